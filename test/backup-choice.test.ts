@@ -134,10 +134,10 @@ it("a node of another cluster at a member's address is not backed up in its plac
 });
 
 it("a backup that holds another node as a member is refused", async () => {
-  const catalogue = path("place", "backups", `${whole.name}.json`);
-  const swapped = (await readFile(catalogue, "utf8")).replace(whole.cluster, "0").replace(/,"check":"\w+"}\n/, "}");
+  const catalog = path("place", "backups", `${whole.name}.json`);
+  const swapped = (await readFile(catalog, "utf8")).replace(whole.cluster, "0").replace(/,"check":"\w+"}\n/, "}");
   const check = createHash("sha256").update(swapped).digest("hex");
-  await writeFile(catalogue, `${swapped.slice(0, -1)},"check":"${check}"}`);
+  await writeFile(catalog, `${swapped.slice(0, -1)},"check":"${check}"}`);
   const refused = await restore("--at", whole.name, "--data", path("swapped"));
   expect(refused).toMatchObject({ code: 5, stderr: expect.stringContaining(`is n1 of cluster ${whole.cluster}`) });
 });

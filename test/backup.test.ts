@@ -161,8 +161,8 @@ it("one member is restored as a new instance, and keys that were deleted since i
   const data = join(folder, "n3-restored");
   const restored = await kvorum(["restore", join(folder, "backup-n3"), "--data", data]);
   expect([restored.code, restored.stderr]).toEqual([0, expect.stringMatching(/without data.*--new-cluster/)]);
-  const doors = ["--http", "127.0.0.1:0", "--listen", "127.0.0.1:0"];
-  const alone = await kvorum(["start", "--name", "n3", "--data", data, ...doors]);
+  const apis = ["--http", "127.0.0.1:0", "--listen", "127.0.0.1:0"];
+  const alone = await kvorum(["start", "--name", "n3", "--data", data, ...apis]);
   expect([alone.code, alone.stderr]).toEqual([2, expect.stringContaining("--seeds")]);
   await n3.start({ data, seeds: [cluster().node(0).peer] });
   await cluster().settled();

@@ -72,7 +72,7 @@ it("settings replace those of the chart, add to its host names, and keep their d
   }
 });
 
-it("opens DynamoDB's door only if it is asked to, and the service leads there", async (context) => {
+it("opens the DynamoDB API only if it is asked to, and the service leads there", async (context) => {
   const closed = render(context, SECURED);
   expect(JSON.stringify(closed.all)).not.toMatch(/dynamodb/i);
   const { member, one } = render(context, {

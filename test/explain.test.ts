@@ -34,7 +34,7 @@ afterAll(() => client?.close());
 const traceOf = (reply: Reply): Trace => jsonOf<{ readonly trace: Trace }>(reply).trace;
 
 /** `all`: three owners or fallbacks must answer. */
-const doors: Readonly<Record<"HTTP" | "the client", Explain>> = {
+const apis: Readonly<Record<"HTTP" | "the client", Explain>> = {
   HTTP: async (operation, all = false) => {
     const target = `${kv("traces", KEY)}?explain=true${all ? "&r=all&w=all" : ""}`;
     const [{ http }] = owners;
@@ -92,14 +92,14 @@ it("every member reports slow requests of all others, with their traces, and the
   expect(stdout.toString()).toMatch(new RegExp(`^${first.name} +traces/${KEY} `, "m"));
 });
 
-describe.each(["HTTP", "the client"] as const)("over %s", (door) => {
+describe.each(["HTTP", "the client"] as const)("over %s", (api) => {
   /** Pauses an owner for a moment. If the client has chosen that owner as coordinator, another request is made. */
   async function whileSlow(operation: Operation): Promise<{ readonly trace: Trace; readonly slow: KvorumNode }> {
     const [, , slow] = owners;
     for (let tries = 0; tries < TRIES; tries++) {
       process.kill(slow.pid, "SIGSTOP");
       const wake = setTimeout(() => process.kill(slow.pid, "SIGCONT"), PAUSE_MS);
-      const trace = await doors[door](operation).finally(() => {
+      const trace = await apis[api](operation).finally(() => {
         clearTimeout(wake);
         process.kill(slow.pid, "SIGCONT");
       });
@@ -124,10 +124,10 @@ describe("while an owner is dead", () => {
     await cluster().sees(dead.name, "down");
   });
 
-  describe.each(["HTTP", "the client"] as const)("over %s", (door) => {
+  describe.each(["HTTP", "the client"] as const)("over %s", (api) => {
     it.each(operations)("%s: it gives no answer, and a fallback counts in its place", async (operation) => {
       const [, , dead] = owners;
-      const trace = await doors[door](operation, true);
+      const trace = await apis[api](operation, true);
       expect(callOf(trace, dead), JSON.stringify(trace)).toMatchObject({ answeredMs: null, counted: false });
       const fallback = trace.replicas.findLast(({ role }) => role === "fallback");
       expect(fallback, JSON.stringify(trace)).toMatchObject({ counted: true });

@@ -52,9 +52,9 @@ async function reaped(node: KvorumNode, key: string): Promise<void> {
 
 test("a ninth member takes its share, tombstones are reaped, and the dead one brings nothing back", async () => {
   const all = cluster();
-  const [door, dead] = [all.node(0), all.node(4)];
-  await inTurns(keys, AT_ONCE, (key) => write(door, key, key, "all"));
-  const before = await ownersAt(door);
+  const [entry, dead] = [all.node(0), all.node(4)];
+  await inTurns(keys, AT_ONCE, (key) => write(entry, key, key, "all"));
+  const before = await ownersAt(entry);
   const isFree = (partition: number): boolean => before[partition]?.includes(dead.name) === false;
   await dead.kill();
   await all.sees(dead.name, "down");
@@ -62,23 +62,23 @@ test("a ninth member takes its share, tombstones are reaped, and the dead one br
   const ninth = await all.plan("n9");
   await ninth.start();
   await until("n9 has all of its share that does not wait for the dead member", async () => {
-    const { members, waiting = "" } = await door.http.json<ClusterView & { waiting?: string }>("/v1/cluster");
+    const { members, waiting = "" } = await entry.http.json<ClusterView & { waiting?: string }>("/v1/cluster");
     const share = Math.round((members.find(({ name }) => name === "n9")?.ownership ?? 1) * PARTITIONS * REPLICAS);
-    const held = (await ownersAt(door)).filter((owners) => owners.includes("n9")).length;
+    const held = (await ownersAt(entry)).filter((owners) => owners.includes("n9")).length;
     if (waiting.includes(dead.name) && held + Number(/(\d+) partition/.exec(waiting)?.[1]) >= share) return true;
     throw new Error(JSON.stringify({ share, held, waiting }));
   });
 
-  await inTurns(deleted, AT_ONCE, (key) => write(door, key, undefined, "quorum"));
-  for (const key of deleted) if (isFree((await explain(door, key)).partition)) await reaped(door, key);
-  const meanwhile = await ownersAt(door);
+  await inTurns(deleted, AT_ONCE, (key) => write(entry, key, undefined, "quorum"));
+  for (const key of deleted) if (isFree((await explain(entry, key)).partition)) await reaped(entry, key);
+  const meanwhile = await ownersAt(entry);
 
   await dead.start();
   await all.settled();
-  const after = await ownersAt(door);
+  const after = await ownersAt(entry);
   expect(meanwhile.filter((_, at) => isFree(at))).toEqual(after.filter((_, at) => isFree(at)));
   expect(meanwhile.filter((owners) => owners.includes("n9")).length).toBeGreaterThan(5);
-  for (const key of deleted) await reaped(door, key);
+  for (const key of deleted) await reaped(entry, key);
   await inTurns(keys, AT_ONCE, async (key) => {
     const { status, body } = await until(`all owners of ${key} answer`, async () => {
       const reply = await dead.http.get(`${kv("b", key)}?r=all&sloppy=false&siblings=newest`);

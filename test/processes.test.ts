@@ -15,7 +15,7 @@ const KEYS = 40;
 let folder: string;
 let machines: readonly KvorumNode[];
 /** The HTTP ports of a-1, a-2, b-1 and b-2. */
-let doors: readonly Http[];
+let apis: readonly Http[];
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvorum-processes-"));
@@ -24,20 +24,20 @@ beforeAll(async () => {
   const machine = (name: string, port: number, seeds: readonly string[]): KvorumNode =>
     new KvorumNode({ name, data: join(folder, name), httpPort: port, peerPort: port + 1, seeds, flags });
   machines = [machine("a", base, []), machine("b", base + 20, [`127.0.0.1:${base + 1}`])];
-  doors = [0, 10, 20, 30].map((offset) => new Http("127.0.0.1", base + offset));
+  apis = [0, 10, 20, 30].map((offset) => new Http("127.0.0.1", base + offset));
   for (const each of machines) await each.start();
 });
 
 afterAll(async () => {
-  for (const door of doors) door.close();
+  for (const api of apis) api.close();
   // The members end with the process that started them.
   await Promise.all(machines.map((machine) => machine.kill()));
-  await until("all members have ended", async () => (await Promise.all(doors.map(isServing))).every((is) => !is));
+  await until("all members have ended", async () => (await Promise.all(apis.map(isServing))).every((is) => !is));
   await rm(folder, { recursive: true, force: true });
 });
 
-async function isServing(door: Http): Promise<boolean> {
-  return await door.get("/health/live").then(
+async function isServing(api: Http): Promise<boolean> {
+  return await api.get("/health/live").then(
     () => true,
     () => false,
   );
@@ -45,7 +45,7 @@ async function isServing(door: Http): Promise<boolean> {
 
 async function settled(): Promise<ClusterView> {
   return await until("four members are up and settled", async () => {
-    const view = await (doors[2] as Http).json<ClusterView>("/v1/cluster");
+    const view = await (apis[2] as Http).json<ClusterView>("/v1/cluster");
     const isUp = view.members.length === 4 && view.members.every(({ status }) => status === "up");
     return isUp && view.settled ? view : undefined;
   });
@@ -68,7 +68,7 @@ it("never puts both replicas of a key on one machine", async () => {
   ]);
   const owners = new Set<string>();
   for (let key = 0; key < KEYS; key++) {
-    const { preferenceList } = await (doors[0] as Http).json<{ preferenceList: string[] }>(
+    const { preferenceList } = await (apis[0] as Http).json<{ preferenceList: string[] }>(
       `/v1/ring?bucket=k&key=${key}`,
     );
     expect(preferenceList.map((name) => name[0]).toSorted()).toEqual(["a", "b"]);
@@ -79,12 +79,12 @@ it("never puts both replicas of a key on one machine", async () => {
 
 it("starts a member again that was killed, on its folder", async () => {
   const [a] = machines as [KvorumNode];
-  expect((await (doors[0] as Http).put(kv("kept", "k"), "v")).status).toBe(204);
+  expect((await (apis[0] as Http).put(kv("kept", "k"), "v")).status).toBe(204);
   const pid = Number(/a-2 .* pid (\d+)/.exec(a.log.find((line) => line.startsWith("ready")) ?? "")?.[1]);
   process.kill(pid, "SIGKILL");
   await until("a-2 is ready again", () => a.log.some((line) => line.includes('member is ready again {"member":"a-2"')));
   await settled();
-  expect((await (doors[1] as Http).get(kv("kept", "k"))).body.toString()).toBe("v");
+  expect((await (apis[1] as Http).get(kv("kept", "k"))).body.toString()).toBe("v");
 });
 
 it("refuses to run fewer members than have data here", async () => {
@@ -96,5 +96,5 @@ it("refuses to run fewer members than have data here", async () => {
 
 it("stops all members cleanly on SIGTERM", async () => {
   expect(await Promise.all(machines.map((machine) => machine.stop()))).toEqual([0, 0]);
-  expect(await Promise.all(doors.map(isServing))).toEqual([false, false, false, false]);
+  expect(await Promise.all(apis.map(isServing))).toEqual([false, false, false, false]);
 });

@@ -150,8 +150,8 @@ export class Cluster {
     }
   }
 
-  #address(name: string, door: 0 | 1): string {
-    return `127.0.0.1:${this.basePort + 2 * this.names.indexOf(name) + door}`;
+  #address(name: string, api: 0 | 1): string {
+    return `127.0.0.1:${this.basePort + 2 * this.names.indexOf(name) + api}`;
   }
 
   credentials(): Pick<ConnectOptions, "tls"> & { readonly token?: string } {

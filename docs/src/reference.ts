@@ -29,7 +29,7 @@ import { problemKinds } from "../../packages/server/dist/api/rest/problem.js";
 import { addCertificateMetrics } from "../../packages/server/dist/observability/metrics/certificate-metrics.js";
 import { addDiskMetrics } from "../../packages/server/dist/observability/metrics/disk-metrics.js";
 import { addLinkMetrics } from "../../packages/server/dist/observability/metrics/link-metrics.js";
-import { addDoorMetrics } from "../../packages/server/dist/observability/metrics/api-metrics.js";
+import { addApiMetrics } from "../../packages/server/dist/observability/metrics/api-metrics.js";
 import { addMemoryMetrics } from "../../packages/server/dist/observability/metrics/memory-metrics.js";
 import { NodeMetrics } from "../../packages/server/dist/observability/metrics/node-metrics.js";
 import { addPeerMetrics, addWebSocketMetrics } from "../../packages/server/dist/observability/metrics/peer-metrics.js";
@@ -366,7 +366,7 @@ function metrics(): string[] {
   addPeerMetrics(registry, unused, 0);
   addWebSocketMetrics(registry, unused);
   addMemoryMetrics(registry, unused);
-  addDoorMetrics(registry, "http", { count: 0, bytes: 0, cut: 0 }, 0);
+  addApiMetrics(registry, "http", { count: 0, bytes: 0, cut: 0 }, 0);
   // prom-client's types lack the labels, and our own histograms have neither those nor a type.
   const all = registry.getMetricsAsArray() as unknown as {
     name: string;

@@ -32,7 +32,7 @@ export interface ClusterOptions {
   readonly count?: number;
   /** Flags of every node. */
   readonly flags?: readonly string[];
-  /** Opens DynamoDB's door on every node. */
+  /** Opens the DynamoDB API on every node. */
   readonly hasDynamodb?: boolean;
   /** The beginning of the nodes' names, to tell two clusters of one file apart. */
   readonly prefix?: string;

@@ -1,6 +1,6 @@
 /**
  * The requests that go both to a release, when its data is stored, and to today's build on that data. A node is
- * `{ http, dynamodb }`, the URLs of its two doors.
+ * `{ http, dynamodb }`, the URLs of its two APIs.
  */
 
 async function send(url, { headers, ...request } = {}) {

@@ -35,8 +35,8 @@ async function withMembers(members, work, folder = "") {
   const stops = [];
   for (const n of members) {
     const flags = n === 1 ? ["--partitions", "64", "--replicas", "2"] : ["--seeds", peerOf(1)];
-    const doors = ["--gossip-interval", "200ms", "--dynamodb", dynamodbOf(n), "--log-level", "error"];
-    stops.push(await release.start(n, join(folder, `n${n}`), ...doors, ...flags));
+    const apis = ["--gossip-interval", "200ms", "--dynamodb", dynamodbOf(n), "--log-level", "error"];
+    stops.push(await release.start(n, join(folder, `n${n}`), ...apis, ...flags));
   }
   const [n] = members;
   await until(async () => {

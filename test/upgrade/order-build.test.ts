@@ -109,7 +109,7 @@ it("open() waits for the build; backups and restores leave the order out, and 0.
   const restoring = (from: string): string[] => ["restore", from, "--data", `from-${from}`, "--new-cluster", "x"];
   for (const args of [node.args, restoring("place"), restoring("stopped")])
     expect((await kvorum(args, { cwd: folder, program: release.program })).stderr).toMatch(
-      // It reads the catalogue of a backup first, and refuses that already.
+      // It reads the catalog of a backup first, and refuses that already.
       args.includes("place") ? /has format 3, .*reads up to 2/ : /has format 7, .*reads up to 4/,
     );
   for (const from of ["place", "source"]) {

@@ -8,7 +8,7 @@ import { runsAll } from "./releases.js";
 import { clockAt, releases, started, succeeds, unpack } from "./stored.js";
 
 /** Starts the members at the time of their end, so that streams and receipts have not expired. */
-async function doorsOf(folders, endedAt) {
+async function apisOf(folders, endedAt) {
   const members = await started(folders, clockAt(endedAt));
   return { http: members[0].http.url, dynamodb: members[0].dynamodb, members };
 }
@@ -40,7 +40,7 @@ describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(rele
   it("a cluster that was killed during transactions starts with all that it had", async () => {
     const { root, features, endedAt } = unpack(release);
     const folders = features.folders.map((folder) => join(root, folder));
-    const node = await doorsOf(folders, endedAt);
+    const node = await apisOf(folders, endedAt);
     expect(await featuresOf(node)).toMatchObject(features.content);
     // The retry of the first transfer changes nothing, and the third was never committed.
     expect(await until("the retry is answered", () => transfer(node, "held", 1))).toEqual(features.first);
@@ -55,7 +55,7 @@ describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(rele
       const { root, features, endedAt } = unpack(release);
       await succeeds(root, "restore", "--from", features.backup.place, "--data", "restored");
       const folders = features.folders.map((_, at) => join(root, "restored", `n${at + 1}`));
-      const node = await doorsOf(folders, endedAt);
+      const node = await apisOf(folders, endedAt);
       // Contexts, ETags and the account in ARNs belong to one cluster, and a restored cluster is a new one.
       const content = JSON.stringify(features.content, (name, value) =>
         /^(context|etag|.*Arn)$/.test(name) ? undefined : value,

@@ -54,11 +54,11 @@ const withClient: Begin = async (name, at, hear, signal) => {
 
 const lines = [];
 for (const kind of ["available", "consistent"]) {
-  for (const [door, begin] of Object.entries({ http: overHttp, client: withClient })) {
-    const { each, last } = await measure(`watch-${door}-${kind}`, begin);
+  for (const [api, begin] of Object.entries({ http: overHttp, client: withClient })) {
+    const { each, last } = await measure(`watch-${api}-${kind}`, begin);
     lines.push({
       bucket: kind,
-      door,
+      api,
       "median, ms": median(each).toFixed(1),
       "last watcher, median, ms": median(last).toFixed(1),
     });

@@ -23,13 +23,13 @@ type Ask = (
 export function httpTarget(urls: readonly string[], bucket: string, valueBytes: number): Target {
   // The agent closes idle connections before the server does, so that no round begins on one that is being closed.
   const agent = new Agent({ keepAlive: true, timeout: 2_000 });
-  const doors = urls.map((url) => new URL(url));
+  const apis = urls.map((url) => new URL(url));
   let turn = 0;
   const ask: Ask = (method, key, headers, body) =>
     new Promise((resolve, reject) => {
-      const door = doors[turn++ % doors.length] as URL;
+      const api = apis[turn++ % apis.length] as URL;
       const path = `/v1/kv/${bucket}/${key}`;
-      const asked = request({ agent, method, path, headers, host: door.hostname, port: door.port }, (response) => {
+      const asked = request({ agent, method, path, headers, host: api.hostname, port: api.port }, (response) => {
         const parts: Buffer[] = [];
         response.on("data", (part: Buffer) => void parts.push(part));
         response.on("end", () =>

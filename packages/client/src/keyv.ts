@@ -17,7 +17,7 @@ export interface KeyvKvorumOptions extends AdapterOptions {
 // oxlint-disable-next-line typescript/no-explicit-any
 type OfEither = any;
 
-interface Entry {
+interface KeyvEntry {
   readonly key: string;
   readonly value: unknown;
   /** Keyv 5: milliseconds from now. */
@@ -113,7 +113,7 @@ export class KeyvKvorum extends EventEmitter {
   }
 
   /** Rejects unless all are stored. */
-  async setMany(entries: readonly Entry[]): Promise<OfEither> {
+  async setMany(entries: readonly KeyvEntry[]): Promise<OfEither> {
     return this.#store.each(entries, this.#set);
   }
 
@@ -155,7 +155,7 @@ export class KeyvKvorum extends EventEmitter {
     return this.#isForeign(name, stored, namespace) ? undefined : valueIn(stored);
   };
 
-  readonly #set = async ({ key, value, ttl, expires }: Entry): Promise<true> => {
+  readonly #set = async ({ key, value, ttl, expires }: KeyvEntry): Promise<true> => {
     const ttlMs = typeof expires === "number" ? expires - Date.now() : Number(ttl) || undefined;
     const { name, namespace, isBare } = this.#placeOf(key);
     // The keys of the namespace `a:b` begin like those of `a`.

@@ -1,5 +1,5 @@
 /**
- * What every door and the command line check before they send anything: names, limits, times to live. An entry of its own, because a command that sends one
+ * What every API and the command line check before they send anything: names, limits, times to live. An entry of its own, because a command that sends one
  * HTTP request must not load the whole core for them.
  */
 export { isGrant } from "./access/grant.js";

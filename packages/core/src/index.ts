@@ -15,7 +15,7 @@ export type {
   Occasion,
   Operation as RegisterOperation,
   RegisterFunction,
-  Step as RegisterStep,
+  RegisterStep,
 } from "./consensus/operation.js";
 export type { OperationName } from "./consensus/receipts.js";
 export { decodeRegister, isRegisterBody, laterOf } from "./consensus/register.js";
@@ -44,7 +44,7 @@ export type * from "./node/api/functions.js";
 export * from "./node/requests/functions/write-siblings.js";
 export { injectedBugs, type InjectedBug } from "./node/api/injected-bugs.js";
 export type * from "./node/api/jobs.js";
-export { Request, type Door, type RequestObserver, type RequestOptions } from "./node/api/request.js";
+export { Request, type RequestSource, type RequestObserver, type RequestOptions } from "./node/api/request.js";
 export { defaultSettings, type NodeSettings, type AdvertisedAddresses } from "./node/api/settings.js";
 export type * from "./node/api/streams.js";
 export type * from "./node/api/table-buckets.js";
@@ -89,6 +89,7 @@ export { CERTIFICATE_TOPIC, CERTIFICATE_WARNING_MS, type CertificateReport } fro
 export { EVERYONE } from "./replication/copy-notes.js";
 export { decodeRecord, type LocalRecord } from "./replication/record.js";
 export { verdictLevels, type Verdict } from "./replication/verdict.js";
+export { COPYING, STABLE, SWITCHING } from "./ring/assignment.js";
 export { assignmentProblem } from "./ring/assignment-check.js";
 export { decodeAssignments } from "./ring/assignment-codec.js";
 export type { CausalContext } from "./versions/context.js";

@@ -1,9 +1,9 @@
 /** What the simulator needs to serve tables at its members. This entry promises nothing (decision 28). */
 export { Expirer } from "./dynamodb/api/items/expirer.js";
 export { ReadRoom } from "./network/http/reading.js";
-export { Catalogue } from "./dynamodb/catalog/catalog.js";
+export { Catalog } from "./dynamodb/catalog/catalog.js";
 export { tableHooks } from "./dynamodb/catalog/hooks.js";
 export { activateIndexes } from "./dynamodb/catalog/index-activation.js";
 export { Registry } from "./dynamodb/catalog/registry.js";
 export { TableSizes } from "./dynamodb/catalog/sizes.js";
-export { type Answer, ask, type Attempt, type Door } from "./testing/virtual-api.js";
+export { type Answer, ask, type Attempt, type VirtualApi } from "./testing/virtual-api.js";

@@ -4,7 +4,7 @@
  */
 import { run, type RunOptions } from "./run/runner.js";
 import type { Script } from "./run/script.js";
-import type { ClientPlan, Step } from "./workload/workload.js";
+import type { ClientPlan, WorkloadStep } from "./workload/workload.js";
 
 export interface ShrinkOptions extends RunOptions {
   /** The most runs to spend. */
@@ -58,7 +58,7 @@ async function withFewerSteps(script: Script, fails: Fails): Promise<Script> {
   });
   const { clients } = script.workload;
   const all = clients.flatMap(({ steps }) => steps);
-  const keeping = (steps: readonly Step[]): readonly ClientPlan[] => {
+  const keeping = (steps: readonly WorkloadStep[]): readonly ClientPlan[] => {
     const kept = new Set(steps);
     return clients
       .map(({ name, steps: own }) => ({ name, steps: keepTime(own, kept) }))
@@ -68,8 +68,8 @@ async function withFewerSteps(script: Script, fails: Fails): Promise<Script> {
 }
 
 /** Keeps the time of each remaining step: adds the pauses of the removed steps before it to its own. */
-function keepTime(steps: readonly Step[], kept: ReadonlySet<Step>): readonly Step[] {
-  const result: Step[] = [];
+function keepTime(steps: readonly WorkloadStep[], kept: ReadonlySet<WorkloadStep>): readonly WorkloadStep[] {
+  const result: WorkloadStep[] = [];
   let thinkMs = 0;
   for (const step of steps) {
     thinkMs += step.thinkMs;

@@ -12,7 +12,7 @@ import { askPuts, BATCH_BYTES_MAX, VALUE_BYTES_MAX } from "./ask-puts.js";
 /** After a lost batch, the client sends single puts for this long: a member of an earlier release closes the connection on each batch, which delays other calls. */
 const PAUSE_MS = 60_000;
 
-interface Entry extends PutEntry {
+interface WaitingPut extends PutEntry {
   readonly trace: PutOptions["trace"];
   readonly resolve: (result: WriteResult | undefined) => void;
   readonly reject: (error: unknown) => void;
@@ -20,7 +20,7 @@ interface Entry extends PutEntry {
 
 interface Batch {
   readonly group: PutGroup;
-  readonly entries: Entry[];
+  readonly entries: WaitingPut[];
   bytes: number;
 }
 

@@ -28,7 +28,7 @@ import type { Tokens } from "./tokens.js";
 import type { RequestTrace } from "../transports/trace.js";
 
 /** The request to send, and how to recognise its answer. */
-export interface Question<T> {
+export interface CallRequest<T> {
   readonly message: Message;
   /** The owners of this partition are asked first. */
   readonly partition: number;
@@ -49,7 +49,7 @@ export interface Question<T> {
 
 /** A question with its timeout and the trace that records which members were asked. */
 export interface Asked<T> {
-  readonly question: Question<T>;
+  readonly question: CallRequest<T>;
   readonly timeoutMs: number;
   /** See the option of this name. */
   readonly limitMs?: number | undefined;
@@ -63,10 +63,10 @@ export interface Dispatcher {
   readonly closed: boolean;
   readonly tokens: Tokens;
   nowMs(): number;
-  next(question: Question<unknown>, tried: readonly Member[]): Member | undefined;
+  next(question: CallRequest<unknown>, tried: readonly Member[]): Member | undefined;
   /** The call begins, and has its result. */
-  begun(question: Question<unknown>): void;
-  ended(question: Question<unknown>): void;
+  begun(question: CallRequest<unknown>): void;
+  ended(question: CallRequest<unknown>): void;
   /** Reports that a member could not answer or does not own the partition any more. The client then requests a new ring. */
   doubtRing(): void;
   /** Gives up the token and the connections that have it. The next request connects with a new one. */

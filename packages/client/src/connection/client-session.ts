@@ -12,7 +12,7 @@ import {
   type Message,
   type Primitives,
 } from "@kvorum/core/client";
-import { Call, type Asked, type Dispatcher, type Question, type Settle } from "./call.js";
+import { Call, type Asked, type Dispatcher, type CallRequest, type Settle } from "./call.js";
 import type { Dialer } from "./dialer.js";
 import { ClosedError, ValidationError } from "../errors.js";
 import type { ClientPeer } from "./member-connection.js";
@@ -67,7 +67,7 @@ const WARM_UP_MEMBERS = 16;
 
 const NOBODY: readonly Member[] = [];
 
-const askRing: Question<RingCache> = {
+const askRing: CallRequest<RingCache> = {
   message: { kind: "ring" },
   partition: ANY_PARTITION,
   isRepeatable: true,
@@ -150,7 +150,7 @@ export class ClientSession implements Dispatcher {
   }
 
   /** Rejects if the call fails. @throws ValidationError for an invalid timeout. */
-  ask<T>(question: Question<T>, options: HedgeOptions): Promise<T> {
+  ask<T>(question: CallRequest<T>, options: HedgeOptions): Promise<T> {
     const timeoutMs =
       options.timeoutMs === undefined ? (this.#timeoutMs ?? this.defaultTimeoutMs) : checkTimeout(options.timeoutMs);
     const { signal, limitMs, hedgeMs, trace, isImpatient, isUrgent } = options;
@@ -201,7 +201,7 @@ export class ClientSession implements Dispatcher {
    * they would become siblings, although one program has written them.
    */
   next(
-    { partition, writtenKey, isForProposer, isOfDocument }: Question<unknown>,
+    { partition, writtenKey, isForProposer, isOfDocument }: CallRequest<unknown>,
     tried: readonly Member[],
   ): Member | undefined {
     if (this.dialer.hasUrls) return this.#router.chooseUrl(tried);
@@ -218,7 +218,7 @@ export class ClientSession implements Dispatcher {
     return this.#writing.has(writtenKey);
   }
 
-  begun({ message, writtenKey }: Question<unknown>): void {
+  begun({ message, writtenKey }: CallRequest<unknown>): void {
     if (message.kind !== "client-watch") this.#calls++;
     if (writtenKey === undefined) return;
     const writes = this.#writing.get(writtenKey);
@@ -226,7 +226,7 @@ export class ClientSession implements Dispatcher {
     else writes.count++;
   }
 
-  ended({ message, writtenKey }: Question<unknown>): void {
+  ended({ message, writtenKey }: CallRequest<unknown>): void {
     if (message.kind !== "client-watch") this.#calls--;
     if (writtenKey === undefined) return;
     const writes = this.#writing.get(writtenKey);

@@ -20,7 +20,7 @@ const QUEUE_TTL_SECONDS = 60;
 const QUEUE_PATIENCE_MS = 100;
 
 /** A waiter's name and its ticket. The queue is a JSON object of these. */
-type Entry = readonly [id: string, ticket: number];
+type QueuedWaiter = readonly [id: string, ticket: number];
 
 export class Waiter {
   /** The holders of earlier tries whose write has failed, and may still have taken the lock. */
@@ -31,7 +31,7 @@ export class Waiter {
   #ticket: number | undefined;
   #isListed = false;
   /** The waiters before it, the first one first. */
-  #ahead: readonly Entry[] = [];
+  #ahead: readonly QueuedWaiter[] = [];
   /** When it last moved up, or else when it began. */
   #movedMs = performance.now();
   /** How long a place is likely to take. It rises slowly: after one long hold, all would else sleep through their turns. */
@@ -142,8 +142,8 @@ export class Waiter {
       .finally(() => (this.#request = undefined)));
   }
 
-  #see(entries: readonly Entry[]): void {
-    const own: Entry = [this.#id, this.#ticket ?? Infinity];
+  #see(entries: readonly QueuedWaiter[]): void {
+    const own: QueuedWaiter = [this.#id, this.#ticket ?? Infinity];
     const ahead = entries.filter((entry) => compareEntries(entry, own) < 0).sort(compareEntries);
     const places = this.#ahead.length - ahead.length;
     this.#hasSeenLife ||= places > 0;
@@ -163,12 +163,12 @@ function patienceMsAt(ahead: number): number {
 }
 
 /** Waiters that join at the same time may draw the same ticket. */
-function compareEntries([a, aTicket]: Entry, [b, bTicket]: Entry): number {
+function compareEntries([a, aTicket]: QueuedWaiter, [b, bTicket]: QueuedWaiter): number {
   return aTicket - bTicket || Number(a > b) - Number(a < b);
 }
 
 /** @throws if the key holds no JSON. */
-function entriesIn(queue: Found | undefined): Entry[] {
+function entriesIn(queue: Found | undefined): QueuedWaiter[] {
   const entries = Object.entries(JSON.parse(queue?.holder ?? "{}") as object);
   return entries.filter(([, ticket]) => Number.isSafeInteger(ticket));
 }

@@ -38,15 +38,15 @@ export interface Facts {
   };
 }
 
-type Entry = { [F in keyof Facts]?: { readonly value: Facts[F]; readonly bytes: number } };
+type SizedFacts = { [F in keyof Facts]?: { readonly value: Facts[F]; readonly bytes: number } };
 
 /** About what a fact takes beside its bytes. */
 const FACT_BYTES = 512;
 
 /** When the young generation has half of the share, it replaces the old one, which is forgotten as a whole. */
 class Share {
-  young = new Map<string, Entry>();
-  old = new Map<string, Entry>();
+  young = new Map<string, SizedFacts>();
+  old = new Map<string, SizedFacts>();
   #bytes = 0;
 
   constructor(readonly part: number) {}
@@ -58,7 +58,7 @@ class Share {
     let entry = this.young.get(context);
     if (entry === undefined) this.young.set(context, (entry = {}));
     this.#bytes += bytes - (entry[fact]?.bytes ?? -FACT_BYTES);
-    entry[fact] = { value, bytes } as Entry[F];
+    entry[fact] = { value, bytes } as SizedFacts[F];
   }
 }
 

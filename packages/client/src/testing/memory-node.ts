@@ -42,7 +42,7 @@ export async function startMemoryNode(clock = clockForTests): Promise<NodeTransp
   return new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
 }
 
-/** The node itself, for tests of the doors. */
+/** The node itself, for tests of the APIs. */
 export async function memoryNode(clock = clockForTests): Promise<{
   readonly node: Node;
   readonly primitives: Primitives;

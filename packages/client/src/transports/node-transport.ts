@@ -144,7 +144,7 @@ export class NodeTransport implements Transport {
     const { r, sloppy = true, explain = false, lostForMs } = options;
     const command = { kind: "get", id, r, sloppy, local: false, lostForMs, hops: 0, explain } as const;
     const got = await this.#ask<Got>(options, (timeoutMs, reply) =>
-      api.get(api.request(id, { door: "embedded", timeoutMs, explain }), command, reply),
+      api.get(api.request(id, { via: "embedded", timeoutMs, explain }), command, reply),
     );
     return new ReadResult(primitives.text, got);
   }
@@ -162,7 +162,7 @@ export class NodeTransport implements Transport {
     const command = { kind: "transact", operations, idempotencyKey, reservation } as const;
     return this.#ask(
       options,
-      (timeoutMs, reply) => this.#options.api.transact(command, { door: "embedded", timeoutMs }, reply),
+      (timeoutMs, reply) => this.#options.api.transact(command, { via: "embedded", timeoutMs }, reply),
       command,
     );
   }
@@ -192,7 +192,7 @@ export class NodeTransport implements Transport {
   async listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
     checkBucket(bucket);
     const { items, cursor } = await this.#ask<ItemPage>(options, (timeoutMs, reply) =>
-      this.#options.api.ranges.scan({ bucket, ...query }, { door: "embedded", timeoutMs }, reply),
+      this.#options.api.ranges.scan({ bucket, ...query }, { via: "embedded", timeoutMs }, reply),
     );
     return entryPageOf(items, cursor);
   }
@@ -200,7 +200,7 @@ export class NodeTransport implements Transport {
   async range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
     checkedKey(bucket, { key, sort: "" });
     const { items, cursor } = await this.#ask<ItemPage>(options, (timeoutMs, reply) =>
-      this.#options.api.ranges.range({ bucket, key, ...query }, { door: "embedded", timeoutMs }, reply),
+      this.#options.api.ranges.range({ bucket, key, ...query }, { via: "embedded", timeoutMs }, reply),
     );
     return rangePageOf(items, cursor);
   }
@@ -208,7 +208,7 @@ export class NodeTransport implements Transport {
   async find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     checkBucket(bucket);
     const { items, cursor } = await this.#ask<FoundPage>(options, (timeoutMs, reply) =>
-      this.#options.api.find({ bucket, ...query }, { door: "embedded", timeoutMs }, reply),
+      this.#options.api.find({ bucket, ...query }, { via: "embedded", timeoutMs }, reply),
     );
     return findPageOf(items, cursor);
   }
@@ -284,7 +284,7 @@ export class NodeTransport implements Transport {
     return this.#ask(
       options,
       (timeoutMs, reply) =>
-        api.put(api.request(id, { door: "embedded", timeoutMs, explain }), command, (outcome) =>
+        api.put(api.request(id, { via: "embedded", timeoutMs, explain }), command, (outcome) =>
           reply(outcome.ok ? { ok: true, value: writeResult(outcome.value) } : outcome),
         ),
       command,

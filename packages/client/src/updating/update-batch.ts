@@ -4,7 +4,7 @@ import { keeping } from "../buckets/kept.js";
 import type { Base, Changed, Committed, Expiry } from "./target.js";
 import { sharedBy, type Tried, type Update } from "./update.js";
 
-interface Step {
+interface AppliedUpdate {
   readonly update: Update<unknown>;
   readonly tried: Tried<unknown>;
   /** The value after it, and how that would expire. */
@@ -16,7 +16,7 @@ export class UpdateBatch {
   /** The value that the next change must see. */
   held: Changed | undefined;
   #expiry: Expiry | undefined;
-  readonly #steps: Step[] = [];
+  readonly #steps: AppliedUpdate[] = [];
 
   /** `isImmediate`: see `Writing`. */
   constructor(

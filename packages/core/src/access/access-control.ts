@@ -1,4 +1,4 @@
-/** What the parts of a node and its doors use of access control. `node/access/access.ts` implements it. */
+/** What the parts of a node and its APIs use of access control. `node/access/access.ts` implements it. */
 import { fail, type Outcome } from "../base/failure.js";
 import type { Requester } from "../base/requester.js";
 import { everyone, type Authorizer, type Caller, type Credential } from "./rights.js";
@@ -39,7 +39,7 @@ export interface AccessControl extends Authorizer {
   isUnheardOf(credential: Credential): boolean;
   /** By which members know each other; undefined if they don't prove anything. A new member gets it with its welcome. */
   readonly memberKey: Uint8Array | undefined;
-  /** The usable token with this id, for a door that checks a signature itself. The id alone proves nothing. */
+  /** The usable token with this id, for an API that checks a signature itself. The id alone proves nothing. */
   holderOf(id: string): { readonly caller: Caller; readonly record: TokenRecord } | undefined;
   /** Why a node may not join; undefined if it may. `isFinal`: no other member would say otherwise later. */
   joinProblem(joiner: Joiner): { readonly why: string; readonly isFinal: boolean } | undefined;

@@ -1,4 +1,4 @@
-/** Who may do what: rights, the callers that have them, and the question that every door asks (decision 50). */
+/** Who may do what: rights, the callers that have them, and the question that every API asks (decision 50). */
 import { isTableBucket, quote, type Keys } from "../base/names.js";
 import { isWrite, type Operation } from "../base/transaction.js";
 
@@ -34,7 +34,7 @@ export type Needs = "nothing" | "credential" | "token" | Right | readonly Right[
 export interface Caller {
   /** The name of the token, or `TOKEN/USER` for a grant; empty if the cluster asks for no credentials. */
   readonly name: string;
-  /** Only a grant's rights depend on keys, so a door need not decode them for other callers. */
+  /** Only a grant's rights depend on keys, so an API need not decode them for other callers. */
   readonly isGrant?: boolean;
   /** False once the credential was revoked or has expired, also on connections that are open. */
   readonly isValid: boolean;
@@ -42,7 +42,7 @@ export interface Caller {
   readonly buckets: readonly string[] | undefined;
   /**
    * Whether it has a right. `bucket`: a name, or {@link ALL_BUCKETS}; undefined: at least one bucket. Without `keys` the whole
-   * bucket is meant, and without `bucket` a grant has no right. So a door that forgets to name them refuses (I1021).
+   * bucket is meant, and without `bucket` a grant has no right. So an API that forgets to name them refuses (I1021).
    */
   may(right: Right, bucket?: string, keys?: Keys): boolean;
   /** The bucket with the items of the table that has this name, if there is one. */

@@ -7,11 +7,11 @@
  */
 import { high32, low32 } from "./bytes.js";
 
-interface Entry<T> {
+interface BusyKey<T> {
   readonly high: number;
   readonly low: number;
   value: T;
-  next: Entry<T> | undefined;
+  next: BusyKey<T> | undefined;
 }
 
 const SLOT_BITS_FIRST = 7;
@@ -39,9 +39,9 @@ export class BusyKeys<T> {
     if (entry === undefined) return;
     this.#size--;
     const slot = this.#slotOf(entry.high, entry.low);
-    let before = this.#slots[slot] as Entry<T>;
+    let before = this.#slots[slot] as BusyKey<T>;
     if (before === entry) return void (this.#slots[slot] = entry.next);
-    while (before.next !== entry) before = before.next as Entry<T>;
+    while (before.next !== entry) before = before.next as BusyKey<T>;
     before.next = entry.next;
   }
 
@@ -50,7 +50,7 @@ export class BusyKeys<T> {
     return this.#entries().map(({ value }) => value);
   }
 
-  #find(high: number, low: number): Entry<T> | undefined {
+  #find(high: number, low: number): BusyKey<T> | undefined {
     let entry = this.#slots[this.#slotOf(high, low)];
     while (entry !== undefined && (entry.low !== low || entry.high !== high)) entry = entry.next;
     return entry;
@@ -60,7 +60,7 @@ export class BusyKeys<T> {
     return Math.imul(high ^ low, 0x9e3779b1) >>> (32 - this.#slotBits);
   }
 
-  #link(entry: Entry<T>): void {
+  #link(entry: BusyKey<T>): void {
     const slot = this.#slotOf(entry.high, entry.low);
     entry.next = this.#slots[slot];
     this.#slots[slot] = entry;
@@ -72,13 +72,13 @@ export class BusyKeys<T> {
     for (const entry of entries) this.#link(entry);
   }
 
-  #entries(): Entry<T>[] {
-    const entries: Entry<T>[] = [];
+  #entries(): BusyKey<T>[] {
+    const entries: BusyKey<T>[] = [];
     for (let entry of this.#slots) for (; entry !== undefined; entry = entry.next) entries.push(entry);
     return entries;
   }
 }
 
-function emptySlots<T>(bits: number): (Entry<T> | undefined)[] {
-  return new Array<Entry<T> | undefined>(1 << bits).fill(undefined);
+function emptySlots<T>(bits: number): (BusyKey<T> | undefined)[] {
+  return new Array<BusyKey<T> | undefined>(1 << bits).fill(undefined);
 }

@@ -10,7 +10,7 @@ export function editBytesMax(valueBytesMax: number, heldBytes: number): number {
   return heldBytes <= valueBytesMax ? valueBytesMax : step * Math.ceil(heldBytes / step);
 }
 
-/** What a door takes for a write of a document, before the owner compares it with the merge. It fits a client's frame. */
+/** What an API takes for a write of a document, before the owner compares it with the merge. It fits a client's frame. */
 export function documentBytesMax(valueBytesMax: number): number {
   return Math.max(sharedLimits.sentDocumentBytesMax, 2 * valueBytesMax);
 }

@@ -1,5 +1,5 @@
 /**
- * Parses the JSON body of a request, at every door (I510). `JSON.parse` cannot pause, and takes seconds and gigabytes
+ * Parses the JSON body of a request, at every API (I510). `JSON.parse` cannot pause, and takes seconds and gigabytes
  * for millions of levels or members. So a body's extent is checked first, and a large one is parsed in pieces.
  */
 import { setMember } from "./members.js";
@@ -28,7 +28,7 @@ export interface JsonGuard {
   readonly most: Extent;
   /** Throws unless the bytes are UTF-8, and keeps a byte order mark. */
   decode(bytes: Uint8Array): string;
-  /** The door's error. */
+  /** The API's error. */
   refusal(why: keyof Extent | "syntax"): Error;
 }
 

@@ -31,7 +31,7 @@ interface Row {
 const TABLE = {
   storeCacheBytes: { share: "records", at: [12, 116, 176, 256, 5940] },
   orderBytes: { share: "order", at: [4, 32, 48, 52, 512] },
-  /** All connections of the HTTP doors, and all inbound ones of the peer port. */
+  /** All connections of the HTTP APIs, and all inbound ones of the peer port. */
   httpBytesMax: { share: "connections", at: [12, 48, 96, 160, 160] },
   peerBytesMax: { share: "connections", at: [4, 24, 64, 256, 256] },
   /** What waits to be sent to one member. The queue fills only while that member is slow. */

@@ -16,7 +16,7 @@ export function tableBucket(table: string, unique: string): string {
   return `_table.${table.slice(0, 32)}.${unique}`;
 }
 
-/** Whether the bucket is that of a table, or has its name and a suffix. Only DynamoDB's door writes there (I449). */
+/** Whether the bucket is that of a table, or has its name and a suffix. Only the DynamoDB API writes there (I449). */
 export function isTableBucket(bucket: string): boolean {
   return bucket.startsWith("_") && TABLE_BUCKET.test(bucket);
 }

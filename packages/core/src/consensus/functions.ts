@@ -13,7 +13,7 @@ import {
   writeCondition,
   type Condition,
 } from "./conditions.js";
-import type { Occasion, RegisterFunction, Step } from "./operation.js";
+import type { Occasion, RegisterFunction, RegisterStep } from "./operation.js";
 import { readValue, writeValue, type Content, type Value } from "./register.js";
 
 const EXPIRY_BYTES = 6;
@@ -110,7 +110,7 @@ export function expiryInResult(result: Uint8Array): number | undefined {
   return result.length === EXPIRY_BYTES ? new Reader(noText, result).u48() : undefined;
 }
 
-function obstacleTo(content: Content, condition: Condition): Step | undefined {
+function obstacleTo(content: Content, condition: Condition): RegisterStep | undefined {
   if (content.intent !== undefined && !isOutdated(condition, content)) return { kind: "blocked" };
   const failure = conditionFailure(condition, content);
   return failure && { kind: "refused", failure };
@@ -120,7 +120,11 @@ function obstacleTo(content: Content, condition: Condition): Step | undefined {
  * The new value is the result, so that a retry is told the value that its first attempt has made. A large one is not:
  * patches that share a round would each send a copy to all owners.
  */
-function patched({ value: old }: Content, patching: Patching, { ballot, primitives, computed }: Occasion): Step {
+function patched(
+  { value: old }: Content,
+  patching: Patching,
+  { ballot, primitives, computed }: Occasion,
+): RegisterStep {
   const { patch, keepsExpiry, valueBytesMax } = patching;
   const result =
     (computed as Outcome<Pick<Value, "bytes" | "contentType">> | undefined) ??
@@ -136,7 +140,7 @@ function patched({ value: old }: Content, patching: Patching, { ballot, primitiv
   return { kind: "done", next, result: bytes.length <= limits.patchResultBytesMax ? bytes : undefined, shows: true };
 }
 
-function refusal(code: FailureCode, detail: string): Step {
+function refusal(code: FailureCode, detail: string): RegisterStep {
   return { kind: "refused", failure: fail(code, detail).failure };
 }
 

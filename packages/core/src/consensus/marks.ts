@@ -7,7 +7,7 @@ import { WRITE, type Write } from "./functions.js";
 import type { RegisterFunction } from "./operation.js";
 
 const MARK = Uint8Array.of(1);
-/** A door takes an empty result as one that is forgotten. */
+/** An API takes an empty result as one that is forgotten. */
 const RESULT = Uint8Array.of(0);
 
 export const WRITE_MARKED: RegisterFunction<Write> = {

@@ -37,7 +37,7 @@ export interface Work {
  * - `blocked`: it changes nothing, and must run again when the key's intent is resolved.
  * - `shown`: it changes nothing, and the caller gets the content.
  */
-export type Step =
+export type RegisterStep =
   | {
       readonly kind: "done";
       readonly next?: Content | undefined;
@@ -59,7 +59,7 @@ export interface RegisterFunction<Argument> {
   /** It also runs while it is in doubt whether the value has expired. */
   readonly runsInDoubt?: boolean;
   /** A value that has expired is deleted before. */
-  apply(content: Content, argument: Argument, occasion: Occasion): Step;
+  apply(content: Content, argument: Argument, occasion: Occasion): RegisterStep;
   /** The part of `apply` that may take long. The proposer may have it computed elsewhere, while the key waits. */
   workOn?(content: Content, argument: Argument): Work | undefined;
   /** The one version that the operation can replace, if there is such. It settles retries whose receipt may be gone. */

@@ -20,12 +20,12 @@ export type Report =
  * - `open`: further reports may decide.
  * - `unclear`: they cannot. The proposer must have the highest state chosen, and answer with that.
  */
-export type Reading =
+export type ReadVerdict =
   | { readonly kind: "chosen"; readonly ballot: Ballot }
   | { readonly kind: "absent" | "open" | "unclear" };
 
 /** `reports` are by member, and were all made in the electorate's epoch. */
-export function judgeRead({ epoch, readers, writers }: Electorate, reports: ReadonlyMap<string, Report>): Reading {
+export function judgeRead({ epoch, readers, writers }: Electorate, reports: ReadonlyMap<string, Report>): ReadVerdict {
   const missing: string[] = [];
   for (const set of writers) for (const member of set) if (!reports.has(member)) missing.push(member);
   let isOpen = isMajority(writers, missing);

@@ -10,7 +10,7 @@ import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
 import { earlierAttempt, isFinalRefusal, refusedBefore, type EarlierAttempt } from "../receipts/earlier-attempt.js";
 import { NO_BALLOT, type Ballot } from "./ballot.js";
-import type { Answer, Occasion, Operation, Seen, Step, Work } from "./operation.js";
+import type { Answer, Occasion, Operation, Seen, RegisterStep, Work } from "./operation.js";
 import { covers, extended } from "./past.js";
 import { countOf, DRAWN_BY_NODE, findReceipt, RESULT_BYTES_MAX, type OperationName, type Receipt } from "./receipts.js";
 import { hasExpired, type Content, type Register } from "./register.js";
@@ -209,7 +209,7 @@ export class Round {
     return (this.#ballot = this.setting.nextBallot());
   }
 
-  #stepOf(operation: Operation, occasion: Occasion): Step {
+  #stepOf(operation: Operation, occasion: Occasion): RegisterStep {
     try {
       return operation.function.apply(this.#content, operation.argument, occasion);
     } catch (error) {
@@ -291,7 +291,7 @@ export class Round {
   }
 
   /** Also a delete that finds nothing needs a receipt: repeated, it would delete a later value. */
-  #note({ id, check }: OperationName, attempt: Attempt, ballot: Ballot, step: Step): void {
+  #note({ id, check }: OperationName, attempt: Attempt, ballot: Ballot, step: RegisterStep): void {
     const atSeconds = Math.min(Math.floor(this.setting.wallMs / 1000), 2 ** 32 - 1);
     if (step.kind === "done") {
       const { result = NO_RESULT } = step;

@@ -7,7 +7,7 @@ import { MalformedError, uvarintBytes } from "../base/bytes.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
 import { isEntryKey } from "./messages.js";
-import type { Delta, Digest, Entry, GossipMessage, OriginSnapshot } from "./messages.js";
+import type { Delta, Digest, GossipEntry, GossipMessage, OriginSnapshot } from "./messages.js";
 
 const FORMAT = 1;
 const KIND_SYN = 1;
@@ -39,7 +39,7 @@ export function deltaHeadBytes({ instance, boot, heartbeat, base, after }: Omit<
 }
 
 /** `previous`: the version of the entry before it in the delta. Versions are encoded as differences. */
-export function entryBytes(entry: Entry, previous: number): number {
+export function entryBytes(entry: GossipEntry, previous: number): number {
   const { key, value, version } = entry;
   const lengths = uvarintBytes(key.length) + uvarintBytes(value.length);
   return lengths + key.length + value.length + uvarintBytes(version - previous);
@@ -159,7 +159,7 @@ function readDelta(reader: Reader): Delta {
   return { instance, boot, heartbeat, base, after, entries: readEntries(reader, after, 1) };
 }
 
-function writeEntries(writer: Writer, entries: readonly Entry[], after: number): void {
+function writeEntries(writer: Writer, entries: readonly GossipEntry[], after: number): void {
   writer.uvarint(entries.length);
   let previous = after;
   for (const { key, value, version } of entries) {
@@ -174,9 +174,9 @@ function writeEntries(writer: Writer, entries: readonly Entry[], after: number):
  * `stepMin`: 1 where each version is higher than the one before, 0 for snapshots, which begin with inherited entries,
  * all of version 0.
  */
-function readEntries(reader: Reader, after: number, stepMin: 0 | 1): Entry[] {
+function readEntries(reader: Reader, after: number, stepMin: 0 | 1): GossipEntry[] {
   const count = reader.count(ENTRY_BYTES_MIN);
-  const entries: Entry[] = [];
+  const entries: GossipEntry[] = [];
   const keys = new Set<string>();
   let version = after;
   for (let i = 0; i < count; i++) {

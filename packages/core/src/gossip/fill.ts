@@ -1,7 +1,7 @@
 /** Chooses which deltas and digests go into a message when not all fit its size limit (the flow control of Scuttlebutt). */
 import type { Rng } from "../base/rng.js";
 import { deltaHeadBytes, digestBytes, entryBytes } from "./codec.js";
-import type { Delta, Digest, Entry } from "./messages.js";
+import type { Delta, Digest, GossipEntry } from "./messages.js";
 import type { Origin } from "./origin.js";
 
 /**
@@ -20,7 +20,7 @@ export interface Filled<T> {
 
 interface OpenDelta {
   readonly head: Omit<Delta, "entries">;
-  readonly pending: readonly Entry[];
+  readonly pending: readonly GossipEntry[];
   taken: number;
 }
 

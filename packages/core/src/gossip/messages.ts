@@ -5,7 +5,7 @@
  */
 
 /** One published fact. Each change that its origin makes gets the origin's next `version`, from 1. */
-export interface Entry {
+export interface GossipEntry {
   readonly key: string;
   readonly value: Uint8Array;
   readonly version: number;
@@ -34,7 +34,7 @@ export interface Delta {
   readonly base: number;
   /** A receiver that knows less than this version must ignore the delta: entries would be missing in between. */
   readonly after: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly GossipEntry[];
 }
 
 /**
@@ -76,7 +76,7 @@ export interface OriginSnapshot {
   readonly heartbeat: number;
   readonly base: number;
   readonly version: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly GossipEntry[];
 }
 
 export const INSTANCE_MAX = 0xffff_ffff_ffff;

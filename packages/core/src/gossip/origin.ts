@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.js";
 import { equalBytes } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
-import type { Delta, Digest, Entry, OriginSnapshot } from "./messages.js";
+import type { Delta, Digest, GossipEntry, OriginSnapshot } from "./messages.js";
 
 /** A change of an entry's value. `value: undefined`: the origin restarted and no longer publishes the key. */
 export interface Change {
@@ -31,7 +31,7 @@ export type EntryJudge = (key: string, value: Uint8Array) => string | undefined;
  */
 export class Origin {
   /** In version order: a changed key moves to the end. Inherited entries come first. */
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, GossipEntry>();
   #heartbeat = 0;
   #version = 0;
   #inherited = 0;
@@ -97,13 +97,13 @@ export class Origin {
     return this.#entries.has(key);
   }
 
-  entries(): Iterable<Entry> {
+  entries(): Iterable<GossipEntry> {
     return this.#entries.values();
   }
 
   /** The entries above `version`, in version order. */
-  after(version: number): Entry[] {
-    const found: Entry[] = [];
+  after(version: number): GossipEntry[] {
+    const found: GossipEntry[] = [];
     for (const entry of this.#entries.values()) if (entry.version > version) found.push(entry);
     return found;
   }
@@ -158,7 +158,7 @@ export class Origin {
     const own = new Map(entries.map((entry) => [entry.version, entry]));
     const ownVersions = new Map(entries.map(({ key, version }) => [key, version]));
     const last = entries.at(-1)?.version ?? 0;
-    const isRight = (entry: Entry): boolean => {
+    const isRight = (entry: GossipEntry): boolean => {
       const said = own.get(entry.version);
       if (said !== undefined) return said.key === entry.key && equalBytes(said.value, entry.value);
       // A false entry may have taken the version of one that the origin has replaced since.
@@ -183,19 +183,19 @@ export class Origin {
     }
   }
 
-  #sizeProblem({ key, value }: Entry): string | undefined {
+  #sizeProblem({ key, value }: GossipEntry): string | undefined {
     const isFull = this.#entries.size >= limits.gossipEntriesMax && !this.#entries.has(key);
     const isLarge = this.#bytes + key.length + value.length > limits.gossipOriginBytesMax;
     return isFull || isLarge ? "one member publishes too much" : undefined;
   }
 
-  #put(entry: Entry): void {
+  #put(entry: GossipEntry): void {
     assert(entry.version > this.#version || entry.version === INHERITED, "an origin's versions rise");
     this.#hold(entry);
     this.#version = Math.max(this.#version, entry.version);
   }
 
-  #hold(entry: Entry): void {
+  #hold(entry: GossipEntry): void {
     const replaced = this.#entries.get(entry.key);
     this.#bytes += entry.key.length + entry.value.length - (replaced ? entry.key.length + replaced.value.length : 0);
     if (replaced?.version === INHERITED) this.#inherited--;

@@ -1,7 +1,7 @@
 /**
  * Which states a site takes from another (I664). That site has acknowledged them, so this one's limits for clients do not apply.
  * Neither is anything refused that a client can store, or that a restore leaves: a change record that can't be read counts
- * as no record, doors replace a content type that suits no header, and unknown dots of a member only end its actor.
+ * as no record, APIs replace a content type that suits no header, and unknown dots of a member only end its actor.
  */
 import { MalformedError, Reader, type TextCodec } from "../base/bytes.js";
 import { factStampMax } from "../base/hlc.js";

@@ -12,7 +12,7 @@ import type { Primitives } from "../base/primitives.js";
 import type { Dot } from "../versions/actor.js";
 import type { VersionVector } from "../versions/version-vector.js";
 import type { Json } from "./values/json.js";
-import type { Step } from "./values/paths.js";
+import type { PathStep } from "./values/paths.js";
 import type { ChangesSetting } from "./values/rules.js";
 
 /** What a merge needs to know of a version. A `Sibling` satisfies this interface. */
@@ -56,7 +56,7 @@ export interface Candidate extends Held {
 export interface Place {
   /** Such as `/lines/sku=pen/qty`; "" for the whole value. No two open paths of a merge have the same. */
   readonly path: string;
-  readonly steps: readonly Step[];
+  readonly steps: readonly PathStep[];
   /** Set if this is about the order of the list at `steps`. Values are then lists of the elements' identities. */
   readonly order?: { readonly by: string };
 }
@@ -112,7 +112,7 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 64). */
   readonly receipt?: Uint8Array | undefined;
   /** Under the rule `attributes`: whether the write has added to the number, or edited the list, at these steps, instead of setting it. */
-  readonly isIncremented?: ((steps: readonly Step[]) => boolean) | undefined;
+  readonly isIncremented?: ((steps: readonly PathStep[]) => boolean) | undefined;
   /** The writer has not read what it replaces. So it sets its counters, instead of adding to them. */
   readonly isBlind?: boolean | undefined;
   /**

@@ -10,7 +10,7 @@ import { childOf, FANOUT, LEVEL_MAX, partitionsUnder, ROOT, topLevel, type Prefi
 import { NO_DIGEST } from "./sum.js";
 
 /** Asks the other side about a node that differs: for the sums of its children, or for the keys below it. */
-export interface Question extends Prefix {
+export interface TreeQuery extends Prefix {
   readonly keys: boolean;
 }
 
@@ -46,7 +46,7 @@ const ITEMS_LISTED_MAX = 2_048;
 
 export class Descent {
   readonly #waiting: Prefix[] = [ROOT];
-  #asked: readonly Question[] = [];
+  #asked: readonly TreeQuery[] = [];
   /** Part of the tree was skipped, because the hash tree of a partition was discarded during the exchange. */
   isIncomplete = false;
 
@@ -56,8 +56,8 @@ export class Descent {
   ) {}
 
   /** The next questions; empty when the descent is complete. */
-  next(): readonly Question[] {
-    const questions: Question[] = [];
+  next(): readonly TreeQuery[] {
+    const questions: TreeQuery[] = [];
     while (questions.length < QUESTIONS_AT_ONCE) {
       const prefix = this.#waiting.pop();
       if (prefix === undefined) break;
@@ -107,7 +107,7 @@ export class Descent {
 export function answerTo(
   forest: Forest,
   partitions: PartitionSet,
-  question: Question,
+  question: TreeQuery,
 ): NodeAnswer | "list" | undefined {
   if (!hasTrees(forest, partitions, question)) return undefined;
   const tree = treeAt(forest, question);

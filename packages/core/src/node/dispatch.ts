@@ -18,13 +18,13 @@ import { unpackAlias } from "../wire/release-0.2/alias-messages.js";
 import { ClientGate } from "./access/client-gate.js";
 import type { Admission } from "./admin/admission.js";
 import type { BucketAdmin } from "./admin/bucket-admin.js";
-import type { DoorReports } from "./admin/api-reports.js";
+import type { ApiReports } from "./admin/api-reports.js";
 import type { RepairAdmin } from "./admin/repair-admin.js";
 import type { RiskReport } from "./admin/risk-report.js";
 import { emptyRingTable, ringTable } from "./admin/views.js";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.js";
 import type { NodeApi } from "./api/api.js";
-import type { Door } from "./api/request.js";
+import type { RequestSource } from "./api/request.js";
 import type { Cuts } from "./backups/cuts.js";
 import type { Boot } from "./boot/boot.js";
 import type { Witness } from "./boot/witness.js";
@@ -98,7 +98,7 @@ export interface DispatcherOptions {
   readonly antiEntropy: AntiEntropy;
   readonly rebalancing: Rebalancing;
   readonly riskReport: RiskReport;
-  readonly doorReports: DoorReports;
+  readonly apiReports: ApiReports;
   readonly admission: Admission;
   readonly repairAdmin: RepairAdmin;
   readonly bucketAdmin: BucketAdmin;
@@ -239,7 +239,7 @@ export class Dispatcher {
       case "risk":
         return this.#options.riskReport.own(answer);
       case "report":
-        return answer(this.#options.doorReports.own(message.topic));
+        return answer(this.#options.apiReports.own(message.topic));
       case "facts-kept":
         return this.#options.bucketAdmin.handle(message, answer);
       case "reap":
@@ -255,14 +255,17 @@ export class Dispatcher {
       case "run-function":
         return this.#runFunction(message, link, deadlineMs, answer);
       case "transact":
-        return api.transact(message, { door: doorOf(link), timeoutMs: deadlineMs }, (outcome) =>
+        return api.transact(message, { via: sourceOf(link), timeoutMs: deadlineMs }, (outcome) =>
           answer(messageOf(outcome)),
         );
       case "client-range":
       case "client-entries":
       case "client-find":
-        return serveItems(api, message, { door: doorOf(link), timeoutMs: deadlineMs, hangup: link.hangup }, (outcome) =>
-          answer(messageOf(outcome)),
+        return serveItems(
+          api,
+          message,
+          { via: sourceOf(link), timeoutMs: deadlineMs, hangup: link.hangup },
+          (outcome) => answer(messageOf(outcome)),
         );
       case "changes":
         return this.#options.changes.handle(message, answer);
@@ -320,16 +323,16 @@ export class Dispatcher {
   #command(command: GetCommand | PutCommand, link: Link, deadlineMs: number, answer: Answer): void {
     const { environment, api, fence, buckets } = this.#options;
     const { hello: from, hangup } = link;
-    const door = from.role === "member" ? "member" : doorOf(link);
+    const via = from.role === "member" ? "member" : sourceOf(link);
     // A client does not know whether a bucket is ordered. There, a key alone means the empty sort key.
-    const isOrdered = door !== "member" && command.id.includes(SLASH) && buckets.configOf(command.id).ordered === true;
+    const isOrdered = via !== "member" && command.id.includes(SLASH) && buckets.configOf(command.id).ordered === true;
     const problem = commandProblem(environment.primitives, command, isOrdered);
     // A member has checked the command before it forwarded it.
-    if (problem !== undefined && door === "member") throw invalid(command, problem);
+    if (problem !== undefined && via === "member") throw invalid(command, problem);
     if (problem !== undefined) return answer(messageOf(fail("bad-parameter", problem)));
     if (isOrdered && !isItem(command.id)) command = { ...command, id: firstItemOf(environment.primitives, command.id) };
     const request = api.request(command.id, {
-      door,
+      via,
       timeoutMs: deadlineMs,
       explain: command.explain === true,
       caller: from.name,
@@ -337,21 +340,21 @@ export class Dispatcher {
     });
     const reply = (outcome: Outcome<Message>): void => {
       // The member may have missed a change of the owners.
-      const isAstray = !outcome.ok && outcome.failure.code === "not-owner" && door === "member";
+      const isAstray = !outcome.ok && outcome.failure.code === "not-owner" && via === "member";
       answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
     };
     if (command.kind === "get") api.get(request, command, reply);
     else
       api.put(
         request,
-        door !== "member" ? withFirstRecord(command, buckets, environment.primitives.text) : command,
+        via !== "member" ? withFirstRecord(command, buckets, environment.primitives.text) : command,
         reply,
       );
   }
 
   #runFunction(message: MessageOf<"run-function">, { hello }: Link, timeoutMs: number, answer: Answer): void {
     const { api, fence, functions } = this.#options;
-    const request = api.request(message.id, { door: "member", timeoutMs, caller: hello.name });
+    const request = api.request(message.id, { via: "member", timeoutMs, caller: hello.name });
     functions.serve(request, message, (outcome) => {
       const isAstray = !outcome.ok && outcome.failure.code === "not-owner";
       answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
@@ -374,7 +377,7 @@ export class Dispatcher {
   }
 }
 
-function doorOf({ isWebSocket }: Link): Door {
+function sourceOf({ isWebSocket }: Link): RequestSource {
   return isWebSocket === true ? "websocket" : "client";
 }
 

@@ -1,5 +1,5 @@
 /**
- * A node's entry points: it takes requests from the doors and messages from the network, and gives each to the part that handles it. Clock, network and disk
+ * A node's entry points: it takes requests from the APIs and messages from the network, and gives each to the part that handles it. Clock, network and disk
  * are ports, so that the same node runs on Node.js and in the simulator (decision 2). lifecycle.ts starts and stops it.
  */
 import type { MayList } from "../access/rights.js";
@@ -21,7 +21,7 @@ import { operationTag } from "../wire/operation-tag.js";
 import type { RefusalKind } from "../wire/refusal.js";
 import { WriteNames } from "./access/write-names.js";
 import { composeAdmin, type AdminParts } from "./admin/compose.js";
-import type { DoorReports } from "./admin/api-reports.js";
+import type { ApiReports } from "./admin/api-reports.js";
 import { indexReport } from "./admin/index-report.js";
 import { jobsReport } from "./admin/jobs-report.js";
 import { nodeStats } from "./admin/node-stats.js";
@@ -59,7 +59,7 @@ import type { Transactions } from "./transactions/transactions.js";
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly self: string;
   readonly attempts: Attempts;
-  readonly doorReports: DoorReports;
+  readonly apiReports: ApiReports;
   readonly valueHistory: MembersHistory;
   readonly names: WriteNames;
   readonly ranges: RangeReads;
@@ -108,10 +108,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       lister: this.#rangeParts.lister,
     });
     this.tableBuckets = this.#admin.tableBuckets;
-    this.doorReports = this.#admin.doorReports;
+    this.apiReports = this.#admin.apiReports;
     this.valueHistory = this.#admin.valueHistory;
     parts.tombstones.bucketSweeper.deleteVersions = (command, done) =>
-      this.put(this.request(command.id, { door: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
+      this.put(this.request(command.id, { via: "node", timeoutMs: limits.requestTimeoutMs }), command, done);
     const served = { ...requests, ...this.#rangeParts, ...this.#admin, functions };
     this.#linking = composeLinks(parts, {
       node: this,
@@ -237,7 +237,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.placements.isSyncing(partition);
   }
 
-  // ── Requests from the doors (NodeApi) ──
+  // ── Requests from the APIs (NodeApi) ──
 
   get watches(): api.NodeApi["watches"] {
     return this.#watch.watches;
@@ -293,7 +293,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       membership,
       configuredIndexes,
       indexes: this.indexes,
-      doorReports: this.doorReports,
+      apiReports: this.apiReports,
     };
     this.#intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
       this.#admin.requests.run(indexReport(options, bucket, leftMs), answer),

@@ -14,7 +14,7 @@ import { compareIn, contains, firstCut, isBeforeCut, type Span } from "./span.js
 const holdings = ["value", "tombstone", "doubt"] as const;
 export type Holding = (typeof holdings)[number];
 
-export interface Entry {
+export interface PageEntry {
   readonly position: Uint8Array;
   readonly holding: Holding;
   readonly digest: bigint;
@@ -32,7 +32,7 @@ export interface PackedPage {
 
 export interface OwnerPage {
   readonly packed: PackedPage;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly PageEntry[];
 }
 
 const NOTHING = new Uint8Array();
@@ -70,7 +70,7 @@ export class PagePacker {
 export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerPage {
   const same = packed.states.length === 0 && others.find((other) => equalBytes(other.packed.entries, packed.entries));
   if (same) return { packed, entries: same.entries };
-  const entries: Entry[] = [];
+  const entries: PageEntry[] = [];
   const [reader, states] = [new Reader(noText, packed.entries), new Reader(noText, packed.states)];
   while (reader.remaining > 0) {
     const position = reader.blob();
@@ -89,7 +89,7 @@ export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): bo
   if (first === undefined || last === undefined) return true;
   if (!contains(span, first) || !contains(span, last) || !isBeforeCut(span, last, cut)) return false;
   return entries.every(
-    ({ position }, at) => at === 0 || compareIn(span, (entries[at - 1] as Entry).position, position) < 0,
+    ({ position }, at) => at === 0 || compareIn(span, (entries[at - 1] as PageEntry).position, position) < 0,
   );
 }
 
@@ -103,7 +103,7 @@ export interface MergeRules {
 
 export interface Merged {
   /** The items that may have a value. Those on which the owners differ are in doubt. */
-  readonly candidates: readonly Entry[];
+  readonly candidates: readonly PageEntry[];
   readonly cut: Uint8Array | undefined;
 }
 
@@ -121,10 +121,10 @@ export function mergePages(span: Span, pages: readonly OwnerPage[], rules: Merge
         isBeforeCut(span, position, cut) && (!rules.ignoresTombstones || holding !== "tombstone"),
     )
     .sort((a, b) => compareIn(span, a.position, b.position));
-  const candidates: Entry[] = [];
+  const candidates: PageEntry[] = [];
   for (let at = 0, end = 1; at < all.length; at = end++) {
-    const first = all[at] as Entry;
-    while (end < all.length && equalBytes((all[end] as Entry).position, first.position)) end++;
+    const first = all[at] as PageEntry;
+    while (end < all.length && equalBytes((all[end] as PageEntry).position, first.position)) end++;
     const said = all.slice(at, end);
     const isAgreed =
       (said.length === pages.length || rules.ignoresTombstones === true) &&

@@ -6,25 +6,25 @@ import type { ReceiptKind } from "../wire/receipt-messages.js";
 export const ID_BYTES: Readonly<Record<ReceiptKind, number>> = { dot: 16, ballot: 8, answer: 8 };
 const HASH_BYTES = 8;
 
-export interface Entry {
+export interface JournalEntry {
   readonly keyHash: bigint;
   readonly receipt: Uint8Array;
 }
 
-export function writeEntry(writer: Writer, { keyHash, receipt }: Entry): void {
+export function writeEntry(writer: Writer, { keyHash, receipt }: JournalEntry): void {
   writer.u64(keyHash);
   writer.blob(receipt);
 }
 
-export function sizeOfEntries(entries: readonly Entry[]): number {
+export function sizeOfEntries(entries: readonly JournalEntry[]): number {
   let bytes = 0;
   for (const { receipt } of entries) bytes += HASH_BYTES + uvarintBytes(receipt.length) + receipt.length;
   return bytes;
 }
 
 /** @throws MalformedError */
-export function entriesIn(kind: ReceiptKind, bytes: Uint8Array): Entry[] {
-  const entries: Entry[] = [];
+export function entriesIn(kind: ReceiptKind, bytes: Uint8Array): JournalEntry[] {
+  const entries: JournalEntry[] = [];
   walk(kind, bytes, (at, from, end) => entries.push({ keyHash: u64At(bytes, at), receipt: bytes.subarray(from, end) }));
   return entries;
 }

@@ -2,7 +2,7 @@
 import { equalBytes } from "../base/bytes.js";
 import { inSeries, together } from "../base/repeat.js";
 import type { Aged, Excerpt, ExcerptPage } from "../wire/receipt-messages.js";
-import { entriesIn, type Entry } from "./entries.js";
+import { entriesIn, type JournalEntry } from "./entries.js";
 import type { Journal } from "./journal.js";
 import type { MadeBy } from "./pages.js";
 import { ONLY_INDEXED } from "./volume.js";
@@ -67,15 +67,15 @@ export function addExcerpt(
   journal: Journal,
   partition: number,
   { pages, horizons }: Pick<Excerpt, "pages" | "horizons">,
-  done: (dots: readonly Entry[] | undefined) => void,
+  done: (dots: readonly JournalEntry[] | undefined) => void,
 ): void {
   const { storage } = journal.records;
-  const dots: Entry[] = [];
+  const dots: JournalEntry[] = [];
   let hasFailed = false;
   const addPage = (page: ExcerptPage, nextPage: () => void): void => {
     const volume = journal[page.of];
-    const news: Entry[] = [];
-    const lookUp = (entry: Entry, next: () => void): void =>
+    const news: JournalEntry[] = [];
+    const lookUp = (entry: JournalEntry, next: () => void): void =>
       volume.find(
         { partition, hash: entry.keyHash },
         entry.receipt,

@@ -5,7 +5,7 @@ import type { Primitives } from "../base/primitives.js";
 import { HASH_MAX, type RecordWrite, type Storage, type StoredRecord } from "../ports/storage.js";
 import { readOneOf, writeOneOf } from "../wire/codec-parts.js";
 import { receiptKinds, type ReceiptKind } from "../wire/receipt-messages.js";
-import { writeEntry, type Entry } from "./entries.js";
+import { writeEntry, type JournalEntry } from "./entries.js";
 
 /** A `slot` has the receipts of one batch until a `page` takes them over. A `horizon` has only a time. An `archived` page is the result of a merge. */
 const forms = ["slot", "page", "horizon", "archived"] as const;
@@ -52,7 +52,14 @@ export class JournalRecords {
   }
 
   /** Deletes leave receipts too, so these may use the reserve of a full disk. */
-  write({ number, form, kind, partition, atMs, entries }: JournalRecord<Uint8Array | readonly Entry[]>): RecordWrite {
+  write({
+    number,
+    form,
+    kind,
+    partition,
+    atMs,
+    entries,
+  }: JournalRecord<Uint8Array | readonly JournalEntry[]>): RecordWrite {
     const hash = hashOf(number);
     const writer = this.#writer;
     writer.reset();

@@ -9,7 +9,7 @@ import { together } from "../base/repeat.js";
 import type { Clock } from "../ports/clock.js";
 import { receiptKinds, type ReceiptKind } from "../wire/receipt-messages.js";
 import { Archive } from "./archive.js";
-import { fingerprintOf, fingerprintsIn, receiptsIn, sizeOfEntries, type Entry } from "./entries.js";
+import { fingerprintOf, fingerprintsIn, receiptsIn, sizeOfEntries, type JournalEntry } from "./entries.js";
 import type { JournalRecord, JournalRecords } from "./journal-records.js";
 import { Addition, OpenPage, type Chunk } from "./open-page.js";
 import { Page, Pages, type MadeBy, type PageBudget } from "./pages.js";
@@ -169,7 +169,7 @@ export class Volume {
   }
 
   /** `made`: for receipts that another member has kept until now. */
-  add(partition: number, added: readonly Entry[], made: MadeBy = this.#now()): Addition {
+  add(partition: number, added: readonly JournalEntry[], made: MadeBy = this.#now()): Addition {
     const { kind, records, pageBytes } = this.#options;
     const { atMs, madeByMs } = made;
     const bytes = sizeOfEntries(added);

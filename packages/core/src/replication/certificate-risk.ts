@@ -1,5 +1,5 @@
 /**
- * The members' certificates in the risk report. They travel as reports of the doors, which members of earlier releases
+ * The members' certificates in the risk report. They travel as reports of the APIs, which members of earlier releases
  * answer with an empty text.
  */
 import { durationText } from "../base/duration-text.js";

@@ -1,6 +1,6 @@
 /** Guesses what the parts of a document mean to people: what an element is called, and which fields are timestamps. */
 import { isJsonNumber, isJsonObject, type Json } from "../merging/values/json.js";
-import { pointerOf, type Step } from "../merging/values/paths.js";
+import { pointerOf, type PathStep } from "../merging/values/paths.js";
 import type { OpenPath } from "../merging/types.js";
 
 const NAMING_FIELDS = ["title", "name", "text"];
@@ -10,13 +10,13 @@ const GENERATED = /^(\d+|(?=(\D*\d){3})[\w-]{16,64})$/;
 const TIME_NAME = /[a-z]At$|(^|[_-])(at|ts)$|([uU]pdated|[mM]odified|[sS]een|[tT]imestamp|mtime)(_on|On)?$/;
 const ISO_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d/;
 
-function isElement(step: Step): boolean {
+function isElement(step: PathStep): boolean {
   return typeof step !== "string" || (step.length <= 64 && GENERATED.test(step));
 }
 
 /** The labels of a group's children. Equal ones get a number. `values`: the result's first. */
 export function labelsOf(
-  children: readonly { readonly step: Step; readonly values: readonly (Json | undefined)[] }[],
+  children: readonly { readonly step: PathStep; readonly values: readonly (Json | undefined)[] }[],
 ): (string | undefined)[] {
   const used = new Map<string, number>();
   return children.map(({ step, values }) => {

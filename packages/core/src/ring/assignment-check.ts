@@ -4,7 +4,7 @@
  */
 import { limits } from "../base/limits.js";
 import { memberProblem } from "../base/names.js";
-import type { Assignment, PartitionAssignment } from "./assignment.js";
+import { STABLE, type Assignment, type PartitionAssignment } from "./assignment.js";
 
 /** Returns what is wrong with an assignment by itself, without comparing it with the known one; undefined if it is valid. */
 export function assignmentProblem(
@@ -16,7 +16,7 @@ export function assignmentProblem(
   if (epoch > limits.assignmentEpochMax) return `an assignment of epoch ${epoch}`;
   // A member that knows none yet says so.
   if (epoch === 0) return from.length + to.length === 0 ? undefined : "owners of epoch 0";
-  if (phase === 3 && from.length > 0) return "old owners of a partition that is not changing";
+  if (phase === STABLE && from.length > 0) return "old owners of a partition that is not changing";
   return ownersProblem(from) ?? ownersProblem(to);
 }
 

@@ -3,7 +3,16 @@
  * I310). It derives the next assignment from the current one, the target owners, and what the participants have
  * answered. It is pure: node/rebalancing/assignment-driver.ts sends and stores.
  */
-import { isSameList, participantsOf, readersOf, type Assignment, type IsMember } from "./assignment.js";
+import {
+  COPYING,
+  STABLE,
+  SWITCHING,
+  isSameList,
+  participantsOf,
+  readersOf,
+  type Assignment,
+  type IsMember,
+} from "./assignment.js";
 
 export interface MembersView {
   /** All members that were not removed, those that are down included. */
@@ -19,7 +28,7 @@ export interface ChangeView extends MembersView {
   readonly target: readonly string[];
   /** The member has the current assignment on its disk, and the same membership log as the author. */
   readonly hasSeen: (name: string) => boolean;
-  /** The member has merged the partition from each of its `sourcesOf`, starting after all deciders had seen phase 1. */
+  /** The member has merged the partition from each of its `sourcesOf`, starting after all deciders had seen `COPYING`. */
   readonly hasConfirmed: (name: string) => boolean;
   /** A next assignment that was proposed already: the one that the author has, else one that a decider has reported. */
   readonly proposal: Assignment | undefined;
@@ -27,7 +36,7 @@ export interface ChangeView extends MembersView {
   readonly hasAccepted: (name: string) => boolean;
 }
 
-export type Step =
+export type AssignmentStep =
   /** The target owners are in force, and they know it. */
   | { readonly kind: "none" }
   /** Waiting: these members have not stored the current assignment yet. */
@@ -53,11 +62,11 @@ export function decidersOf(current: Assignment, { members, isMember, needsAll }:
  * It is in force only after every decider has stored it as a proposal. So if its author is removed, the successor finds
  * it and proposes the same, and never writes another one with that epoch.
  */
-export function stepAfter(current: Assignment, view: ChangeView): Step {
+export function stepAfter(current: Assignment, view: ChangeView): AssignmentStep {
   const { proposal, target } = view;
   const deciders = decidersOf(current, view);
   // A change begins only when its new owners answer: with one that is down, it would stay open.
-  const asked = current.phase === 3 && proposal === undefined ? [...new Set([...deciders, ...target])] : deciders;
+  const asked = current.phase === STABLE && proposal === undefined ? [...new Set([...deciders, ...target])] : deciders;
   const unseen = asked.filter((name) => !view.hasSeen(name));
   if (unseen.length > 0) return { kind: "unseen", by: unseen };
   if (proposal !== undefined) {
@@ -68,7 +77,7 @@ export function stepAfter(current: Assignment, view: ChangeView): Step {
   if (next === undefined) return { kind: "none" };
   const mustConfirm = (name: string): boolean =>
     view.isMember(name) && sourcesOf(current, name, view.isMember).length > 0 && !view.hasConfirmed(name);
-  const unconfirmed = next.phase === 2 ? current.to.filter(mustConfirm) : [];
+  const unconfirmed = next.phase === SWITCHING ? current.to.filter(mustConfirm) : [];
   return unconfirmed.length > 0 ? { kind: "unconfirmed", by: unconfirmed } : { kind: "unaccepted", by: deciders, next };
 }
 
@@ -87,20 +96,22 @@ export function successorOf(
   const { from, to } = current;
   const epoch = current.epoch + 1;
   switch (current.phase) {
-    case 1: {
+    case COPYING: {
       const hasLostNewOwner = to.some((name) => !isMember(name) && !from.includes(name));
       const isInVain = hasLostNewOwner || !to.some(isMember) || isSameSet(from, target);
-      return isInVain && from.some(isMember) ? { epoch, from: [], to: from, phase: 3 } : { epoch, from, to, phase: 2 };
+      return isInVain && from.some(isMember)
+        ? { epoch, from: [], to: from, phase: STABLE }
+        : { epoch, from, to, phase: SWITCHING };
     }
-    case 2:
-      // All new owners were removed. Go back to reading the old ones: they took every write of phase 2.
-      if (!to.some(isMember) && from.some(isMember)) return { epoch, from, to, phase: 1 };
-      return { epoch, from: [], to, phase: 3 };
-    case 3:
+    case SWITCHING:
+      // All new owners were removed. Go back to reading the old ones: they took every write of this phase.
+      if (!to.some(isMember) && from.some(isMember)) return { epoch, from, to, phase: COPYING };
+      return { epoch, from: [], to, phase: STABLE };
+    case STABLE:
       if (isSameList(to, target)) return undefined;
       // No data has to move: only the order of the owners changes, or no owner is left to copy from.
-      if (isSameSet(to, target) || !to.some(isMember)) return { epoch, from: [], to: target, phase: 3 };
-      return { epoch, from: to, to: target, phase: 1 };
+      if (isSameSet(to, target) || !to.some(isMember)) return { epoch, from: [], to: target, phase: STABLE };
+      return { epoch, from: to, to: target, phase: COPYING };
   }
 }
 

@@ -1,19 +1,20 @@
 /** Who holds a partition now, and how that changes in three phases while requests go on (decision 18; cf. Dynamo §4.9). */
 import { compareTexts } from "./membership-log.js";
 
-/**
- * - 1: write to the old and the new owners, with W replies from each set; read from the old owners.
- * - 2: the same writes; read from the new owners.
- * - 3: read from and write to the new owners only.
- *
- * Quorums of adjacent phases overlap, so participants may be one phase apart.
- */
-export type AssignmentPhase = 1 | 2 | 3;
+/** The first phase: write to the old and the new owners, with W replies from each set; read from the old owners. */
+export const COPYING = 1;
+/** The second phase: the same writes; read from the new owners. */
+export const SWITCHING = 2;
+/** The third phase, and the time between changes: read from and write to the new owners only. */
+export const STABLE = 3;
+
+/** Quorums of adjacent phases overlap, so participants may be one phase apart. */
+export type AssignmentPhase = typeof COPYING | typeof SWITCHING | typeof STABLE;
 
 /**
  * The owners of a partition that reads and writes use. The ring (the fold of the membership log) says only which owners
  * it *should* have, its target. An assignment is stored durably and gossiped. One member (`authorOf`) writes its
- * successor. Between changes `phase` is 3, `to` holds the owners, and `from` is empty.
+ * successor. Between changes `phase` is `STABLE`, `to` holds the owners, and `from` is empty.
  */
 export interface Assignment {
   /** Grows by one with each change of owners or phase. A partition has one assignment for each epoch (I310). */
@@ -35,13 +36,13 @@ export interface AssignmentEpoch {
 }
 
 /** This node has not learned the partition's assignment yet. Any other assignment is newer. */
-export const UNKNOWN_ASSIGNMENT: Assignment = { epoch: 0, from: [], to: [], phase: 3 };
+export const UNKNOWN_ASSIGNMENT: Assignment = { epoch: 0, from: [], to: [], phase: STABLE };
 
 /** Whether a member was named in the membership log and not removed. */
 export type IsMember = (name: string) => boolean;
 
 export function isOpen(assignment: Assignment): boolean {
-  return assignment.phase !== 3;
+  return assignment.phase !== STABLE;
 }
 
 /**
@@ -79,7 +80,7 @@ export function participantsOf({ from, to }: Assignment, isMember: IsMember): re
 
 /** The owners that a read asks. Removed members are left out. */
 export function readersOf(assignment: Assignment, isMember: IsMember): readonly string[] {
-  return (assignment.phase === 1 ? assignment.from : assignment.to).filter(isMember);
+  return (assignment.phase === COPYING ? assignment.from : assignment.to).filter(isMember);
 }
 
 /**
@@ -87,6 +88,6 @@ export function readersOf(assignment: Assignment, isMember: IsMember): readonly 
  * changes owners.
  */
 export function writersOf(assignment: Assignment, isMember: IsMember): readonly (readonly string[])[] {
-  const sets = assignment.phase === 3 ? [assignment.to] : [assignment.from, assignment.to];
+  const sets = assignment.phase === STABLE ? [assignment.to] : [assignment.from, assignment.to];
   return sets.map((set) => set.filter(isMember)).filter((set) => set.length > 0);
 }

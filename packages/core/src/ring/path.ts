@@ -4,7 +4,7 @@
  */
 
 /** In `partition`, `giver` hands its replica (or its first position) to `taker`. */
-export interface Step {
+export interface ReplicaMove {
   readonly giver: number;
   readonly taker: number;
   readonly partition: number;
@@ -15,7 +15,7 @@ const UNREACHED = 0x7fff_ffff;
 /** One search over the members. The graph is not stored: the search calls `offerSteps` for each member that it visits. */
 export class PathSearch {
   readonly #distance: Int32Array;
-  readonly #reachedBy: (Step | undefined)[];
+  readonly #reachedBy: (ReplicaMove | undefined)[];
   #now: number[] = [];
   #next: number[] = [];
   #depth = 0;
@@ -41,7 +41,7 @@ export class PathSearch {
     sources: readonly number[],
     isSink: (member: number) => boolean,
     offerSteps: (giver: number) => void,
-  ): readonly Step[] | undefined {
+  ): readonly ReplicaMove[] | undefined {
     this.#isSink = isSink;
     for (const source of sources) this.#distance[source] = 0;
     this.unreached -= sources.length;
@@ -72,7 +72,7 @@ export class PathSearch {
   }
 
   /** Offers a step from the member that the search is visiting. */
-  offer(step: Step, cost: 0 | 1): void {
+  offer(step: ReplicaMove, cost: 0 | 1): void {
     // A path may use a partition once: each step was checked against its present owners, and two steps together might
     // break the spread over zones.
     if (!this.wants(step.taker, cost) || this.#uses(step.giver, step.partition)) return;
@@ -89,8 +89,8 @@ export class PathSearch {
     return step !== undefined;
   }
 
-  #pathTo(member: number): readonly Step[] {
-    const path: Step[] = [];
+  #pathTo(member: number): readonly ReplicaMove[] {
+    const path: ReplicaMove[] = [];
     for (let step = this.#reachedBy[member]; step !== undefined; step = this.#reachedBy[step.giver]) path.push(step);
     return path.reverse();
   }

@@ -44,7 +44,7 @@ const pageMessages = declared({
 });
 export type ClientEntries = ValueOf<(typeof pageMessages)["client-entries"]>;
 
-interface Entry {
+interface ListedValue {
   readonly key: string;
   readonly sort: string | undefined;
   readonly got: Got;
@@ -52,7 +52,7 @@ interface Entry {
 
 export interface ClientEntriesSaid {
   readonly kind: "client-entries-said";
-  readonly entries: readonly Entry[];
+  readonly entries: readonly ListedValue[];
   /** The cursor of the next page; empty if this was the last one. */
   readonly cursor: string;
 }
@@ -75,7 +75,7 @@ export interface ClientFind {
 export interface ClientFindSaid {
   readonly kind: "client-find-said";
   /** With an item's cursor, the search continues behind it. */
-  readonly items: readonly (Entry & { readonly cursor: string })[];
+  readonly items: readonly (ListedValue & { readonly cursor: string })[];
   /** The cursor of the next page; empty if this was the last one. */
   readonly cursor: string;
 }
@@ -155,14 +155,14 @@ export interface CandidatesSaid {
   readonly witness?: { readonly epoch: number; readonly sum: bigint | undefined } | undefined;
 }
 
-function writeEntry(writer: Writer, { key, sort, got }: Entry): void {
+function writeEntry(writer: Writer, { key, sort, got }: ListedValue): void {
   writer.string(key);
   writeFlags(writer, sort !== undefined);
   if (sort !== undefined) writer.string(sort);
   getMessages.got.write(writer, got);
 }
 
-function readEntry(reader: Reader): Entry {
+function readEntry(reader: Reader): ListedValue {
   return {
     key: reader.string(),
     sort: readFlags(reader, 1)(0) ? reader.string() : undefined,

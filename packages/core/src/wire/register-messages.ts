@@ -88,7 +88,7 @@ export interface Propose {
  * What has become of the operation. `seen` is a register without receipts, or empty.
  * - `done`, `refused`, `blocked`, `shown`: see consensus/operation.ts.
  * - `elsewhere`: nothing, because another member proposes.
- * - `setback`, `outranked`: no state with it is known to be chosen. The failure's effect tells whether one was proposed.
+ * - `failed attempt`, `outranked`: no state with it is known to be chosen. The failure's effect tells whether one was proposed.
  */
 export type Ending =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Uint8Array }

@@ -1,4 +1,4 @@
-/** Messages by which a member collects the others' parts of a report: on risks, or on what their doors know. */
+/** Messages by which a member collects the others' parts of a report: on risks, or on what their APIs know. */
 import { faultKinds } from "../base/failure.js";
 import { withSort, writeSort } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
@@ -70,9 +70,9 @@ export const reportMessages = declared({
       valid.each([...filling, ...emptied], (partition) => valid.partition(partition)) ??
       valid.each(strays, ({ bucket }) => valid.bucket(bucket)),
   }),
-  /** Asks for what a member's doors know about a topic, such as their clients' requests. */
+  /** Asks for what a member's APIs know about a topic, such as their clients' requests. */
   report: request({ number: 78, size: "small", carries: "no-state", ...fields({ topic: string }) }),
-  /** `json`: empty if the member's doors make no such report. */
+  /** `json`: empty if the member's APIs make no such report. */
   "report-said": reply({ number: 79, size: "any", ...fields({ json: string }) }),
 });
 

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedError, Reader, Writer } from "../../src/base/bytes.js";
 import { decodeGossip, decodeOrigin, encodeOrigin } from "../../src/gossip/codec.js";
-import type { Delta, Digest, Entry, GossipMessage, OriginSnapshot } from "../../src/gossip/messages.js";
+import type { Delta, Digest, GossipEntry, GossipMessage, OriginSnapshot } from "../../src/gossip/messages.js";
 import { INSTANCE_MAX } from "../../src/gossip/messages.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
@@ -18,7 +18,7 @@ const counter = fc.oneof(
 );
 const digest: fc.Arbitrary<Digest> = fc.record({ instance, boot: counter, heartbeat: counter, version: counter });
 const key = fc.stringMatching(/^[\x21-\x7e]{1,60}$/);
-const entriesAfter = (after: number): fc.Arbitrary<Entry[]> =>
+const entriesAfter = (after: number): fc.Arbitrary<GossipEntry[]> =>
   fc
     .uniqueArray(fc.record({ key, value: fc.uint8Array({ maxLength: 80 }), step: fc.integer({ min: 1, max: 500 }) }), {
       maxLength: 6,
@@ -101,8 +101,8 @@ describe("the encoding of gossip", () => {
   });
 
   test("an unknown format, a repeated key, a version that does not rise, and an origin without a boot are refused", () => {
-    const entry = (name: string, version: number): Entry => ({ key: name, value: Uint8Array.of(1), version });
-    const ack2 = (boot: number, ...entries: Entry[]): Uint8Array =>
+    const entry = (name: string, version: number): GossipEntry => ({ key: name, value: Uint8Array.of(1), version });
+    const ack2 = (boot: number, ...entries: GossipEntry[]): Uint8Array =>
       encoded({ kind: "ack2", deltas: [{ instance: 1, boot, heartbeat: 0, base: 0, after: 0, entries }] });
     expect(() => decoded(Uint8Array.of(2, 3, 0))).toThrow(MalformedError);
     expect(() => decoded(ack2(1, entry("a", 1), entry("a", 2)))).toThrow(MalformedError);
@@ -115,7 +115,7 @@ describe("the encoding of gossip", () => {
   });
 
   test("a snapshot is decoded as it was encoded, inherited entries included", () => {
-    const snapshot = (inherited: readonly Entry[], own: readonly Entry[]): OriginSnapshot => {
+    const snapshot = (inherited: readonly GossipEntry[], own: readonly GossipEntry[]): OriginSnapshot => {
       const entries = [...inherited.map((one) => ({ ...one, key: `old/${one.key}`, version: 0 })), ...own];
       return { instance: 5, boot: 2, heartbeat: 7, base: 9, version: own.at(-1)?.version ?? 0, entries };
     };

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { decodeRecord } from "../../src/merging/record/codec.js";
 import type { Marks } from "../../src/merging/record/marks.js";
 import type { Run } from "../../src/merging/record/provenance.js";
-import type { ChangeNode, Earlier, Entry } from "../../src/merging/record/record.js";
+import type { ChangeNode, Earlier, PathEntry } from "../../src/merging/record/record.js";
 import { formatDot, type Dot } from "../../src/versions/actor.js";
 import type { Sibling } from "../../src/versions/sibling.js";
 import { meet, sites, type Site } from "./sites.js";
@@ -42,7 +42,7 @@ class Printer {
     ].join("\n");
   }
 
-  #entry({ marks, earlier, tally, provenance }: Entry): string[] {
+  #entry({ marks, earlier, tally, provenance }: PathEntry): string[] {
     const totals = (tally?.totals ?? []).map(({ dot, sum }) => `${this.#marks([dot])}: ${JSON.stringify(sum)}`);
     // The last run stands for the end of the list.
     const items = (provenance?.runs ?? []).slice(0, -1).flatMap((run) => this.#items(run));

@@ -6,7 +6,7 @@ import { OWN, OWN_STAMP } from "../../src/merging/record/marks.js";
 import { GONE_MAX, originOf, type Run } from "../../src/merging/record/provenance.js";
 import { NO_RECEIPTS } from "../../src/merging/record/receipts.js";
 import { ABSENT, boundOf, leafOf } from "../../src/merging/record/record.js";
-import type { ChangeNode, Earlier, Entry, Tally, Total } from "../../src/merging/record/record.js";
+import type { ChangeNode, Earlier, PathEntry, Tally, Total } from "../../src/merging/record/record.js";
 import type { Dot } from "../../src/versions/actor.js";
 import { hashing } from "./support.js";
 
@@ -15,15 +15,15 @@ const [a, b] = [dotOf(1), dotOf(2)];
 const total = (dot: Dot): Total => ({ dot, from: 1, sum: 1, stamp: 0, receipts: NO_RECEIPTS });
 const absent: Earlier = { since: [a, b], kept: ABSENT, at: undefined };
 
-const tally = (fields: Partial<Tally>): Partial<Entry> => ({ tally: { base: [], totals: [], ...fields } });
+const tally = (fields: Partial<Tally>): Partial<PathEntry> => ({ tally: { base: [], totals: [], ...fields } });
 
-function items(fields: Partial<Run>, gone: number[] = []): Partial<Entry> {
+function items(fields: Partial<Run>, gone: number[] = []): Partial<PathEntry> {
   const runs = [{ ...originOf([a, b], 0), count: 1, ...fields }];
   return { provenance: { revision: 2, since: [], isExact: true, lineEnds: [], reordered: [], gone, runs } };
 }
 
 /** Encodes a record in which a member's entry has these fields. */
-function write(fields: Partial<Entry>): void {
+function write(fields: Partial<PathEntry>): void {
   const entry = boundOf([a, b], [], 0);
   const root: ChangeNode = { entry, shape: "{}", children: new Map([["x", leafOf({ ...entry, ...fields })]]) };
   fitted(root, { read: [], newest: 0, valueBytes: 100, text: hashing.text });
@@ -36,7 +36,7 @@ describe("a record that is being written", () => {
     expect(() => write({ tally: assignedTally(OWN, OWN_STAMP) })).not.toThrow();
   });
 
-  it.each<[string, Partial<Entry>]>([
+  it.each<[string, Partial<PathEntry>]>([
     ["the marks of an entry", { marks: [b, a] }],
     ["the marks of an entry", { removals: [a, a] }],
     ["at most two earlier values", { earlier: [absent, absent, absent] }],

@@ -405,7 +405,7 @@ export class TestCluster {
   }
 
   #request(name: string, { id, explain = false }: GetCommand | PutCommand): Request {
-    return this.node(name).request(id, { door: "client", timeoutMs: 2_000, explain });
+    return this.node(name).request(id, { via: "client", timeoutMs: 2_000, explain });
   }
 
   stateOf(got: Outcome<Got>): KeyState {

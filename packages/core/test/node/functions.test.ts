@@ -27,7 +27,7 @@ const valuesOf = (key: string): string[] => cluster.values("n1", key, { r: "all"
 
 function run(at: string, key: string, argument: string, id: number, isRetry = false): number | string | undefined {
   const node = cluster.node(at);
-  const request = node.request(cluster.id("b", key), { door: "node", timeoutMs: 5_000 });
+  const request = node.request(cluster.id("b", key), { via: "node", timeoutMs: 5_000 });
   const operation = { function: WORDS, argument, name: { id: BigInt(id), check: argument.length } };
   const ran = cluster.wait<Outcome<Ran>>((done) =>
     node.functions.run(request, operation, isRetry ? 1 : undefined, done),

@@ -15,7 +15,7 @@ test("siblings are stored with their fields, all or none, and once", () => {
   cluster.timeline.run(10_000);
   const state = () => cluster.stateOf(cluster.get(other, "k"));
   const write = (name: bigint, argument: Siblings, ageMs?: number) => {
-    const request = node.request(id, { door: "http", timeoutMs: 2_000 });
+    const request = node.request(id, { via: "http", timeoutMs: 2_000 });
     const operation = { function: WRITE_SIBLINGS, argument, name: { id: name, check: 1 } };
     const outcome = cluster.wait<Outcome<unknown>>((done) => node.functions.run(request, operation, ageMs, done));
     return outcome.ok ? "ok" : outcome.failure.code;

@@ -15,7 +15,7 @@ import {
   writersOf,
   type Assignment,
 } from "../../src/ring/assignment.js";
-import { sourcesOf, stepAfter, type ChangeView, type Step } from "../../src/ring/assignment-step.js";
+import { sourcesOf, stepAfter, type ChangeView, type AssignmentStep } from "../../src/ring/assignment-step.js";
 import { count } from "../counts.js";
 import { testPrimitives } from "../primitives.js";
 
@@ -41,7 +41,7 @@ function view(members: string, target: string, more: Partial<ChangeView> = {}): 
   };
 }
 
-function nextOf(step: Step): Assignment {
+function nextOf(step: AssignmentStep): Assignment {
   if (step.kind !== "unaccepted") throw new Error(`no proposal, but ${step.kind}`);
   return step.next;
 }
@@ -80,7 +80,7 @@ describe("the next step", () => {
 
   it("is what was proposed already, whatever the target is now, and is taken when all participants have stored it (I310)", () => {
     const proposal: Assignment = { epoch: 8, from: ["a", "b", "c"], to: ["a", "b", "d"], phase: 1 };
-    const step = (accepted: string): Step =>
+    const step = (accepted: string): AssignmentStep =>
       stepAfter(rest("a", "b", "c"), view("bcde", "bce", { proposal, hasAccepted: (name) => accepted.includes(name) }));
     expect(step("b")).toEqual({ kind: "unaccepted", by: ["c"], next: proposal });
     expect(step("bc")).toEqual({ kind: "go", next: proposal });

@@ -10,7 +10,7 @@ import { describe, expect, it } from "vitest";
 import { Rng } from "../../src/base/rng.js";
 import { majority } from "../../src/quorum/needed.js";
 import { readersOf, writersOf, type Assignment } from "../../src/ring/assignment.js";
-import { sourcesOf, stepAfter, successorOf, type Step } from "../../src/ring/assignment-step.js";
+import { sourcesOf, stepAfter, successorOf, type AssignmentStep } from "../../src/ring/assignment-step.js";
 import { count } from "../counts.js";
 
 /** A rule that is broken on purpose, to show that the model detects it. */
@@ -106,7 +106,7 @@ class Model {
     return this.assignments[index] as Assignment;
   }
 
-  #ofMember(state: State, step: Step, name: string, add: (event: Event) => void): void {
+  #ofMember(state: State, step: AssignmentStep, name: string, add: (event: Event) => void): void {
     const own = this.assignment(state.known[name] as number);
     if ((state.known[name] as number) < state.top) add((next) => void (next.known[name] = next.top));
     for (const source of this.#mayMerge(state, step, name)) {
@@ -136,7 +136,7 @@ class Model {
   }
 
   /** Proposals matter only when authors are removed (succession.test.ts). Here one is in force at once. */
-  #step(state: State): Step {
+  #step(state: State): AssignmentStep {
     return stepAfter(this.assignment(state.top), {
       members: this.members,
       isMember: anyone,
@@ -156,7 +156,7 @@ class Model {
     return this.mistake === "one-source" ? merged.length > 0 : sources.every((source) => merged.includes(source));
   }
 
-  #mayMerge(state: State, step: Step, name: string): readonly string[] {
+  #mayMerge(state: State, step: AssignmentStep, name: string): readonly string[] {
     if (this.assignment(state.top).phase !== 1) return [];
     const isBegun = this.mistake === "merges-early" || step.kind !== "unseen";
     const merged = state.merged[name] as string;

@@ -12,7 +12,7 @@ import { VectorClocks } from "./vector-clocks.js";
 
 export type ChapterId = keyof typeof sources;
 
-export interface Entry {
+export interface ChapterEntry {
   readonly name: string;
   readonly question: string;
   readonly idea: string;
@@ -20,7 +20,7 @@ export interface Entry {
   readonly Chapter: new (primitives: Primitives, nodes?: number) => Chapter;
 }
 
-export const chapters: Readonly<Record<ChapterId, Entry>> = {
+export const chapters: Readonly<Record<ChapterId, ChapterEntry>> = {
   partition: {
     name: "Consistent hashing",
     question: "Which nodes store a key?",

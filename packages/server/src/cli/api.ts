@@ -31,7 +31,7 @@ import type { HttpClient } from "./http/http-client.js";
 import type { HttpReply, HttpRequest, LazyBody } from "./http/messages.js";
 import type { Held } from "../api/rest/backups/snapshots.js";
 import { downloadSnapshot } from "./snapshot-download.js";
-import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type Entry } from "./http/envelope.js";
+import { envelopeType, isEnvelope, envelopeOf, itemsOf, type Envelope, type ListedItem } from "./http/envelope.js";
 import { bucketSegment, keyPath, namesPath, itemOf, query, segment, type Parameters } from "./http/paths.js";
 import {
   readQuery,
@@ -154,7 +154,7 @@ export class KvorumApi {
     return this.json(`/v1/kv/${bucketSegment(bucket)}${query({ ...page, cursor: page.cursor ?? undefined })}`);
   }
 
-  entries(bucket: string, page: Parameters): Promise<{ entries: readonly Entry[]; cursor: string | null }> {
+  entries(bucket: string, page: Parameters): Promise<{ entries: readonly ListedItem[]; cursor: string | null }> {
     return this.#items(`/v1/kv/${bucketSegment(bucket)}${query({ values: true, ...page })}`);
   }
 
@@ -162,11 +162,15 @@ export class KvorumApi {
     bucket: string,
     key: string,
     page: Parameters,
-  ): Promise<{ items: readonly Omit<Entry, "key">[]; cursor: string | null }> {
+  ): Promise<{ items: readonly Omit<ListedItem, "key">[]; cursor: string | null }> {
     return this.#items(`/v1/ranges/${namesPath(bucket, { key, sort: "" })}${query(page)}`);
   }
 
-  find(bucket: string, index: string, page: Parameters): Promise<{ entries: readonly Entry[]; cursor: string | null }> {
+  find(
+    bucket: string,
+    index: string,
+    page: Parameters,
+  ): Promise<{ entries: readonly ListedItem[]; cursor: string | null }> {
     return this.#items(`/v1/indexes/${bucketSegment(bucket)}/${segment(index)}${query(page)}`);
   }
 

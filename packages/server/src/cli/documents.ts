@@ -13,7 +13,7 @@ import type { KvorumApi } from "./api.js";
 import type { Cli, ClientOptions } from "./cli.js";
 import { CliError } from "./exit.js";
 import { ConnectionError } from "./http/connection-error.js";
-import type { Entry, Envelope, Question } from "./http/envelope.js";
+import type { ListedItem, Envelope, OpenConflict } from "./http/envelope.js";
 import type { ReadOptions } from "./http/request-options.js";
 import type { Name } from "./conflicts/inbox-api.js";
 import { formatTime, plural, printable } from "./output.js";
@@ -54,7 +54,7 @@ export function printItems(cli: Cli, { document }: DocumentOptions, items: objec
 }
 
 /** On one line. Undefined if the node has sent none, and for a single text, which would get quotes. */
-export function documentText({ siblings, merged, unmerged }: Omit<Entry, "key">): string | undefined {
+export function documentText({ siblings, merged, unmerged }: Omit<ListedItem, "key">): string | undefined {
   if (merged === undefined || unmerged !== undefined) return undefined;
   return siblings.length > 1 || isJsonObject(merged) || isJsonList(merged) ? printJson(merged) : undefined;
 }
@@ -66,7 +66,7 @@ export function questionsInLine({ merged, paths: questions = [] }: Merged): stri
 }
 
 /** An element of a list is named by its title, if it has one in `merged`: its id often means nothing to a person. */
-export function pathName({ path }: Question, merged?: Json): string {
+export function pathName({ path }: OpenConflict, merged?: Json): string {
   if (path === "") return "the whole value";
   const parts = path.split("/");
   let value = merged;
@@ -117,7 +117,7 @@ export async function tellQuestions(
 }
 
 /** In the order in which the candidates are named. A node of release 0.3 tells neither writers nor times. */
-function writersLine({ candidates }: Question): string {
+function writersLine({ candidates }: OpenConflict): string {
   const sets = candidates.flatMap(({ writer, timestamp }) =>
     timestamp === undefined
       ? []

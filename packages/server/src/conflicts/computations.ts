@@ -17,7 +17,7 @@ import { NodeFailure } from "../base/node-failure.js";
 import { mergeView } from "./merge-view.js";
 import { mergerWith } from "./merging.js";
 import type { KeyWrite, Name } from "./node-keys.js";
-import { readingOf, type Reading, type ReadVersions } from "./reading.js";
+import { readingOf, type ShownValue, type ReadVersions } from "./reading.js";
 import { decide, type Undecided, type Way } from "./rules.js";
 import { asItemWrite } from "./table-items.js";
 
@@ -51,7 +51,7 @@ export const QUESTIONS: Computation<Conflict, number | null> = {
   run: ({ versions, rules }, primitives) => ok(mergeView(mergerWith(rules, primitives), versions)?.questions ?? null),
 };
 
-export const READING: Computation<ReadVersions, Reading> = {
+export const READING: Computation<ReadVersions, ShownValue> = {
   name: "reading",
   weightOf: (input) => 2 * weightOf(input),
   run: (input, primitives) => ok(readingOf(input, primitives)),

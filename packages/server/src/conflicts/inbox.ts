@@ -18,7 +18,7 @@ import { CARRIED, QUESTIONS, READING, VIEW } from "./computations.js";
 import { nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../base/node-failure.js";
 import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
-import type { Reading } from "./reading.js";
+import type { ShownValue } from "./reading.js";
 import { returnable } from "./shown-state.js";
 import { restoredFrom } from "./undo.js";
 
@@ -97,7 +97,7 @@ export async function readAsPrograms(
   keys: NodeKeys,
   bucket: string,
   versions: readonly Sibling[],
-): Promise<Reading | undefined> {
+): Promise<ShownValue | undefined> {
   if (versions.length < 2) return undefined;
   const isItem = keys.tableOf(bucket) !== undefined;
   return await keys.computeIfPossible(READING, { versions, rules: keys.rulesOf(bucket), isItem });
@@ -118,7 +118,7 @@ export interface ShownConflict {
   readonly state: Uint8Array | undefined;
   /** Later writes have carried the candidates into these versions. */
   readonly carried: boolean;
-  readonly reading: Reading | undefined;
+  readonly reading: ShownValue | undefined;
   readonly kind: ContentKind;
   readonly note: Note | undefined;
   /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */

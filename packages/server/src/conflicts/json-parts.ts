@@ -12,7 +12,15 @@ import {
   printJson,
   stampMs,
 } from "@kvorum/core";
-import { sameJson, type Held, type Json, type Merge, type MergeRules, type OpenPath, type Step } from "@kvorum/core";
+import {
+  sameJson,
+  type Held,
+  type Json,
+  type Merge,
+  type MergeRules,
+  type OpenPath,
+  type PathStep,
+} from "@kvorum/core";
 import { labelsOf, timestampPath, type Group, type Part, type PartValue } from "@kvorum/core/checks";
 import { isWoven, wovenOffers } from "./offers.js";
 import { joinedLists } from "./rules.js";
@@ -20,7 +28,7 @@ import { joinedLists } from "./rules.js";
 /** What stands at one path. */
 interface Place {
   readonly id: string;
-  readonly steps: readonly Step[];
+  readonly steps: readonly PathStep[];
   readonly rules: RulesAt;
   readonly label?: string | undefined;
   readonly values: readonly (Json | undefined)[];
@@ -150,7 +158,7 @@ export class JsonParts {
   }
 
   /** Undefined if all versions have their common elements in the same order, and for a set. */
-  #order({ values, result, ancestor }: Place, id: string, like: Step | undefined): Part | undefined {
+  #order({ values, result, ancestor }: Place, id: string, like: PathStep | undefined): Part | undefined {
     if (typeof like !== "object" || like.by === undefined) return undefined;
     const idsOf = (list: Json | undefined): readonly string[] => [...childrenOf(list, like).keys()];
     const orders = values.map(idsOf);
@@ -199,14 +207,14 @@ function placedOf({ id, steps }: Place): Pick<Part, "id" | "name" | "identity"> 
 }
 
 /** The members or elements of a value by their keys, where they are matched in the way of the step `like`. */
-function childrenOf(value: Json | undefined, like: Step | undefined): ReadonlyMap<string, Json> {
+function childrenOf(value: Json | undefined, like: PathStep | undefined): ReadonlyMap<string, Json> {
   if (typeof like !== "object") return new Map(isJsonObject(value) ? Object.entries(value) : []);
   const { by } = like;
   const idOf = (element: Json): Json => (by !== undefined && isJsonObject(element) ? (element[by] ?? null) : element);
   return new Map(isJsonList(value) ? value.map((element) => [canonicalJson(idOf(element)), element]) : []);
 }
 
-function keyOf(step: Step): string {
+function keyOf(step: PathStep): string {
   return typeof step === "string" ? step : canonicalJson(step.id);
 }
 

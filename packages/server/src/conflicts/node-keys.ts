@@ -21,7 +21,7 @@ import type { ConflictQuery, ConflictViews, Got, PutCommand, PutDone, Reply, Sib
 import type { Table } from "../dynamodb/model/table.js";
 import { asked, NodeFailure } from "../base/node-failure.js";
 import { computed } from "../base/pacing.js";
-import type { Catalogue } from "../dynamodb/catalog/catalog.js";
+import type { Catalog } from "../dynamodb/catalog/catalog.js";
 
 /** `sort` is there exactly in an ordered bucket. */
 export interface Name {
@@ -85,7 +85,7 @@ export interface KeysOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly timeoutMs: number;
-  readonly tables?: Pick<Catalogue, "ofBucket"> | undefined;
+  readonly tables?: Pick<Catalog, "ofBucket"> | undefined;
 }
 
 export class NodeKeys {
@@ -155,7 +155,7 @@ export class NodeKeys {
     const { node } = this.#options;
     const { id } = this.keyOf(name);
     const { body, context, expiredStamp, merging } = await this.ask<Got>((reply) => {
-      const request = node.request(id, { door: "http", timeoutMs: this.leftMs() });
+      const request = node.request(id, { via: "http", timeoutMs: this.leftMs() });
       node.get(request, { kind: "get", id, r: undefined, sloppy: true, local: false, hops: 0 }, reply);
     });
     const { siblings, vector } = this.stateOf(body);
@@ -164,7 +164,7 @@ export class NodeKeys {
   }
 
   readExpired(name: Name): Promise<readonly Sibling[]> {
-    const request = this.node.request(this.keyOf(name).id, { door: "http", timeoutMs: this.leftMs() });
+    const request = this.node.request(this.keyOf(name).id, { via: "http", timeoutMs: this.leftMs() });
     return this.ask((reply) => this.node.getExpired(request, reply));
   }
 
@@ -198,7 +198,7 @@ export class NodeKeys {
     const tag = operation === undefined ? undefined : node.operationOf(operation, put, isFirst ? 1 : undefined);
     const done = await this.ask<PutDone>((reply) => {
       const request = node.request(id, {
-        door: write.isOfTable === true ? "dynamodb" : "http",
+        via: write.isOfTable === true ? "dynamodb" : "http",
         timeoutMs: this.leftMs(),
       });
       node.put(request, { kind: "put", ...put, operation: tag, changes: write.changes }, reply);
@@ -209,8 +209,8 @@ export class NodeKeys {
   /** Writes all versions or none. */
   async writeSiblings(name: Name, argument: Siblings, call: SiblingsCall): Promise<void> {
     const { node, primitives } = this.#options;
-    const door = call.isOfTable === true ? "dynamodb" : "http";
-    const request = node.request(this.keyOf(name).id, { door, timeoutMs: this.leftMs() });
+    const via = call.isOfTable === true ? "dynamodb" : "http";
+    const request = node.request(this.keyOf(name).id, { via, timeoutMs: this.leftMs() });
     const once = { id: primitives.hash64(Buffer.from(call.operation)), check: call.check ?? 0 };
     const ageMs = call.isRetry ? limits.operationMemoryMs : undefined;
     await this.ask((reply) =>

@@ -3,7 +3,7 @@ import { mergeText } from "@kvorum/client/internal";
 import { mergeVersions, showDocument, type Hashing, type MergeRules, type Sibling } from "@kvorum/core";
 import { merged } from "../dynamodb/model/items/merging.js";
 
-export interface Reading {
+export interface ShownValue {
   /** Undefined if programs must choose among the versions, or if a delete hides the item of a table. */
   readonly value: Uint8Array | undefined;
   readonly contentType: string;
@@ -19,7 +19,7 @@ export interface ReadVersions {
   readonly isItem: boolean;
 }
 
-export function readingOf({ versions, rules, isItem }: ReadVersions, { text, keyedHash }: Hashing): Reading {
+export function readingOf({ versions, rules, isItem }: ReadVersions, { text, keyedHash }: Hashing): ShownValue {
   const options = { text, keyedHash, mergeText };
   const { kind, open, bytes, contentType } = mergeVersions(versions, rules, options);
   // A delete is one more candidate of a question about the whole value.

@@ -49,14 +49,14 @@ export async function openNode({
   const node = { ...(await keptAlive(runPatiently(config, log ?? quiet))), token: token?.trim() };
   const api = wordedApi(guardedApi(node.api, node));
   const kv = new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
-  const door = EmbeddedKvorum.linkDoorOf(kv);
+  const access = EmbeddedKvorum.linkAccessOf(kv);
   try {
-    await declareLinks(door, orders, api.cluster().members.length === 1);
+    await declareLinks(access, orders, api.cluster().members.length === 1);
   } catch (error) {
     await kv.close();
     throw error;
   }
-  onLinkEvent = () => door.warnOfHalts();
+  onLinkEvent = () => access.warnOfHalts();
   if (log === undefined) onLinkEvent();
   return kv;
 }

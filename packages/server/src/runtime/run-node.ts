@@ -34,12 +34,12 @@ import { readMemberKey, writeMemberKey } from "../storage/data-folder/member-key
 import { markLeft } from "../storage/data-folder/left.js";
 import { Expirer } from "../dynamodb/api/items/expirer.js";
 import { BulkItems } from "../dynamodb/api/bulk-items.js";
-import { createDynamoDoor, servedOf } from "../dynamodb/api/dynamodb-api.js";
+import { createDynamoApi, servedOf } from "../dynamodb/api/dynamodb-api.js";
 import { RestoredTable } from "../dynamodb/api/restored-table.js";
-import { createRestDoor, type RestDoor } from "../api/rest/rest-api.js";
+import { createRestApi, type RestApi } from "../api/rest/rest-api.js";
 import type { Tables } from "../api/rest/exchange.js";
 import { httpLimits } from "../network/http/limits.js";
-import { HttpServer, type HttpDoor } from "../network/http/server.js";
+import { HttpServer, type HttpApi } from "../network/http/server.js";
 import { LinkTransport } from "../network/links/transport.js";
 import { memoryOfStore, memoryReport, storeReport, type MemoryReport } from "../observability/memory-report.js";
 import { addCertificateMetrics } from "../observability/metrics/certificate-metrics.js";
@@ -56,7 +56,7 @@ import { FORMAT, FORMAT_FILE, FORMAT_OF_RELEASE_02 } from "../storage/data-folde
 import { openMigrated } from "../storage/migration/migrate-folder.js";
 import { refuseOldMembers, refuseOldSeeds } from "../storage/migration/old-members.js";
 import { loadEngine, readMeta, type OpenedStorage } from "../storage/open-storage.js";
-import { Catalogue } from "../dynamodb/catalog/catalog.js";
+import { Catalog } from "../dynamodb/catalog/catalog.js";
 import { tableHooks } from "../dynamodb/catalog/hooks.js";
 import { activateIndexes } from "../dynamodb/catalog/index-activation.js";
 import { Registry } from "../dynamodb/catalog/registry.js";
@@ -226,9 +226,9 @@ async function startOn(
   const usage = watchUsage(folder.path, stats && (() => storeReport(stats()).diskBytes));
   const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
   const linkTransport = new LinkTransport({ clock: systemClock, faults, insecure: config.insecure });
-  const catalogue = new Catalogue();
+  const catalog = new Catalog();
   const { dynamodbProvided: provided = [] } = config;
-  logUnprovided(catalogue, provided, log);
+  logUnprovided(catalog, provided, log);
   let hasDeparted = false;
   const dismissClients = (done: () => void): (() => void) => {
     log("info", "leaving as soon as clients have gone to other nodes", {});
@@ -239,7 +239,7 @@ async function startOn(
   const starter = new Starter({
     ...{ primitives, storage, network, log, faults, name: config.name },
     clock: scratch === undefined ? systemClock : { ...systemClock, wallMs: () => scratch.atMs, isStopped: true },
-    ...tableHooks(catalogue),
+    ...tableHooks(catalog),
     isFromRelease02: folder.format <= FORMAT_OF_RELEASE_02,
     rng: new Rng(randomInt(2 ** 32)),
     entropy: (count) => getRandomValues(new Uint8Array(count)),
@@ -257,7 +257,7 @@ async function startOn(
       },
     },
     onNode: (node, begin) => {
-      catalogue.follow(node.tableBuckets, log);
+      catalog.follow(node.tableBuckets, log);
       if (scratch === undefined) linkTransport.serve(node.links);
       // Without HTTP, no backup could fetch the snapshot.
       if (snapshot && snapshots && config.http) node.cuts.onSnapshot = (id) => snapshots.cuts.keep(id, snapshot());
@@ -294,7 +294,7 @@ async function startOn(
   });
   const webClients = new WebClients(tcpOptions, server.context);
   if (config.http !== undefined) addWebSocketMetrics(metrics.registry, () => webClients.stats);
-  let rest: RestDoor | undefined;
+  let rest: RestApi | undefined;
   let node: Node | undefined;
   let isStarted = false;
   let httpAddress = "";
@@ -339,13 +339,13 @@ async function startOn(
     } else if (config.newAdminToken) {
       log("warn", "--new-admin-token is ignored: this cluster does not require tokens; --auth turns them on");
     }
-    const doors = { node, primitives, access };
-    const ofTables = { node, primitives, catalogue, log, clock: systemClock, timeoutMs: config.requestTimeoutMs };
+    const apis = { node, primitives, access };
+    const ofTables = { node, primitives, catalog, log, clock: systemClock, timeoutMs: config.requestTimeoutMs };
     const registry = new Registry(ofTables);
-    const served = servedOf({ ...doors, catalogue, registry, provided }, systemClock, config.dynamodbAccount);
+    const served = servedOf({ ...apis, catalog, registry, provided }, systemClock, config.dynamodbAccount);
     const stated = { provided, account: config.dynamodb && served.account };
     const tables: Tables = {
-      ...{ catalogue, stated },
+      ...{ catalog, stated },
       open: (...asked) => new BulkItems(served, ...asked),
       restored: (...asked) => new RestoredTable(served, ...asked),
     };
@@ -357,15 +357,15 @@ async function startOn(
         { connections: tcp.memoryBytes, workers: workers.memoryBytes() },
       ]);
     addMemoryMetrics(metrics.registry, memoryNow);
-    rest = createRestDoor(server.context, {
-      ...{ ...doors, metrics, tables, snapshots, slowRequests, linkTransport, webClients, usage: usage.now },
+    rest = createRestApi(server.context, {
+      ...{ ...apis, metrics, tables, snapshots, slowRequests, linkTransport, webClients, usage: usage.now },
       resources: () => ({ memory: memoryNow(), store: stats && storeReport(stats()) }),
       certificate: certificates && (() => certificates.report),
     });
-    const open = (door: HttpDoor, setting: "http" | "dynamodb"): Promise<Address> | undefined =>
-      config[setting] && bound(config[setting], setting, (host, port) => server.listen(door, host, port));
+    const open = (api: HttpApi, setting: "http" | "dynamodb"): Promise<Address> | undefined =>
+      config[setting] && bound(config[setting], setting, (host, port) => server.listen(api, host, port));
     const http = await open(rest, "http");
-    const dynamodb = await open(createDynamoDoor(server.context, served), "dynamodb");
+    const dynamodb = await open(createDynamoApi(server.context, served), "dynamodb");
     const whereabouts = {
       address: addressText(config.advertise ?? (peer && reachable(peer))),
       http: addressText(config.httpAdvertise ?? (http && reachable(http))),

@@ -1,17 +1,17 @@
 /**
- * The thread of `startDynamoDB`: a real node on a store in memory, with DynamoDB's door alone. It leaves out the REST API,
+ * The thread of `startDynamoDB`: a real node on a store in memory, with the DynamoDB API alone. It leaves out the REST API,
  * settings and metrics, whose libraries take longer to load than this takes to start. bundle.js makes one file of it.
  */
 import { getRandomValues, randomInt } from "node:crypto";
 import { parentPort, workerData } from "node:worker_threads";
 import { createPrimitives, mergeText, systemClock as clock } from "@kvorum/client/internal";
 import { defaultSettings, limits, MemoryStorage, noNetwork, openAccess, Rng, Starter, type Node } from "@kvorum/core";
-import { createDynamoDoor, servedOf } from "../dynamodb/api/dynamodb-api.js";
+import { createDynamoApi, servedOf } from "../dynamodb/api/dynamodb-api.js";
 import { Expirer } from "../dynamodb/api/items/expirer.js";
 import { provisions } from "../dynamodb/model/tables/provisions.js";
 import { HttpServer } from "../network/http/server.js";
 import { createLog } from "../runtime/log.js";
-import { Catalogue } from "../dynamodb/catalog/catalog.js";
+import { Catalog } from "../dynamodb/catalog/catalog.js";
 import { tableHooks } from "../dynamodb/catalog/hooks.js";
 import { activateIndexes } from "../dynamodb/catalog/index-activation.js";
 import { Registry } from "../dynamodb/catalog/registry.js";
@@ -28,16 +28,16 @@ async function serve({ port, account }: { readonly port: number; readonly accoun
     write: (line) => process.stderr.write(`kvorum: ${line}\n`),
   });
   const primitives = { ...(await createPrimitives()), mergeText };
-  const catalogue = new Catalogue();
+  const catalog = new Catalog();
   const node = await new Promise<Node>((resolve) => {
     new Starter({
       ...{ name, primitives, clock, log, network: noNetwork, settings: defaultSettings },
-      ...{ partitions: PARTITIONS, replicas: 1, ...tableHooks(catalogue) },
+      ...{ partitions: PARTITIONS, replicas: 1, ...tableHooks(catalog) },
       storage: new MemoryStorage((run) => void setImmediate(run)),
       rng: new Rng(randomInt(2 ** 32)),
       entropy: (count) => getRandomValues(new Uint8Array(count)),
       onNode: (composed, begin) => {
-        catalogue.follow(composed.tableBuckets, log);
+        catalog.follow(composed.tableBuckets, log);
         begin({ address: "", http: "" });
         resolve(composed);
       },
@@ -46,17 +46,17 @@ async function serve({ port, account }: { readonly port: number; readonly accoun
       },
     }).start();
   });
-  const ofTables = { node, primitives, catalogue, log, clock, timeoutMs: limits.requestTimeoutMs };
+  const ofTables = { node, primitives, catalog, log, clock, timeoutMs: limits.requestTimeoutMs };
   const registry = new Registry(ofTables);
   new Expirer(ofTables).start();
   activateIndexes({ ...ofTables, registry });
   const served = servedOf(
-    { node, primitives, catalogue, registry, access: openAccess, provided: provisions },
+    { node, primitives, catalog, registry, access: openAccess, provided: provisions },
     clock,
     account,
   );
   const server = new HttpServer({ clock, log, metrics: { observe: () => {} } });
-  const bound = await server.listen(createDynamoDoor(server.context, served), HOST, port);
+  const bound = await server.listen(createDynamoApi(server.context, served), HOST, port);
   parentPort?.postMessage(`http://${HOST}:${bound.port}`);
 }
 

@@ -1,15 +1,15 @@
-/** DynamoDB's door at a node in virtual time. Requests go straight to the operations, without HTTP. */
+/** The DynamoDB API at a node in virtual time. Requests go straight to the operations, without HTTP. */
 import { everyone, limits } from "@kvorum/core";
 import { type Context, type Operation, perform } from "../dynamodb/api/operation.js";
 import { operations, streamOperations } from "../dynamodb/api/operations/all.js";
 import { parseArn } from "../dynamodb/model/arn.js";
-import { DynamoError, Denial } from "../dynamodb/model/errors.js";
-import { Reading, type ReadRoom } from "../network/http/reading.js";
+import { DynamoError, UnconfirmedRefusal } from "../dynamodb/model/errors.js";
+import { RequestReads, type ReadRoom } from "../network/http/reading.js";
 import { NodeFailure } from "../base/node-failure.js";
 
 /** Only the operations on tables need `registry` and `sizes`. */
-export interface Door
-  extends Pick<Context, "node" | "primitives" | "clock" | "catalogue">, Partial<Pick<Context, "registry" | "sizes">> {
+export interface VirtualApi
+  extends Pick<Context, "node" | "primitives" | "clock" | "catalog">, Partial<Pick<Context, "registry" | "sizes">> {
   readonly reads: ReadRoom;
 }
 
@@ -25,11 +25,11 @@ export type Answer = Record<string, unknown>;
 
 export const HELD_MS = 20_000;
 
-export async function ask(door: Door, operation: string, request: object, sent: Attempt): Promise<Answer> {
+export async function ask(api: VirtualApi, operation: string, request: object, sent: Attempt): Promise<Answer> {
   const body = Buffer.from(JSON.stringify(request));
-  let reading: Reading | undefined;
-  const context = contextOf(door, operation, body, sent);
-  context.reading = (plan) => (reading = new Reading(door.reads, plan));
+  let reading: RequestReads | undefined;
+  const context = contextOf(api, operation, body, sent);
+  context.reading = (plan) => (reading = new RequestReads(api.reads, plan));
   try {
     const run = (operations[operation] ?? streamOperations[operation]) as Operation;
     const answer = await perform(run, JSON.parse(String(body)), context);
@@ -46,21 +46,21 @@ export async function ask(door: Door, operation: string, request: object, sent: 
 const nameIn = (nameOrArn: string): string => parseArn(nameOrArn)?.table ?? nameOrArn;
 
 function contextOf(
-  door: Door,
+  api: VirtualApi,
   operation: string,
   body: Uint8Array,
   { id, attempt = 1, hasFixedId = false }: Attempt,
 ): Context {
-  const { clock, catalogue } = door;
+  const { clock, catalog } = api;
   const context: Partial<Context> = {
-    ...{ ...door, caller: everyone, operation, body, hasFixedId },
+    ...{ ...api, caller: everyone, operation, body, hasFixedId },
     ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
-    options: () => ({ door: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
+    options: () => ({ via: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
     ...{ region: "local", account: "0".repeat(12), accounts: ["0".repeat(12)], provided: [], allowed: nameIn },
     table(name) {
-      const table = catalogue.find(nameIn(name));
+      const table = catalog.find(nameIn(name));
       if (table === undefined)
-        throw new Denial(new DynamoError("ResourceNotFoundException", "Requested resource not found"));
+        throw new UnconfirmedRefusal(new DynamoError("ResourceNotFoundException", "Requested resource not found"));
       return table;
     },
   };

@@ -7,7 +7,7 @@ import { nodeText, systemClock } from "@kvorum/client/internal";
 import { allMessages, encodeFrame, FrameParser, Writer, type Envelope, type Message } from "@kvorum/core";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { BEGUN_IN_A_TURN } from "../../src/base/request-queue.js";
-import { openDoor } from "../api/rest/harness.js";
+import { serveRest } from "../api/rest/harness.js";
 import { CLUSTER, memberHello } from "../network/tcp/contract.js";
 import { TcpWorld } from "../network/tcp/tcp-world.js";
 
@@ -49,20 +49,20 @@ interface Port {
 }
 
 async function httpPort(begin: (timeoutMs: number) => void): Promise<Port> {
-  const door = await openDoor({}, 0, { clock });
-  const get = door.node.get.bind(door.node);
-  door.node.get = (...asked) => {
+  const api = await serveRest({}, 0, { clock });
+  const get = api.node.get.bind(api.node);
+  api.node.get = (...asked) => {
     get(...asked);
-    begin(door.node.gets.at(-1)?.timeoutMs ?? NaN);
+    begin(api.node.gets.at(-1)?.timeoutMs ?? NaN);
   };
   return {
-    port: door.port,
+    port: api.port,
     greeting: new Uint8Array(),
     request: (timeoutMs) => Buffer.from(`GET /v1/kv/b/k?timeout=${timeoutMs} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`),
-    urgent: () => door.ask("GET", "/health/live"),
+    urgent: () => api.ask("GET", "/health/live"),
     watch: (socket, refused) =>
       void socket.on("data", (chunk) => /^HTTP\/1.1 503.*:overloaded"/s.test(String(chunk)) && refused()),
-    close: () => door.door.close(),
+    close: () => api.api.close(),
   };
 }
 

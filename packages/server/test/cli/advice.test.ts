@@ -1,11 +1,11 @@
 /** What a refusal advises is read by a shell and run, on a real node. Then the refused command must succeed. */
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { useDoors } from "../dynamodb/served.js";
+import { useServedNodes } from "../dynamodb/served.js";
 import { runCli } from "./run-cli.js";
 
-const doors = useDoors();
-const kvorum = (...args: string[]) => runCli(args, { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+const served = useServedNodes();
+const kvorum = (...args: string[]) => runCli(args, { env: { KVORUM_URL: `http://${served.nodes[0]?.httpAddress}` } });
 const transaction = (bucket: string, sort?: string) => [
   "transaction",
   JSON.stringify([{ op: "put", bucket, key: "k", sort, value: "v" }]),
@@ -56,13 +56,13 @@ test("the advised merge rule is added to those that the bucket has", async () =>
 });
 
 test("a transaction that names a table is not advised to make a bucket beside it", async () => {
-  const name = await doors.table();
+  const name = await served.table();
   const { exit, err } = await kvorum(...transaction(name));
   expect([exit, err]).toEqual([2, expect.stringContaining(`operation 0: ${name} is a table`)]);
   expect(err).not.toContain("--consistent");
   await kvorum("bucket", "tickets", "--consistent");
   const operations = ["tickets", name].map((bucket) => ({ op: "get", bucket, key: "k" }));
-  expect(await (await doors.rest("POST", "/v1/transactions", { operations })).json()).toMatchObject({
+  expect(await (await served.rest("POST", "/v1/transactions", { operations })).json()).toMatchObject({
     type: "urn:kvorum:bad-parameter",
     detail: expect.stringContaining(`operation 1: ${name} is a table`),
   });
@@ -72,22 +72,22 @@ test("a transaction that names a table is not advised to make a bucket beside it
 });
 
 test("a lock makes no bucket beside a table, but uses one that is there", async () => {
-  const name = await doors.table();
+  const name = await served.table();
   const lock = () => kvorum("lock", "--bucket", name, "job", "--", process.execPath, "-e", "");
   expect(await lock()).toMatchObject({ exit: 2, err: expect.stringContaining(`${name} is a table`) });
-  expect(await (await doors.rest("GET", `/v1/buckets/${name}`)).json()).toMatchObject({ consistency: "available" });
+  expect(await (await served.rest("GET", `/v1/buckets/${name}`)).json()).toMatchObject({ consistency: "available" });
   await kvorum("bucket", name, "--consistent");
   expect(await lock()).toMatchObject({ exit: 0 });
 });
 
 test("a command or an SDK at another port of the node is told which one it needs", async () => {
   for (const command of ["get b k", "put b k v", "keys b", "status"]) {
-    const { exit, err } = await kvorum(...command.split(" "), "--url", doors.url());
+    const { exit, err } = await kvorum(...command.split(" "), "--url", served.url());
     expect([exit, err], command).toEqual([1, expect.stringContaining("on the port of --http")]);
   }
-  const sdkAt = (address: string | undefined) => doors.client(0, { endpoint: `http://${address}` }).listTables({});
-  await expect(sdkAt(doors.nodes[0]?.httpAddress)).rejects.toThrow("DynamoDB's API is on the port of --dynamodb");
-  await expect(sdkAt(doors.nodes[0]?.peerAddress)).rejects.toThrow("this is the peer port");
+  const sdkAt = (address: string | undefined) => served.client(0, { endpoint: `http://${address}` }).listTables({});
+  await expect(sdkAt(served.nodes[0]?.httpAddress)).rejects.toThrow("DynamoDB's API is on the port of --dynamodb");
+  await expect(sdkAt(served.nodes[0]?.peerAddress)).rejects.toThrow("this is the peer port");
 });
 
 test("get names the option that reaches the items of an ordered bucket", async () => {

@@ -3,10 +3,10 @@ import { afterAll, expect, test } from "vitest";
 import type { Cli } from "../../src/cli/cli.js";
 import { withDocuments } from "../../src/cli/documents.js";
 import { problemError } from "../../src/cli/exit.js";
-import { documentDoor, SHOWN, TODO } from "../api/rest/document-api.js";
+import { documentApi, SHOWN, TODO } from "../api/rest/document-api.js";
 import { CliProcess, runCli, type CliSetup } from "./run-cli.js";
 
-const { ask, fork, url, close } = await documentDoor();
+const { ask, fork, url, close } = await documentApi();
 afterAll(close);
 
 const kvorum = (line: string, setup?: CliSetup) => runCli([...line.split(" "), "--url", url], setup);

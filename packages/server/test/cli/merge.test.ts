@@ -7,19 +7,19 @@ import { Kvorum, stackOver } from "../../../client/src/kvorum.js";
 import { memoryNode } from "../../../client/src/testing/memory-node.js";
 import { NodeTransport } from "../../../client/src/transports/node-transport.js";
 import type { Envelope } from "../../src/cli/http/envelope.js";
-import { openDoor, type Harness } from "../api/rest/harness.js";
+import { serveRest, type Harness } from "../api/rest/harness.js";
 import { runCli, type CliRun } from "./run-cli.js";
 
-let door: Harness;
+let rest: Harness;
 let kv: Kvorum;
 beforeAll(async () => {
   const { node, primitives, close } = await memoryNode();
-  door = await openDoor({}, 0, { node, primitives });
+  rest = await serveRest({}, 0, { node, primitives });
   const transport = new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
   kv = new Kvorum(stackOver(transport, undefined), {});
 });
 afterAll(async () => {
-  await door.door.close();
+  await rest.api.close();
   await kv.close();
 });
 
@@ -28,7 +28,7 @@ let tests = 0;
 beforeEach(() => void (bucket = `b${++tests}`));
 
 const kvorum = (...args: readonly string[]): Promise<CliRun> =>
-  runCli([...args, "--url", `http://127.0.0.1:${door.port}`]);
+  runCli([...args, "--url", `http://127.0.0.1:${rest.port}`]);
 
 async function done(...args: readonly string[]): Promise<CliRun> {
   const run = await kvorum(...args);
@@ -73,7 +73,7 @@ test.each(mergeCases)("$name", async ({ play, result }) => {
     return expect([exit, Object.fromEntries(paths.map(({ path, kind }) => [path, kind]))]).toEqual([4, result.open]);
   }
   expect([exit, JSON.parse(await value())]).toEqual([0, result.value]);
-  const listed = (await door.ask("GET", `/v1/conflicts?bucket=${bucket}&deletes=true`)).json();
+  const listed = (await rest.ask("GET", `/v1/conflicts?bucket=${bucket}&deletes=true`)).json();
   expect(listed["total"]).toBe(result.isInInbox === true ? 1 : 0);
 });
 
@@ -145,7 +145,7 @@ test("I297: two people who decide a question differently have a conflict about i
   const context = await fork('{"n":1,"a":1}', '{"n":2,"a":2}', '{"n":3,"a":1}');
   for (const decided of ['{"n":2,"a":2}', '{"n":3,"a":2}']) {
     const body = JSON.stringify({ context, value: decided });
-    await door.ask("POST", `/v1/conflicts/${bucket}/k/resolve`, {
+    await rest.ask("POST", `/v1/conflicts/${bucket}/k/resolve`, {
       headers: { "content-type": "application/json" },
       body,
     });

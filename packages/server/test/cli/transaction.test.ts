@@ -1,11 +1,11 @@
 /** `kvorum transaction` with files as people save them, on a real node. */
 import { expect, test } from "vitest";
-import { useDoors } from "../dynamodb/served.js";
+import { useServedNodes } from "../dynamodb/served.js";
 import { runCli } from "./run-cli.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 const kvorum = (args: string[], stdin: string | Buffer = "") =>
-  runCli(args, { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` }, stdin });
+  runCli(args, { env: { KVORUM_URL: `http://${served.nodes[0]?.httpAddress}` }, stdin });
 const listOf = (key: string) => JSON.stringify([{ op: "put", bucket: "seats", key, value: "Zoë" }]);
 
 test("reads UTF-8 and UTF-16, with a byte order mark", async () => {

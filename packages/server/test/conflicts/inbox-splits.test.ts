@@ -28,10 +28,10 @@ test("a table's count leaves out an item whose delete has won against a change",
 
 test("an expiry that a renewal has outlived waits in the inbox, and an undo does not let it hide the item", async () => {
   const { tables, cluster, keys, name } = virtualInbox();
-  const { clock, catalogue } = tables;
+  const { clock, catalog } = tables;
   tables.define("carts", { ttlAttribute: "ends" });
   for (const member of ["n2", "n3"])
-    new Expirer({ node: cluster.node(member), primitives, clock, catalogue, log: () => {}, timeoutMs: 5_000 }).start();
+    new Expirer({ node: cluster.node(member), primitives, clock, catalog, log: () => {}, timeoutMs: 5_000 }).start();
   const endingIn = (seconds: number) => ({ pk: S("a"), ends: N(Math.floor(clock.wallMs() / 1000) + seconds) });
   await tables.call("PutItem", { TableName: "carts", Item: endingIn(10) });
   for (const other of ["n2", "n3"]) cluster.cut("n1", other);

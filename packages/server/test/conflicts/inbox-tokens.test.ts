@@ -5,11 +5,11 @@ import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { guardedApi } from "../../src/api/embedded/guarded-api.js";
 import { keyText } from "../../src/dynamodb/model/values/keys.js";
 import { runCli } from "../cli/run-cli.js";
-import { tableInput, useDoors } from "../dynamodb/served.js";
+import { tableInput, useServedNodes } from "../dynamodb/served.js";
 import { N, S } from "../dynamodb/virtual-tables.js";
 
 describe("a table with numbers as sort keys, under --auth", () => {
-  const guarded = useDoors({ auth: true });
+  const guarded = useServedNodes({ auth: true });
   const tokenOf = async (name: string, rights: readonly string[], more: object) =>
     (await (await guarded.rest("POST", "/v1/tokens", { name, rights, ...more })).json()) as Record<string, string>;
   const url = () => `http://${guarded.nodes[0]?.httpAddress}`;

@@ -7,16 +7,16 @@ import { NodeKeys } from "../../src/conflicts/node-keys.js";
 import { resolve } from "../../src/conflicts/resolve.js";
 import { tableNameOf } from "../../src/conflicts/table-items.js";
 import { undo } from "../../src/conflicts/undo.js";
-import { useDoors } from "../dynamodb/served.js";
+import { useServedNodes } from "../dynamodb/served.js";
 import { inboxOf } from "./inbox-of.js";
 import { virtualInbox } from "./virtual-inbox.js";
 import { adding, at, N, S, VirtualTables } from "../dynamodb/virtual-tables.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 
 test("over HTTP, a table and the items in its conflicts have their own names, and a rule resolves them", async () => {
-  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
-  const json = async (method: string, path: string, body?: object) => (await doors.rest(method, path, body)).json();
+  const TableName = await served.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  const json = async (method: string, path: string, body?: object) => (await served.rest(method, path, body)).json();
   const { buckets } = (await json("GET", "/v1/buckets")) as { buckets: { name: string }[] };
   expect(buckets).toMatchObject([{ table: TableName }]);
   const Key = { pk: S("ada"), sk: S("1") };
@@ -28,48 +28,48 @@ test("over HTTP, a table and the items in its conflicts have their own names, an
   const table = { name: TableName, key: "ada", sort: "1" };
   expect(await json("GET", "/v1/conflicts")).toMatchObject({ conflicts: [{ table, siblings: 2 }] });
   expect(await json("POST", "/v1/resolutions", { rule: "merge" })).toMatchObject({ results: [{ table }], resolved: 1 });
-  expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(1), b: N(2) });
+  expect((await served.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, a: N(1), b: N(2) });
 });
 
 test("as a document, an item is what SDKs see, also behind a delete, and takes no write", async () => {
-  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
-  const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
+  const TableName = await served.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  const { bucket } = (await (await served.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
   const Key = { pk: S("ada"), sk: S("1") };
   const decide = async (order: object) =>
-    (await (await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, order)).json()) as {
+    (await (await served.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, order)).json()) as {
       context: string;
     };
   const { context } = await decide({ context: null, value: JSON.stringify({ ...Key, a: N(1), b: N(1) }) });
   await decide({ context: null, value: JSON.stringify({ ...Key, a: N(2) }) });
-  const { Item } = await doors.client().getItem({ TableName, Key });
+  const { Item } = await served.client().getItem({ TableName, Key });
   const path = `/v1/kv/${bucket}/ada?sort=1&siblings=document`;
-  const list = async () => (await doors.rest("GET", `/v1/ranges/${bucket}/ada?siblings=document`)).json();
-  expect(await (await doors.rest("GET", path)).json()).toEqual(Item);
+  const list = async () => (await served.rest("GET", `/v1/ranges/${bucket}/ada?siblings=document`)).json();
+  expect(await (await served.rest("GET", path)).json()).toEqual(Item);
   expect(await list()).toMatchObject({ items: [{ merged: Item, paths: [{ kind: "conflict" }] }] });
-  expect((await doors.rest("PUT", path, Key)).ok).toBe(false);
+  expect((await served.rest("PUT", path, Key)).ok).toBe(false);
   await decide({ context, delete: true });
-  expect((await doors.rest("GET", path)).status).toBe(404);
+  expect((await served.rest("GET", path)).status).toBe(404);
   expect(await list()).toMatchObject({ items: [{ merged: null, paths: [] }] });
 });
 
 test("a decision that removes the value of an attribute removes the attribute", async () => {
-  const { TableName, Key, decide } = await inboxOf(doors);
+  const { TableName, Key, decide } = await inboxOf(served);
   for (const state of [5, [], ""]) expect((await decide({ state })).status).toBe(400);
   expect((await decide({ state: {}, address: { M: { city: {} } } })).status).toBe(200);
-  expect((await doors.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, address: { M: {} } });
+  expect((await served.client().getItem({ TableName, Key })).Item).toEqual({ ...Key, address: { M: {} } });
 });
 
 test("a decision with a value in the wrong form is told the right one", async () => {
-  const { decide } = await inboxOf(doors);
+  const { decide } = await inboxOf(served);
   for (const state of ["paid", { N: 7 }])
     expect(await (await decide({ state })).json()).toMatchObject({ detail: expect.stringContaining('{"N":"36"}') });
 });
 
 test("a decision can't bring in a value that an index refuses, but may keep one that is older than the index", async () => {
-  const { TableName, decide } = await inboxOf(doors);
+  const { TableName, decide } = await inboxOf(served);
   const { context } = (await (await decide({ state: N(1) })).json()) as { context: string };
   const KeySchema = [{ AttributeName: "state", KeyType: "HASH" as const }];
-  await doors.client().updateTable({
+  await served.client().updateTable({
     TableName,
     AttributeDefinitions: [{ AttributeName: "state", AttributeType: "S" }],
     GlobalSecondaryIndexUpdates: [
@@ -81,26 +81,26 @@ test("a decision can't bring in a value that an index refuses, but may keep one 
 });
 
 test("the preview of a rule fails for a merge that is too large for an item, as the rule does", async () => {
-  const TableName = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
-  const { bucket } = (await (await doors.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
+  const TableName = await served.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  const { bucket } = (await (await served.rest("GET", `/v1/tables/${TableName}`)).json()) as { bucket: string };
   for (const name of ["a", "b"]) {
     const value = JSON.stringify({ pk: S("ada"), sk: S("1"), [name]: S("x".repeat(210_000)) });
-    await doors.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context: null, value });
+    await served.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context: null, value });
   }
-  const preview = await doors.rest("POST", "/v1/resolutions", { rule: "merge", bucket, dryRun: true });
+  const preview = await served.rest("POST", "/v1/resolutions", { rule: "merge", bucket, dryRun: true });
   expect(await preview.json()).toMatchObject({ resolved: 0, failed: 1 });
 });
 
 test("a decision is stored as a canonical item, is refused if it is none or has another key, and can be undone", async () => {
   const tables = new VirtualTables(1);
-  const { cluster, catalogue, clock } = tables;
+  const { cluster, catalog, clock } = tables;
   tables.define("Orders", { isAvailable: true, key: { hash: [{ name: "pk", type: "N" }], range: [] } });
-  const table = catalogue.find("Orders");
+  const table = catalog.find("Orders");
   const name = { bucket: table?.bucket as string, key: keyText(N("-4.5")), sort: "" };
   expect(tableNameOf(table, name)).toEqual({ name: "Orders", key: "-4.5" });
   expect(tableNameOf(table, { key: "no number" })).toBeUndefined();
 
-  const options = { node: cluster.node("n1"), primitives, clock, log: () => {}, tables: catalogue };
+  const options = { node: cluster.node("n1"), primitives, clock, log: () => {}, tables: catalog };
   const keys = new NodeKeys({ ...options, timeoutMs: 60_000 });
   for (const state of ["paid", "cancelled"]) {
     const value = Buffer.from(JSON.stringify({ pk: N("-4.5"), state: S(state) }));

@@ -1,4 +1,4 @@
-/** Real nodes in the test's own process, with DynamoDB's door on free ports, and SDK clients for them. */
+/** Real nodes in the test's own process, with the DynamoDB API on free ports, and SDK clients for them. */
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import type { NodeInProcess } from "../../src/runtime/running-node.js";
 // The SDK would otherwise look for credentials and its region at Amazon's metadata address.
 process.env["AWS_EC2_METADATA_DISABLED"] = "true";
 
-export interface DoorOptions extends Omit<NodeOptions, "data"> {
+export interface ServedOptions extends Omit<NodeOptions, "data"> {
   /** How many members (default 1). */
   readonly count?: number;
   readonly log?: Log;
@@ -29,7 +29,7 @@ const ANY_PORT = "127.0.0.1:0";
 const JOIN_TOKEN = `kvorum_${"1f".repeat(26)}`;
 const PATIENCE_MS = 120_000;
 
-export class Doors {
+export class ServedNodes {
   /** By index; one that was stopped keeps its place. */
   readonly nodes: NodeInProcess[] = [];
   /** What the nodes have logged as errors, such as a request that threw. */
@@ -41,10 +41,10 @@ export class Doors {
   #folder = "";
   #tables = 0;
 
-  constructor(readonly options: DoorOptions = {}) {}
+  constructor(readonly options: ServedOptions = {}) {}
 
   async open(): Promise<this> {
-    this.#folder = await mkdtemp(join(tmpdir(), "kvorum-door-"));
+    this.#folder = await mkdtemp(join(tmpdir(), "kvorum-dynamodb-"));
     for (let at = 0; at < (this.options.count ?? 1); at++) await this.start(at);
     if (this.options.auth) this.token = (await readFile(join(this.#folder, "n1", "admin-token"), "utf8")).trim();
     await this.settled();
@@ -131,11 +131,11 @@ export class Doors {
 }
 
 /** Nodes for all tests of a file or a `describe`. */
-export function useDoors(options: DoorOptions = {}): Doors {
-  const doors = new Doors(options);
-  beforeAll(() => doors.open().then(() => {}), PATIENCE_MS);
-  afterAll(() => doors.close(), PATIENCE_MS);
-  return doors;
+export function useServedNodes(options: ServedOptions = {}): ServedNodes {
+  const served = new ServedNodes(options);
+  beforeAll(() => served.open().then(() => {}), PATIENCE_MS);
+  afterAll(() => served.close(), PATIENCE_MS);
+  return served;
 }
 
 export function tableInput(TableName: string): CreateTableInput {

@@ -6,7 +6,7 @@ import { ITEM_RULES } from "../../src/dynamodb/model/items/merging.js";
 import type { Table } from "../../src/dynamodb/model/table.js";
 import { ReadRoom } from "../../src/network/http/reading.js";
 import { NodeFailure } from "../../src/base/node-failure.js";
-import { Catalogue, encodeTable } from "../../src/dynamodb/catalog/catalog.js";
+import { Catalog, encodeTable } from "../../src/dynamodb/catalog/catalog.js";
 import { tableHooks } from "../../src/dynamodb/catalog/hooks.js";
 import { type Answer, ask, type Attempt, HELD_MS } from "../../src/testing/virtual-api.js";
 
@@ -19,20 +19,20 @@ export interface Sent extends Attempt {
 
 export class VirtualTables {
   readonly cluster: TestCluster;
-  /** All nodes learn of a table before its creation is answered, so here they share n1's catalogue, until {@link catalogueAt}. */
-  readonly catalogue = new Catalogue();
+  /** All nodes learn of a table before its creation is answered, so here they share n1's catalog, until {@link catalogueAt}. */
+  readonly catalog = new Catalog();
   readonly clock: Clock;
   /** Shared by all nodes. */
   reads: ReadRoom;
-  readonly #catalogues = new Map<string, Catalogue>();
+  readonly #catalogs = new Map<string, Catalog>();
   #revision = 0;
 
   constructor(members = 3, settings: Partial<NodeSettings> = {}) {
     this.cluster = new TestCluster(1, settings);
-    const { cluster, catalogue } = this;
+    const { cluster, catalog } = this;
     const { timeline } = cluster;
     const optionsOf = (member: string) => {
-      const own = (): Catalogue => this.#catalogues.get(member) ?? catalogue;
+      const own = (): Catalog => this.#catalogs.get(member) ?? catalog;
       return tableHooks({ ofBucket: (bucket) => own().ofBucket(bucket), find: (name) => own().find(name) });
     };
     for (let n = 1; n <= members; n++) {
@@ -41,7 +41,7 @@ export class VirtualTables {
     }
     cluster.more = optionsOf("");
     cluster.settle();
-    catalogue.follow(cluster.node("n1").tableBuckets, () => {});
+    catalog.follow(cluster.node("n1").tableBuckets, () => {});
     this.clock = {
       monotonicMs: () => timeline.nowMs,
       wallMs: () => 1_700_000_000_000 + timeline.nowMs,
@@ -50,12 +50,12 @@ export class VirtualTables {
     this.reads = new ReadRoom(ampleMemory.httpReadsBytesMax, this.clock);
   }
 
-  /** Gives a member's door, streams and indexes a catalogue of its own, until it is restarted. */
-  catalogueAt(member: string): Catalogue {
-    const catalogue = new Catalogue();
-    catalogue.follow(this.cluster.node(member).tableBuckets, () => {});
-    this.#catalogues.set(member, catalogue);
-    return catalogue;
+  /** Gives a member's API, streams and indexes a catalog of its own, until it is restarted. */
+  catalogAt(member: string): Catalog {
+    const catalog = new Catalog();
+    catalog.follow(this.cluster.node(member).tableBuckets, () => {});
+    this.#catalogs.set(member, catalog);
+    return catalog;
   }
 
   /** Creates the table, with the key `pk` by default, or changes it. */
@@ -65,7 +65,7 @@ export class VirtualTables {
     const table: Table = {
       ...{ name, id: name, bucket: tableBucket(name, "0".repeat(12)), createdAtMs: 0, isAvailable: false },
       ...{ key: { hash: [{ name: "pk", type: "S" }], range: [] }, localIndexes: [], globalIndexes: [], streams: [] },
-      ...{ isProtected: false, capacity: {}, ...this.catalogue.find(name), ...settings, revision },
+      ...{ isProtected: false, capacity: {}, ...this.catalog.find(name), ...settings, revision },
     };
     const kind = table.isAvailable ? { merge: ITEM_RULES } : { consistency: "consistent" as const };
     const bucket = {
@@ -85,8 +85,8 @@ export class VirtualTables {
   /** The answer comes only while time passes. */
   begin(operation: string, request: object, { at = "n1", ...sent }: Sent = {}): Promise<Answer> {
     const { clock, reads } = this;
-    const catalogue = this.#catalogues.get(at) ?? this.catalogue;
-    return ask({ node: this.cluster.node(at), primitives, clock, catalogue, reads }, operation, request, sent);
+    const catalog = this.#catalogs.get(at) ?? this.catalog;
+    return ask({ node: this.cluster.node(at), primitives, clock, catalog, reads }, operation, request, sent);
   }
 
   /** Lets time pass until the promise is settled. */
@@ -130,5 +130,5 @@ export const setting = (table: string, key: string, name: string, value: object)
 
 export function ownersOf(tables: VirtualTables, table: string, key: string): readonly string[] {
   const node = tables.cluster.node("n1");
-  return node.place(node.keyOf(tables.catalogue.find(table)?.bucket ?? "", key).id).preferenceList;
+  return node.place(node.keyOf(tables.catalog.find(table)?.bucket ?? "", key).id).preferenceList;
 }

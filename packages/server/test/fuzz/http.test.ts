@@ -4,14 +4,14 @@
  */
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { openDoor, type Harness } from "../api/rest/harness.js";
+import { serveRest, type Harness } from "../api/rest/harness.js";
 import { fuzz } from "./fuzz.js";
 
 let harness: Harness;
 beforeAll(async () => {
-  harness = await openDoor();
+  harness = await serveRest();
 });
-afterAll(() => harness.door.close());
+afterAll(() => harness.api.close());
 
 const heads = [
   "GET /v1/kv/b/k HTTP/1.1",

@@ -20,7 +20,7 @@ interface Expected {
   isInvited: boolean;
 }
 
-type Question = (node: Node, reply: Reply<unknown>, requester: Requester) => void;
+type AdminRequest = (node: Node, reply: Reply<unknown>, requester: Requester) => void;
 
 /** No value expires during a run. */
 const TTL_MIN = 100_000;
@@ -172,14 +172,14 @@ export class Administrator {
     const { name } = bucket;
     bucket.isInvited = !bucket.isInvited;
     const token = tokenText(Uint8Array.from({ length: TOKEN_BYTES }, () => this.#rng.below(256)));
-    const question: Question = bucket.isInvited
+    const question: AdminRequest = bucket.isInvited
       ? (node, reply, requester) => node.linkAdmin.invite(name, { buckets: [name], token }, reply, requester)
       : (node, reply, requester) => node.linkAdmin.remove(name, reply, requester);
     await this.#insist(`${bucket.isInvited ? "invite" : "remove"} the link ${name}`, () => this.#overHttp(question));
   }
 
   /** Asks any member, and hangs up when its patience ends. Half of the time a proxy hides that. */
-  #overHttp(question: Question): Promise<void> {
+  #overHttp(question: AdminRequest): Promise<void> {
     const { node, process } = this.site.member(this.#rng.pick(this.site.standing));
     const [hangup, isHidden] = [new Hangup(), this.#rng.chance(0.5)];
     return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /** The faults that every acknowledged write must survive: long cuts, orderly stops, kills, a join and a leave. */
 import type { Rng } from "@kvorum/core";
-import { sleep, until, type Errand } from "../workload/routines.js";
+import { sleep, until, type Routine } from "../workload/routines.js";
 import type { LinkedWorld } from "../sites/linked-world.js";
 import type { Site } from "../sites/site.js";
 import type { Cut } from "./oracle/evidence.js";
@@ -26,7 +26,7 @@ export class Faults {
   }
 
   /** Each ends within `forMs`, or a restart later. */
-  errands(forMs: number): Errand[] {
+  routines(forMs: number): Routine[] {
     const { rng } = this;
     const site = rng.pick(this.world.sites);
     // Of three sites, two are cut off at their own times. So a change may pass through a third site, or all three work alone.
@@ -39,7 +39,7 @@ export class Faults {
   }
 
   /** One cut or two. In half of the runs the last one lasts until the users stop, so that no later write tidies up. */
-  *#cutting(side: number, forMs: number): Errand {
+  *#cutting(side: number, forMs: number): Routine {
     const { rng, world } = this;
     const [count, spareMs] = [rng.pick([1, 2, 2]), rng.pick([0, 3_000])];
     for (let left = count; left > 0; left--) {
@@ -80,7 +80,7 @@ export class Faults {
     };
   }
 
-  *#restarting(site: Site, forMs: number): Errand {
+  *#restarting(site: Site, forMs: number): Routine {
     const [rng, endMs] = [site.rng("restarts"), site.nowMs + forMs];
     const pauseMs = rng.pick([2_000, 8_000]);
     for (let waitMs = rng.below(pauseMs); site.nowMs + waitMs < endMs; waitMs = 500 + rng.below(pauseMs)) {
@@ -95,7 +95,7 @@ export class Faults {
     }
   }
 
-  *#changingRing(site: Site, afterMs: number): Errand {
+  *#changingRing(site: Site, afterMs: number): Routine {
     yield* sleep(afterMs);
     const [member, by] = this.rng.shuffle(site.nodes.map(({ self }) => self));
     const { length } = site.standing;

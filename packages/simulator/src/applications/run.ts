@@ -4,7 +4,7 @@ import { Rng } from "@kvorum/core";
 import type { RunSummary } from "../run/result.js";
 import type { RunOptions } from "../run/runner.js";
 import { healSites } from "../sites/check/end.js";
-import { until, type Errand } from "../workload/routines.js";
+import { until, type Routine } from "../workload/routines.js";
 import { LinkOperator } from "../sites/link-operator.js";
 import { LinkedWorld } from "../sites/linked-world.js";
 import type { Site } from "../sites/site.js";
@@ -135,7 +135,7 @@ class ApplicationsRun {
     this.waitsFor = "users and faults to end";
     const endMs = world.timeline.nowMs + ACTIVE_MS;
     await Promise.all([
-      ...this.#faults.errands(ACTIVE_MS).map((errand) => this.#do(errand)),
+      ...this.#faults.routines(ACTIVE_MS).map((routine) => this.#do(routine)),
       ...this.#applications.flatMap((each) => Array.from({ length: USERS }, (_, at) => this.#work(each, at, endMs))),
     ]);
     healSites(world);
@@ -147,7 +147,7 @@ class ApplicationsRun {
     this.verdicts = this.documents.map(({ evidence }) => judgeDocument(evidence));
   }
 
-  *#found(): Errand {
+  *#found(): Routine {
     const [{ world }, { sizes, links }] = [this, this.#layout];
     const shape = { ...calmShape, gossipIntervalMs: 700, handoffIntervalMs: 1_000, reapIntervalMs: 5_000 };
     const sites = sizes.map((nodes, at) => world.addSite("abc".charAt(at), { ...shape, nodes }));
@@ -231,13 +231,13 @@ class ApplicationsRun {
     });
   }
 
-  #do(errand: Errand): Promise<void> {
-    return new Promise((resolve) => this.world.begin(ending(errand, resolve)));
+  #do(routine: Routine): Promise<void> {
+    return new Promise((resolve) => this.world.begin(ending(routine, resolve)));
   }
 }
 
-function* ending(errand: Errand, end: () => void): Errand {
-  yield* errand;
+function* ending(routine: Routine, end: () => void): Routine {
+  yield* routine;
   end();
 }
 

@@ -13,7 +13,7 @@ import { describe, mayHaveDeleted, wasAttempted, type Bench, type Checker } from
 /** Above this a vector may have been bounded, and covers less than it saw. */
 const SMALL_TOKEN_BYTES = 2_000;
 
-interface Reading {
+interface ReadContext {
   readonly read: Operation;
   readonly vector: VersionVector;
   /** The values in this very answer: a session may refuse it, and then the read shows another one or none. */
@@ -21,7 +21,7 @@ interface Reading {
 }
 
 export function contexts(bench: Bench): Checker {
-  const readings: Reading[] = [];
+  const readings: ReadContext[] = [];
   const dots = new Map<Operation, Dot>();
   return {
     attempt: (attempt) => {
@@ -80,7 +80,7 @@ function checkWrite(bench: Bench, attempt: Attempt, command: PutCommand, token: 
 }
 
 /** If a read's context covers a version that the read does not show, a client that had seen this version must have replaced it. */
-function checkUnseen(bench: Bench, { read, vector, tags }: Reading, dots: ReadonlyMap<Operation, Dot>): void {
+function checkUnseen(bench: Bench, { read, vector, tags }: ReadContext, dots: ReadonlyMap<Operation, Dot>): void {
   const operations = bench.history.keys.get(nameOf(read)) ?? [];
   for (const write of operations) {
     const dot = write.kind === "put" ? dots.get(write) : undefined;

@@ -63,7 +63,7 @@ export function readFinals(world: World, lens: Lens, keys: ReadonlyMap<string, r
   return { keys: finals, silent };
 }
 
-interface Question {
+interface KeyOperations {
   readonly name: string;
   readonly operations: readonly Operation[];
 }
@@ -76,7 +76,7 @@ class FinalRead {
   constructor(
     readonly world: World,
     readonly lens: Lens,
-    readonly question: Question,
+    readonly question: KeyOperations,
     readonly silent: Silence[],
   ) {
     const { bucket, key } = this.#first;

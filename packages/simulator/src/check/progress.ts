@@ -2,12 +2,12 @@
  * Members that are down hold up only the partitions in which they play a part. All others reach their new owners, and their tombstones are reaped,
  * within a bound. Each demand lets time pass; network and disks must work, and no member may start or die meanwhile.
  */
-import { EVERYONE, type Node } from "@kvorum/core";
+import { STABLE, EVERYONE, type Node } from "@kvorum/core";
 import type { Report, Skip } from "../excuses.js";
 import type { Operation } from "../history.js";
 import { Client } from "../workload/client.js";
 import type { Clients } from "../workload/clients.js";
-import type { Step } from "../workload/workload.js";
+import type { WorkloadStep } from "../workload/workload.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
 import { waitingJobs } from "../world/waiting-jobs.js";
 
@@ -77,7 +77,7 @@ function firstUnmoved(world: SimulatedWorld): string | undefined {
     const target = ring.owners(partition);
     const behind = nodes.find(([, node]) => {
       const { phase, all, readsRemoved } = node.placement(partition);
-      return phase !== 3 || readsRemoved > 0 || all.join() !== target.join() || node.isSyncing(partition);
+      return phase !== STABLE || readsRemoved > 0 || all.join() !== target.join() || node.isSyncing(partition);
     });
     if (behind === undefined) continue;
     const participants = [...target, ...nodes.flatMap(([, node]) => node.placement(partition).all)];
@@ -99,7 +99,7 @@ function unconcerned({ world, clients }: ProgressStage): Set<number> {
   for (const { bucket, key } of clients.history) used.add(world.keyOf(bucket, key).partition);
   const mayHaveForgotten = world.roster.all.some(({ boots }) => boots > 1);
   const isUnconcerned = (partition: number): boolean => {
-    if (nodes.some((node) => node.placement(partition).phase !== 3)) return false;
+    if (nodes.some((node) => node.placement(partition).phase !== STABLE)) return false;
     if (clients.lens.ownersOf(partition).some((owner) => down.includes(owner))) return false;
     if (!mayHaveForgotten && !used.has(partition) && !down.some((name) => world.ownersSoFar.has(name, partition)))
       return true;
@@ -120,7 +120,7 @@ function probe({ world, clients }: ProgressStage, partitions: Set<number>): Oper
     begun++;
     const client = new Client(clients, key);
     const node = world.names.indexOf(clients.lens.owners(bucket, key)[0] ?? "");
-    const put: Step = { ...PROBE, kind: "put", context: "blind", tag: key, bucket, key, node };
+    const put: WorkloadStep = { ...PROBE, kind: "put", context: "blind", tag: key, bucket, key, node };
     client.act(put, (written) => {
       if (written.outcome !== "done") return void ended++;
       client.act({ ...put, kind: "delete", context: "last", tag: `${key}-deleted` }, (operation) => {

@@ -29,7 +29,7 @@ export interface Shown {
 }
 
 /** All pages of one read. */
-export interface Reading {
+export interface PagedRead {
   readonly by: "range" | "scan" | "index" | "list" | "find";
   readonly description: string;
   readonly bucket: string;
@@ -58,7 +58,7 @@ export interface FindTerms {
 
 export interface Known {
   readonly items: readonly ItemHistory[];
-  readonly readings: readonly Reading[];
+  readonly readings: readonly PagedRead[];
   readonly ends: Clocks;
   /** When a disk was last wiped or a record damaged. */
   readonly lostAtMs: number;
@@ -121,7 +121,7 @@ function find(known: Known, look: (terms: Terms) => string | undefined): { found
 }
 
 /** The steps at which the item may be during the read, those that the read may show, and whether it must show one. */
-function stepsOf(known: Terms, reading: Reading, item: ItemHistory) {
+function stepsOf(known: Terms, reading: PagedRead, item: ItemHistory) {
   const latest = item.writes.filter(({ startMs }) => startMs <= reading.endMs).length;
   const earliest = earliestOf(known, reading, item);
   const possible = Array.from({ length: latest - earliest + 1 }, (_, at) => earliest + at);
@@ -138,7 +138,7 @@ function stepsOf(known: Terms, reading: Reading, item: ItemHistory) {
   };
 }
 
-function problemOf(known: Terms, reading: Reading, item: ItemHistory): string | undefined {
+function problemOf(known: Terms, reading: PagedRead, item: ItemHistory): string | undefined {
   const { possible, allowed, isDue } = stepsOf(known, reading, item);
   const steps = reading.shown.filter((shown) => shown.item === item).map(({ step }) => step);
   const wrong = steps.find((step) => !allowed.includes(step));
@@ -153,7 +153,7 @@ function problemOf(known: Terms, reading: Reading, item: ItemHistory): string | 
 }
 
 /** In a consistent bucket, a read also shows at least what an earlier one has shown. */
-function earliestOf(known: Known, reading: Reading, item: ItemHistory): number {
+function earliestOf(known: Known, reading: PagedRead, item: ItemHistory): number {
   let earliest = acknowledgedBefore(known, reading, item);
   if (!reading.isConsistent || reading.by === "list" || earliest === item.writes.length) return earliest;
   for (const earlier of known.readings)
@@ -163,7 +163,7 @@ function earliestOf(known: Known, reading: Reading, item: ItemHistory): number {
 }
 
 /** A range or a scan that lacks an item which has existed has seen its delete. */
-function stepSeenBy(known: Known, reading: Reading, item: ItemHistory): number {
+function stepSeenBy(known: Known, reading: PagedRead, item: ItemHistory): number {
   const shown = reading.shown.find((each) => each.item === item);
   if (shown !== undefined) return shown.step;
   const last = item.writes.at(-1);
@@ -172,7 +172,7 @@ function stepSeenBy(known: Known, reading: Reading, item: ItemHistory): number {
   return isAsked && mayBeDeleted && acknowledgedBefore(known, reading, item) > 0 ? item.writes.length : 0;
 }
 
-function acknowledgedBefore(known: Known, reading: Reading, item: ItemHistory): number {
+function acknowledgedBefore(known: Known, reading: PagedRead, item: ItemHistory): number {
   const binds = ({ startMs, endMs, isFragile }: ItemWrite): boolean =>
     endMs < reading.startMs && !(isFragile && known.lostAtMs >= startMs);
   return item.writes.findLastIndex(binds) + 1;

@@ -34,14 +34,14 @@ export function sessions(bench: Bench): Checker {
         const reads = operations.filter(
           ({ kind, session, outcome }) => session && kind === "get" && outcome === "done",
         );
-        for (const read of reads) new Reading(bench, losses, takenAtMs, operations, read).check();
+        for (const read of reads) new SessionReadCheck(bench, losses, takenAtMs, operations, read).check();
       }
     },
   };
 }
 
 /** Checks one read of a session against everything that the session did before. */
-class Reading {
+class SessionReadCheck {
   constructor(
     readonly bench: Bench,
     readonly losses: Losses,

@@ -1,10 +1,10 @@
-/** Drives a workload of this folder. These use promises, as DynamoDB's door does, so each event is followed by all that waited for it. */
+/** Drives a workload of this folder. These use promises, as the DynamoDB API does, so each event is followed by all that waited for it. */
 import { nextTick } from "node:process";
 import type { Retried } from "../run/config.js";
 import { documents } from "./documents/workload.js";
 import { keys } from "./keys/workload.js";
 import { type RetryingWorkload, sleep, type Stage, Unanswered } from "./stage.js";
-import type { Doors } from "./tables/apis.js";
+import type { TableApis } from "./tables/apis.js";
 import { Sdk } from "./tables/sdk.js";
 import { availableTable, consistentTable, tableChanges } from "./tables/workloads.js";
 
@@ -15,14 +15,14 @@ const END_MS = 400_000;
 /** Node.js runs a tick that a continuation has asked for only when no further continuation is left. */
 export const continuations = (): Promise<void> => Promise.resolve().then(() => new Promise(nextTick));
 
-const workloads: Record<Retried, (stage: Stage, doors: Doors) => RetryingWorkload> = {
+const workloads: Record<Retried, (stage: Stage, apis: TableApis) => RetryingWorkload> = {
   keys: (stage) => keys(stage, false),
   "lax-keys": (stage) => keys(stage, true),
   documents: (stage) => documents(stage, false),
   "lax-documents": (stage) => documents(stage, true),
-  "consistent-table": (stage, doors) => consistentTable(new Sdk(stage, doors)),
-  "available-table": (stage, doors) => availableTable(new Sdk(stage, doors)),
-  "table-changes": (stage, doors) => tableChanges(new Sdk(stage, doors)),
+  "consistent-table": (stage, apis) => consistentTable(new Sdk(stage, apis)),
+  "available-table": (stage, apis) => availableTable(new Sdk(stage, apis)),
+  "table-changes": (stage, apis) => tableChanges(new Sdk(stage, apis)),
 };
 
 export class Retriers {
@@ -31,10 +31,10 @@ export class Retriers {
 
   constructor(
     readonly stage: Stage,
-    readonly doors: Doors,
+    readonly apis: TableApis,
     retried: Retried,
   ) {
-    this.workload = workloads[retried](stage, doors);
+    this.workload = workloads[retried](stage, apis);
   }
 
   /** Lets time pass until the workload is prepared. Clients that faults hold up go on after the healing. */
@@ -61,7 +61,7 @@ export class Retriers {
   async judge(): Promise<void> {
     const rng = this.stage.world.rng("retrier/judge");
     if (this.#working !== undefined) await this.#finish(this.#working.then(() => this.workload.judge(rng)));
-    this.doors.close();
+    this.apis.close();
   }
 
   /** As `World.until`. */

@@ -1,4 +1,4 @@
-/** The door draws table ids and pauses from the system's randomness. A run must be repeatable, so these get its seed. */
+/** The API draws table ids and pauses from the system's randomness. A run must be repeatable, so these get its seed. */
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import zlib from "node:zlib";

@@ -10,7 +10,7 @@ import type { FaultFamily } from "../faults/all.js";
 import type { Operation } from "../history.js";
 import { Client } from "../workload/client.js";
 import { Clients } from "../workload/clients.js";
-import type { Step, Workload } from "../workload/workload.js";
+import type { WorkloadStep, Workload } from "../workload/workload.js";
 import type { SimulatedWorld } from "../world/simulated-world.js";
 import type { RunConfig } from "./config.js";
 
@@ -93,7 +93,7 @@ export class ErringMember {
     });
   }
 
-  #act(client: Client, step: Step): Operation | undefined {
+  #act(client: Client, step: WorkloadStep): Operation | undefined {
     let ended: Operation | undefined;
     client.act(step, (operation) => (ended = operation));
     this.world.until(() => ended !== undefined, 3 * CALM.timeoutMs);
@@ -102,7 +102,7 @@ export class ErringMember {
 
   /** The steps of a workload that concern the keys which this member has, or all others. */
   #part({ buckets, clients }: Workload, isHeld: boolean): Workload {
-    const isMine = ({ bucket, key }: Step): boolean => this.holds(this.world.keyOf(bucket, key).id) === isHeld;
+    const isMine = ({ bucket, key }: WorkloadStep): boolean => this.holds(this.world.keyOf(bucket, key).id) === isHeld;
     // Clients of both parts must not be taken for the same ones.
     const nameOf = (name: string): string => (isHeld ? `${name}-held` : name);
     const parts = clients.map((client) => ({

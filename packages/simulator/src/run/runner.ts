@@ -13,7 +13,7 @@ import { awaitNoStatesInFlight } from "../check/quiet.js";
 import { continuations, Retriers } from "../retrying/retriers.js";
 import { seeded } from "../retrying/seeded.js";
 import type { Stage } from "../retrying/stage.js";
-import { Doors } from "../retrying/tables/apis.js";
+import { TableApis } from "../retrying/tables/apis.js";
 import { Administrators } from "../workload/administrators.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
@@ -93,8 +93,8 @@ class Run {
   ) {
     const { seed, config, workload, plan } = script;
     const { primitives, plants = new Set() } = options;
-    const doors = new Doors(primitives);
-    const extend = hasTables(config.retrying) ? doors.extend : undefined;
+    const apis = new TableApis(primitives);
+    const extend = hasTables(config.retrying) ? apis.extend : undefined;
     this.world = new SimulatedWorld({ seed, primitives, plants, extend, shape: config });
     watchForBugs(this.world, ({ invariant, what }) => this.violations.report(invariant, what));
     this.#isFounded = this.world.found();
@@ -106,7 +106,7 @@ class Run {
       this.#administrators = new Administrators(this.world, this.violations.report);
     this.#editors = new Editors(this.clients, this.violations.report);
     this.#contenders = new Contenders(new Callers(this.clients, (call) => options.story?.tellCall(call)));
-    this.#retriers = config.retrying && new Retriers(this.#stage(), doors, config.retrying);
+    this.#retriers = config.retrying && new Retriers(this.#stage(), apis, config.retrying);
     this.judge = new Judge(this.world, config, this.clients, this.#erring?.holds);
     this.injector = new Injector(this.world, plan, new Atlas(this.world, leastCopies(script), isSloppy(script)));
   }

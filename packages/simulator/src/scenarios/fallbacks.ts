@@ -1,5 +1,5 @@
 /** Scenarios in which a key changes owners during a write, so that owners become fallbacks and fallbacks owners. Only hints heal here. */
-import type { Node } from "@kvorum/core";
+import { STABLE, SWITCHING, type Node } from "@kvorum/core";
 import type { Operation } from "../history.js";
 import type { Hold } from "../world/hold.js";
 import type { Scenario } from "./scenario.js";
@@ -17,7 +17,7 @@ function placementAt(
   key: string,
 ): Pick<ReturnType<Node["placement"]>, "phase" | "all" | "writes"> {
   const { partition } = scene.world.keyOf("carts", key);
-  return scene.world.node(name)?.placement(partition) ?? { phase: 3, all: [], writes: [] };
+  return scene.world.node(name)?.placement(partition) ?? { phase: STABLE, all: [], writes: [] };
 }
 
 function answerOf(scene: Scene, ended: () => Operation | undefined): Operation {
@@ -39,7 +39,7 @@ function joinUntilPhase2(scene: Scene, joiner: string): Change {
   const { world } = scene;
   const isInPhase2 = (key: string): boolean => {
     const { all } = placementAt(scene, joiner, key);
-    return all.length > 0 && all.every((name) => placementAt(scene, name, key).phase === 2);
+    return all.length > 0 && all.every((name) => placementAt(scene, name, key).phase === SWITCHING);
   };
   world.start(joiner);
   scene.until("a key is in phase 2", () => KEYS.some(isInPhase2));
@@ -65,7 +65,9 @@ function askFormerOwnerAsFallback(scene: Scene, isLate: boolean): void {
   scene.until("the former owner has stored the write", () => reply.count > 0);
   if (!isLate) reply.release();
   pause.release();
-  scene.until("the change ends", () => [...staying, "n4"].every((name) => placementAt(scene, name, key).phase === 3));
+  scene.until("the change ends", () =>
+    [...staying, "n4"].every((name) => placementAt(scene, name, key).phase === STABLE),
+  );
   scene.world.fillDisk("n4", true);
   // This read tells the former owner that, sooner than gossip would.
   scene.get(former, key, { by: "c2" });
@@ -140,7 +142,7 @@ export const fallbacks: readonly Scenario[] = [
       scene.hold({ to: "n5", kind: "store" });
       world.start("n5");
       pause.release();
-      scene.until("the change ends", () => placementAt(scene, lacking, key).phase === 3);
+      scene.until("the change ends", () => placementAt(scene, lacking, key).phase === STABLE);
       // This read misses the write, which is stale unless the answer has counted the fallback.
       world.partition([coordinator], [lacking], "both");
       if (scene.get(lacking, key, { by: "c2" }).outcome !== "done") throw new Error("the read has failed");

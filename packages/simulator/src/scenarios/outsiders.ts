@@ -1,4 +1,5 @@
 /** Scenarios in which partitions change owners without some member, which then acts on what it knew before. */
+import { COPYING } from "@kvorum/core";
 import type { Scenario } from "./scenario.js";
 
 /** Off, because they would bring an owner what it has missed. */
@@ -41,7 +42,7 @@ export const outsiders: readonly Scenario[] = [
       const key = keys.find((each) => phaseAt("n1", each) === 1) ?? "";
       // A member whose disk is full stays with the assignments that it has.
       world.fillDisk("n3", true);
-      scene.until("n2 knows phase 1", () => phaseAt("n2", key) === 1);
+      scene.until("n2 knows phase 1", () => phaseAt("n2", key) === COPYING);
       world.fillDisk("n2", true);
       world.fillDisk("n3", false);
       scene.until("the change ends", () => phaseAt("n3", key) === 3 && phaseAt("n1", key) === 2);
@@ -107,7 +108,7 @@ export const outsiders: readonly Scenario[] = [
       const { world } = scene;
       const changing = (name: string): number[] =>
         (world.node(name)?.assignments.all() ?? []).flatMap(({ partition, assignment: { phase, from } }) =>
-          phase === 1 && from[0] === "n1" ? partition : [],
+          phase === COPYING && from[0] === "n1" ? partition : [],
         );
       const others = ["n2", "n3", "n4", "n6"];
       scene.put("n1", "k");

@@ -1,5 +1,5 @@
 /** Scenarios of registers: proposals that reach too few owners, votes that are not on disk, owners that change, and retries. */
-import { limits } from "@kvorum/core";
+import { COPYING, limits } from "@kvorum/core";
 import { described } from "../check/consistent/calls.js";
 import type { Hold } from "../world/hold.js";
 import { REGISTERS } from "../world/world.js";
@@ -62,7 +62,7 @@ function beginMove(scene: Scene): Move {
   world.start("n4");
   const hasBegun = ({ partition, old }: Move): boolean => {
     const placement = world.node("n4")?.placement(partition);
-    return placement?.phase === 1 && placement.writes[1]?.includes(old[2]) === false;
+    return placement?.phase === COPYING && placement.writes[1]?.includes(old[2]) === false;
   };
   scene.until("a move begins", () => moves.some(hasBegun));
   return moves.find(hasBegun) as Move;

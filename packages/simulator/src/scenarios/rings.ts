@@ -1,4 +1,5 @@
 /** Scenarios of members that join, leave and come back (known disasters 15, 21 and 23). */
+import { STABLE } from "@kvorum/core";
 import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
@@ -110,7 +111,7 @@ export const rings: readonly Scenario[] = [
           phase: 0,
           all: [],
         };
-        return phase === 3 && all.includes("n3") && !all.includes("n4");
+        return phase === STABLE && all.includes("n3") && !all.includes("n4");
       };
       scene.until("the others go on without n4", () => ["n1", "n2", "n3"].every(goesWithout));
       // n2 misses a write that today's owners acknowledge. According to n4's old ring, n2 and n4 are a quorum.

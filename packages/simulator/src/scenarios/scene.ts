@@ -16,7 +16,7 @@ import { Client } from "../workload/client.js";
 import { Clients } from "../workload/clients.js";
 import { Callers } from "../workload/consistent/callers.js";
 import { listKeys } from "../workload/lister.js";
-import type { ContextSource, Step } from "../workload/workload.js";
+import type { ContextSource, WorkloadStep } from "../workload/workload.js";
 import type { Frames, Hold } from "../world/hold.js";
 import { calmShape, type WorldShape } from "../world/shape.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
@@ -104,7 +104,7 @@ export class Scene {
   }
 
   /** Starts a request without waiting. The returned function gives the operation once it has ended. */
-  begin(kind: Step["kind"], node: string, key: string, manner: Manner = {}): () => Operation | undefined {
+  begin(kind: WorkloadStep["kind"], node: string, key: string, manner: Manner = {}): () => Operation | undefined {
     const {
       by = "c1",
       context = "blind",
@@ -117,7 +117,7 @@ export class Scene {
       ifAbsent = false,
       session = false,
     } = manner;
-    const step: Step = {
+    const step: WorkloadStep = {
       ...{ kind, key, bucket: BUCKET, context, attempts, again, timeoutMs, thinkMs: 0, filler: 0 },
       tag: kind === "put" ? `w${++this.#tags}` : "",
       node: this.world.names.indexOf(node),

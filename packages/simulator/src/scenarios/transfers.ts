@@ -1,4 +1,5 @@
 /** Scenarios in which an owner could take a partition for complete before it has all the data (I27, I58). */
+import { COPYING } from "@kvorum/core";
 import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
@@ -49,7 +50,7 @@ export const transfers: readonly Scenario[] = [
       // The leaver would offer the record once more before it deletes its copy.
       scene.hold({ from: leaver, kind: "verify" });
       world.leave(leaver, leaver);
-      scene.until("the change has begun", () => world.node(leaver)?.placement(partition).phase === 1);
+      scene.until("the change has begun", () => world.node(leaver)?.placement(partition).phase === COPYING);
       // Now only the leaver has the write. The wiped owner merges from all but the leaver.
       scene.hold({ from: wiped, to: leaver, kind: "index" });
       scene.replace(wiped);

@@ -4,7 +4,7 @@ import { DiskStorage } from "../world/disk-storage.js";
 import type { DiskCopy } from "../world/disk.js";
 import { Process } from "../world/process.js";
 import { REQUEST_MS } from "./client.js";
-import { answerOf, sleep, until, type Errand } from "../workload/routines.js";
+import { answerOf, sleep, until, type Routine } from "../workload/routines.js";
 import type { LinkedWorld } from "./linked-world.js";
 import type { Site } from "./site.js";
 
@@ -17,7 +17,7 @@ const ignore = (): void => {};
 const UNWATCHED = { flushing: ignore, flushed: ignore, failed: ignore, torn: ignore, refused: ignore, slowed: ignore };
 
 /** `isCold`: the members are stopped for it. Otherwise it is a snapshot of their disks. */
-export function* backUp(site: Site, isCold = false): Errand<Backup> {
+export function* backUp(site: Site, isCold = false): Routine<Backup> {
   if (isCold) yield* keepDown(site, (member) => site.stop(member));
   site.chronicle.fault("backup", "all");
   const folders = new Map(site.standing.map((member) => [member, site.member(member).disk.copy()]));
@@ -26,7 +26,7 @@ export function* backUp(site: Site, isCold = false): Errand<Backup> {
 }
 
 /** With `restore`, the folders become a new cluster. With `rollback` they are only put back. */
-export function* goBack(world: LinkedWorld, site: Site, backup: Backup, how: "restore" | "rollback"): Errand {
+export function* goBack(world: LinkedWorld, site: Site, backup: Backup, how: "restore" | "rollback"): Routine {
   yield* keepDown(site, (member) => site.crash(member, "kill"));
   // No client carries a context across.
   yield* sleep(2 * REQUEST_MS);
@@ -47,7 +47,7 @@ export function* goBack(world: LinkedWorld, site: Site, backup: Backup, how: "re
 }
 
 /** Returns false if a fault of the disk has spoiled it. */
-function* restore(site: Site, member: string): Errand<boolean> {
+function* restore(site: Site, member: string): Routine<boolean> {
   const [{ primitives, timeline, shape }, { disk, wall }] = [site, site.member(member)];
   const process = new Process(timeline, wall, (error) => {
     throw error;
@@ -60,7 +60,7 @@ function* restore(site: Site, member: string): Errand<boolean> {
   return typeof result === "object";
 }
 
-function* keepDown(site: Site, end: (member: string) => void): Errand {
+function* keepDown(site: Site, end: (member: string) => void): Routine {
   for (const member of site.standing) {
     site.roster.absent.add(member);
     end(member);

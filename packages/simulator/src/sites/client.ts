@@ -3,7 +3,7 @@ import { decodeState, EMPTY_STATE, KVORUM_PATCH_TYPE, Reader, valued } from "@kv
 import type { GetCommand, Message, PutCommand, Rng, Sibling } from "@kvorum/core";
 import { idOfName, prefixOf, type LinkedBucket } from "./buckets.js";
 import { carries } from "./check/narrowing.js";
-import { answerOf, type Errand } from "../workload/routines.js";
+import { answerOf, type Routine } from "../workload/routines.js";
 import { described, tagIn, type SiteWrite } from "./ledger.js";
 import type { LinkedWorld } from "./linked-world.js";
 import { amountOf, paperOf } from "./papers.js";
@@ -38,7 +38,7 @@ export class SiteClient {
   ) {}
 
   /** Most keys are used for a few seconds by all sites, and then left alone, so that their tombstones are reaped. */
-  *step(rng: Rng, bucket: LinkedBucket): Errand {
+  *step(rng: Rng, bucket: LinkedBucket): Routine {
     if (bucket === "papers") {
       const number = rng.below(4);
       return yield* this.edit(`papers/${prefixOf(number)}p${number}`, rng.chance(0.5));
@@ -54,21 +54,21 @@ export class SiteClient {
   }
 
   /** Without a context. */
-  *put(key: string, more: Partial<PutCommand> = {}, bytes = 0): Errand {
+  *put(key: string, more: Partial<PutCommand> = {}, bytes = 0): Routine {
     yield* this.#write("put", key, UNREAD, (tag) => ({ value: ascii(tag.padEnd(bytes)), ...more }));
   }
 
-  *update(key: string): Errand {
+  *update(key: string): Routine {
     const read = yield* this.read(key);
     if (read !== undefined) yield* this.#write("put", key, read, (tag) => ({ value: ascii(tag) }));
   }
 
-  *delete(key: string): Errand {
+  *delete(key: string): Routine {
     const read = yield* this.read(key);
     if (read !== undefined && read.values.length > 0) yield* this.#write("delete", key, read, () => ({}));
   }
 
-  *edit(key: string, isPatch: boolean): Errand {
+  *edit(key: string, isPatch: boolean): Routine {
     const read = isPatch ? undefined : yield* this.read(key);
     if (read === undefined || read.values.length === 0)
       return yield* this.#write("edit", key, UNREAD, (tag) => ({
@@ -82,7 +82,7 @@ export class SiteClient {
     }));
   }
 
-  *read(key: string): Errand<Read | undefined> {
+  *read(key: string): Routine<Read | undefined> {
     const [{ primitives }, { sloppy = false, quorum: r }] = [this.site, this.habits];
     const reply = yield* this.#ask(this.#via(key), {
       kind: "get",
@@ -101,7 +101,7 @@ export class SiteClient {
     };
   }
 
-  *#write(kind: SiteWrite["kind"], key: string, read: Read, fieldsOf: (tag: string) => Partial<PutCommand>): Errand {
+  *#write(kind: SiteWrite["kind"], key: string, read: Read, fieldsOf: (tag: string) => Partial<PutCommand>): Routine {
     const [{ world, site }, { sloppy = false, quorum: w }] = [this, this.habits];
     const [via, line] = [this.#via(key), world.lines.find(({ caller }) => caller === site)];
     const isBarred = (): boolean =>
@@ -140,7 +140,7 @@ export class SiteClient {
     return this.habits.via ?? this.site.anyMember(this.site.ownersOf(key)) ?? this.site.anyMember() ?? "n1";
   }
 
-  *#ask(via: string, command: GetCommand | PutCommand): Errand<Message | undefined> {
+  *#ask(via: string, command: GetCommand | PutCommand): Routine<Message | undefined> {
     const { name = "c1" } = this.habits;
     return yield* answerOf<Message | undefined>((done) => this.site.request(name, via, command, REQUEST_MS, done));
   }

@@ -43,7 +43,7 @@ export class Line {
   /** What has crossed, in both directions. */
   bytes = 0;
   /** The member of the inviting site that takes calls. Default: any. */
-  door: string | undefined;
+  entry: string | undefined;
   /** That of the link which the operator makes. */
   narrowing = WIDE;
 
@@ -82,8 +82,8 @@ export class Line {
 
   dial(member: string, token: string, listener: LinkListener): LinkSocket {
     const near = endAt(this.caller, member, listener);
-    const door = this.door ?? this.host.anyMember();
-    const node = door === undefined || this.#cuts > 0 ? undefined : this.host.node(door);
+    const entry = this.entry ?? this.host.anyMember();
+    const node = entry === undefined || this.#cuts > 0 ? undefined : this.host.node(entry);
     if (node === undefined) {
       near.process?.clock.after(2 * this.delayMs, () => hangUp(near, "the site can't be reached"));
       return { send: () => {}, close: () => (near.listener = undefined) };

@@ -1,7 +1,7 @@
 /** Makes and mends links as the guide says, and repeats each command until it succeeds. */
 import { tokenText, type Node, type Reply } from "@kvorum/core";
 import { linkedBuckets, type LinkedBucket } from "./buckets.js";
-import { until, type Errand } from "../workload/routines.js";
+import { until, type Routine } from "../workload/routines.js";
 import type { Line } from "./line.js";
 import type { LinkedWorld } from "./linked-world.js";
 import type { Site } from "./site.js";
@@ -17,24 +17,24 @@ export class LinkOperator {
     readonly keepDeletesMs: number,
   ) {}
 
-  *createBuckets(site: Site): Errand {
+  *createBuckets(site: Site): Routine {
     yield* until(() => site.settled);
     for (const bucket of this.buckets)
       yield* site.insist((node, reply) => node.setBucketConfig(bucket, linkedBuckets[bucket as LinkedBucket], reply));
   }
 
-  *link(line: Line, merge = false): Errand {
+  *link(line: Line, merge = false): Routine {
     yield* this.#invite(line);
     yield* line.caller.insist(this.#adding(line, merge));
   }
 
   /** For sites that have a common past, so that reaped values may return. */
-  *linkByMerge(line: Line): Errand {
+  *linkByMerge(line: Line): Routine {
     yield* this.#merging(line, this.link(line, true));
   }
 
   /** As `kvorum link wait` on both sides. Returns false if the link has diverged instead. */
-  *wait({ caller, host }: Line, mayDiverge = false): Errand<boolean> {
+  *wait({ caller, host }: Line, mayDiverge = false): Routine<boolean> {
     const sinceMs = caller.nowMs;
     const hasSynced = (site: Site, other: Site): boolean =>
       site
@@ -48,18 +48,18 @@ export class LinkOperator {
     return !hasDiverged();
   }
 
-  *resync(line: Line, at: Site, merge = false): Errand {
+  *resync(line: Line, at: Site, merge = false): Routine {
     const { name } = at === line.host ? line.caller : line.host;
     this.#note(line, merge ? "resync-merge" : "resync");
     yield* at.insist((node, reply) => node.linkAdmin.resync(name, merge, reply));
   }
 
-  *remove(at: Site, other: Site): Errand {
+  *remove(at: Site, other: Site): Routine {
     yield* at.insist((node, reply) => node.linkAdmin.remove(other.name, reply), "not-found");
   }
 
   /** Removes one end of the link, and makes it again after `meanwhile`: first without `--merge`, which must not be enough. */
-  *remake(line: Line, at: Site, meanwhile: Errand): Errand {
+  *remake(line: Line, at: Site, meanwhile: Routine): Routine {
     const { caller, host } = line;
     this.world.ledger.upset.add(line);
     this.#note(line, "remade");
@@ -72,7 +72,7 @@ export class LinkOperator {
   }
 
   /** Merges if the link diverges. An old folder that has missed nothing of importance may go on without. */
-  *mend(line: Line, at: Site, mustDiverge: boolean): Errand {
+  *mend(line: Line, at: Site, mustDiverge: boolean): Routine {
     if (yield* this.wait(line, true)) {
       const excuse = !mustDiverge && at.chronicle.hasBegun("rollback") && "rollback-unnoticed";
       if (mustDiverge || excuse)
@@ -84,7 +84,7 @@ export class LinkOperator {
     yield* this.#merging(line, at === line.caller ? at.insist(this.#adding(line, true)) : this.resync(line, at, true));
   }
 
-  *#merging(line: Line, command: Errand<unknown>): Errand {
+  *#merging(line: Line, command: Routine<unknown>): Routine {
     const { ledger, timeline } = this.world;
     ledger.merging.add(line);
     yield* command;
@@ -93,7 +93,7 @@ export class LinkOperator {
     ledger.mergedAtMs = timeline.nowMs;
   }
 
-  *#invite(line: Line): Errand {
+  *#invite(line: Line): Routine {
     const { buckets, keepDeletesMs } = this;
     yield* line.host.insist((node, reply) => {
       const token = tokenText(Uint8Array.from({ length: TOKEN_BYTES }, () => this.world.rng.below(256)));

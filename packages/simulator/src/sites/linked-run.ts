@@ -10,7 +10,7 @@ import { healSites, judgeSites, linkProblems } from "./check/end.js";
 import { SiteFinds } from "./check/finds.js";
 import { REFUSED, SiteClient } from "./client.js";
 import { drawLinkedConfig, STEPS, type LinkedConfig, type SiteConfig } from "./config.js";
-import { sleep, until, type Errand } from "../workload/routines.js";
+import { sleep, until, type Routine } from "../workload/routines.js";
 import { LinkOperator } from "./link-operator.js";
 import { LinkedWorld } from "./linked-world.js";
 import type { Site } from "./site.js";
@@ -33,7 +33,7 @@ export const linkedEvents: readonly string[] = [
   ],
 ];
 
-const ERRANDS_MS = 90_000;
+const ROUTINES_MS = 90_000;
 /** A single cluster's faults come so densely that a site would seldom be whole, which reaping needs. */
 const SHARE_OF_FAULTS = 0.35;
 
@@ -56,7 +56,7 @@ export function runLinked(seed: number, options: RunOptions): RunResult {
 
 class LinkedRun {
   readonly operator: LinkOperator;
-  readonly #errands: (() => boolean)[] = [];
+  readonly #routines: (() => boolean)[] = [];
   /** The sites that may invite others, and the number of links that have caught up once. */
   readonly #hosts = new Set<Site>();
   #caughtUp = 0;
@@ -75,7 +75,7 @@ class LinkedRun {
     const sites = config.sites.map((shape, at) => [world.addSite("abcd".charAt(at), shape), shape] as const);
     for (const [site, { begins }] of sites)
       this.begin(begins === "bare" ? until(() => site.settled) : operator.createBuckets(site));
-    if (!this.#awaitErrands("founding-settles")) return;
+    if (!this.#awaitRoutines("founding-settles")) return;
 
     const injectors = sites.map(([site, shape]) => injectorOf(site, shape));
     for (const [site, shape] of sites) this.begin(this.#open(site, shape));
@@ -88,27 +88,27 @@ class LinkedRun {
     this.#isActive = false;
     for (const injector of injectors) injector.stop();
     healSites(world);
-    if (!this.#awaitErrands("links-become-live")) return;
+    if (!this.#awaitRoutines("links-become-live")) return;
     if (config.awaitsExpiry) timeline.run(1.5 * limits.clockSkewMaxMs);
     judgeSites(world);
     for (const each of finds) this.begin(each.compare());
-    if (this.#awaitErrands("ranges-recover")) for (const each of finds) each.judgeDisks();
+    if (this.#awaitRoutines("ranges-recover")) for (const each of finds) each.judgeDisks();
   }
 
-  readonly begin = (errand: Errand): void => void this.#errands.push(this.world.begin(errand));
+  readonly begin = (routine: Routine): void => void this.#routines.push(this.world.begin(routine));
 
   readonly startClients = (site: Site, sloppyShare = 0): void => {
     for (const name of ["c1", "c2"]) this.begin(this.#work(site, name, sloppyShare));
   };
 
-  #awaitErrands(invariant: string): boolean {
+  #awaitRoutines(invariant: string): boolean {
     const { timeline, ledger } = this.world;
-    const haveEnded = timeline.until(() => this.#errands.every((isOver) => isOver()), ERRANDS_MS, 100);
+    const haveEnded = timeline.until(() => this.#routines.every((isOver) => isOver()), ROUTINES_MS, 100);
     if (!haveEnded) ledger.report(invariant, `an operator waits in vain. ${linkProblems(this.world).join("; ")}`);
     return haveEnded;
   }
 
-  *#work(site: Site, name: string, sloppyShare: number): Errand {
+  *#work(site: Site, name: string, sloppyShare: number): Routine {
     const [{ activeMs, sites, buckets }, rng] = [this.config, site.rng(name)];
     const pauseMs = (activeMs * 2 * sites.length) / STEPS;
     // A site that begins after the faults writes a little too.
@@ -119,7 +119,7 @@ class LinkedRun {
     }
   }
 
-  *#open(site: Site, { calls, begins, sloppyShare, narrowing }: SiteConfig): Errand {
+  *#open(site: Site, { calls, begins, sloppyShare, narrowing }: SiteConfig): Routine {
     const [{ world, operator, config }, rng] = [this, site.rng("link")];
     if (begins === "used") this.startClients(site, sloppyShare);
     if (calls === undefined) return void this.#hosts.add(site);
@@ -138,7 +138,7 @@ class LinkedRun {
     this.#caughtUp++;
   }
 
-  *#afterLinking(): Errand {
+  *#afterLinking(): Routine {
     const { world, operator, config } = this;
     yield* until(() => this.#caughtUp === config.sites.length - 1);
     if (config.layout === "triangle")

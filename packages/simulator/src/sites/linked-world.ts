@@ -10,7 +10,7 @@ import { nameOfId } from "./buckets.js";
 import { DiskWatch } from "./check/disk-watch.js";
 import { watchOffers } from "./check/narrowing.js";
 import { watchStatus } from "./check/status.js";
-import { begin, type Errand } from "../workload/routines.js";
+import { begin, type Routine } from "../workload/routines.js";
 import { Ledger } from "./ledger.js";
 import { Line } from "./line.js";
 import { Site } from "./site.js";
@@ -82,8 +82,8 @@ export class LinkedWorld {
     return this.lines.filter(({ caller, host }) => caller === site || host === site);
   }
 
-  begin(errand: Errand<unknown>): () => boolean {
-    return begin(this.timeline, errand);
+  begin(routine: Routine<unknown>): () => boolean {
+    return begin(this.timeline, routine);
   }
 
   tell(text: string): void {

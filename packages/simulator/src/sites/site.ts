@@ -4,7 +4,7 @@ import type { KeyState, LinkView, LocalRecord, Node, Outcome, RecordKey, Reply }
 import type { Plant } from "../world/plants.js";
 import { SimulatedWorld, type WorldOptions } from "../world/simulated-world.js";
 import { idOfName, nameOfId } from "./buckets.js";
-import { sleep, until, type Errand } from "../workload/routines.js";
+import { sleep, until, type Routine } from "../workload/routines.js";
 
 export interface Copy extends LocalRecord {
   readonly key: string;
@@ -44,7 +44,7 @@ export class Site extends SimulatedWorld {
   }
 
   /** Undefined if the member died before it answered. */
-  *ask<T>(question: (node: Node, reply: Reply<T>) => void): Errand<Outcome<T> | undefined> {
+  *ask<T>(question: (node: Node, reply: Reply<T>) => void): Routine<Outcome<T> | undefined> {
     yield* until(() => this.nodes.length > 0);
     const { node, process } = this.member(this.anyMember() as string);
     let outcome: Outcome<T> | undefined;
@@ -55,7 +55,7 @@ export class Site extends SimulatedWorld {
   }
 
   /** Asks until it succeeds, and returns true; or until it fails with the code `unless`. */
-  *insist<T>(question: (node: Node, reply: Reply<T>) => void, unless?: string): Errand<boolean> {
+  *insist<T>(question: (node: Node, reply: Reply<T>) => void, unless?: string): Routine<boolean> {
     for (;;) {
       const outcome = yield* this.ask(question);
       if (outcome !== undefined && (outcome.ok || outcome.failure.code === unless)) return outcome.ok;

@@ -2,7 +2,7 @@
 import type { Rng } from "@kvorum/core";
 import { backUp, goBack, type Backup } from "./backups.js";
 import type { LinkedConfig } from "./config.js";
-import { answerOf, sleep, type Errand } from "../workload/routines.js";
+import { answerOf, sleep, type Routine } from "../workload/routines.js";
 import type { Line } from "./line.js";
 import type { LinkOperator } from "./link-operator.js";
 import type { Site } from "./site.js";
@@ -10,7 +10,7 @@ import type { Site } from "./site.js";
 export const lineFaults = ["line-cut", "line-slow", "line-stalled", "line-end-died"] as const;
 
 /** Strikes just after a message of a random kind was sent. */
-export function* disturb(line: Line, rng: Rng, isActive: () => boolean): Errand {
+export function* disturb(line: Line, rng: Rng, isActive: () => boolean): Routine {
   const moment = rng.pick(["offer", "wanted", "states", "states", "stored", "checkpoint", "saved", "resume"]);
   const [site, member] = yield* answerOf<[Site, string]>((done) => {
     line.listeners.add(function hear({ kind }, from, by) {
@@ -40,12 +40,12 @@ export interface TroubleStage {
   readonly operator: LinkOperator;
   readonly config: LinkedConfig;
   /** Begins work that must end before the run is judged. */
-  readonly begin: (errand: Errand) => void;
+  readonly begin: (routine: Routine) => void;
   readonly startClients: (site: Site) => void;
 }
 
 /** All links must have caught up once. */
-export function* trouble({ operator, config, begin, startClients }: TroubleStage, rng: Rng): Errand {
+export function* trouble({ operator, config, begin, startClients }: TroubleStage, rng: Rng): Routine {
   const { world } = operator;
   const site = world.sites[config.troubled] as Site;
   const [lines, forMs] = [world.linesOf(site), rng.pick([300, 3_000, 8_000])];
@@ -82,7 +82,7 @@ export function* trouble({ operator, config, begin, startClients }: TroubleStage
 }
 
 /** A further site from the backup of `site`, without its links. */
-export function* restoreTwin(operator: LinkOperator, site: Site, backup: Backup): Errand<Site> {
+export function* restoreTwin(operator: LinkOperator, site: Site, backup: Backup): Routine<Site> {
   const { world } = operator;
   const twin = world.addSite("twin", site.shape);
   twin.chronicle.bit("twin");

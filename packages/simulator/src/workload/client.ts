@@ -11,7 +11,7 @@ import { load } from "./load.js";
 import { Request } from "./request.js";
 import { SessionRead } from "./session-read.js";
 import { encodeValue } from "./values.js";
-import type { Step } from "./workload.js";
+import type { WorkloadStep } from "./workload.js";
 
 /** The context and tags of a client's last answer for a key. */
 interface Heard {
@@ -41,7 +41,7 @@ export class Client {
   }
 
   /** Performs the steps one after the other, each after its pause. `startMs`: from when `notBeforeMs` counts. */
-  actOut(steps: readonly Step[], startMs: number, done: () => void): void {
+  actOut(steps: readonly WorkloadStep[], startMs: number, done: () => void): void {
     const { world } = this.all;
     const next = (at: number): void => {
       const step = steps[at];
@@ -55,20 +55,20 @@ export class Client {
     next(0);
   }
 
-  #load(steps: readonly Step[], done: () => void): void {
+  #load(steps: readonly WorkloadStep[], done: () => void): void {
     const loaded = steps.map((step) => ({ step, operation: this.#open(step, NOTHING_HEARD, undefined) }));
     const first = this.#begun + 1;
     this.#begun += steps.length;
     load(this.all, loaded, ownId(this.name, first), done);
   }
 
-  act(step: Step, done: StepDone): void {
+  act(step: WorkloadStep, done: StepDone): void {
     if (step.kind === "get") this.#get(step, done);
     else if (step.context === "fresh") this.#get(step, () => this.#write(step, done));
     else this.#write(step, done);
   }
 
-  #get(step: Step, then: StepDone): void {
+  #get(step: WorkloadStep, then: StepDone): void {
     const { all } = this;
     const quorum = step.kind === "get" ? step.quorum : step.readQuorum;
     const operation = this.#open({ ...step, kind: "get", tag: "", attempts: 1 }, NOTHING_HEARD, quorum);
@@ -86,7 +86,7 @@ export class Client {
     });
   }
 
-  #write(step: Step, done: StepDone): void {
+  #write(step: WorkloadStep, done: StepDone): void {
     const heard = this.#heardFor(step);
     const operation = this.#open(step, heard, step.quorum);
     const { lens, world } = this.all;
@@ -107,7 +107,7 @@ export class Client {
     });
   }
 
-  #heardFor(step: Step): Heard {
+  #heardFor(step: WorkloadStep): Heard {
     if (step.context === "blind") return NOTHING_HEARD;
     return (step.context === "own" ? this.#own : this.#heard).get(nameOf(step)) ?? NOTHING_HEARD;
   }
@@ -116,14 +116,14 @@ export class Client {
    * The tags of this client's writes that replace its own earlier ones. The caller adds the step's own tag when the
    * write begins.
    */
-  #ownTags(step: Step): string[] {
+  #ownTags(step: WorkloadStep): string[] {
     const own = this.#own.get(nameOf(step)) ?? { ...NOTHING_HEARD, tags: [] };
     this.#own.set(nameOf(step), own);
     return own.tags;
   }
 
   /** Returns the same command for every attempt, except for the attempt's number. */
-  #commandOf(step: Step, heard: Heard, { idempotencyKey }: Operation): (attempt: number) => PutCommand {
+  #commandOf(step: WorkloadStep, heard: Heard, { idempotencyKey }: Operation): (attempt: number) => PutCommand {
     const { primitives } = this.all.world;
     const isPut = step.kind === "put";
     const write = {
@@ -147,7 +147,7 @@ export class Client {
     return (attempt) => ({ ...write, operation: operationTag(primitives, idempotencyKey, write, attempt) });
   }
 
-  #open(step: Step, heard: Heard, quorum: Step["quorum"]): Operation {
+  #open(step: WorkloadStep, heard: Heard, quorum: WorkloadStep["quorum"]): Operation {
     const { record, workload } = this.all;
     const operation = record.begin({
       client: this.name,
@@ -198,7 +198,7 @@ export class Client {
 }
 
 /** The puts that are sent in one message, beginning with this step. */
-function batchAt(steps: readonly Step[], at: number): readonly Step[] {
+function batchAt(steps: readonly WorkloadStep[], at: number): readonly WorkloadStep[] {
   const end = steps.findIndex((step, i) => i >= at && (step.batched !== true || i === at + BATCH_MAX));
   return steps.slice(at, end < 0 ? steps.length : end);
 }

@@ -8,11 +8,11 @@ import { EMPTY_TOKEN } from "../lens.js";
 import type { Company } from "./company.js";
 import { Request } from "./request.js";
 import { encodeValue } from "./values.js";
-import type { Step } from "./workload.js";
+import type { WorkloadStep } from "./workload.js";
 
 /** A step, with its operation in the history. */
 export interface Loaded {
-  readonly step: Step;
+  readonly step: WorkloadStep;
   readonly operation: Operation;
 }
 
@@ -74,7 +74,7 @@ function stored(all: Company, operation: Operation, neededBefore: number): void 
   if (version !== undefined) record.made(operation, version);
 }
 
-function putOf({ world }: Company, step: Step, id: Uint8Array, attempt: number): PutCommand {
+function putOf({ world }: Company, step: WorkloadStep, id: Uint8Array, attempt: number): PutCommand {
   const { primitives } = world;
   const write = {
     id: world.keyOf(step.bucket, step.key).id,

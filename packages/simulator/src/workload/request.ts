@@ -3,7 +3,7 @@ import type { GetCommand, Message, PutCommand } from "@kvorum/core";
 import type { Operation, Outcome } from "../history.js";
 import type { Company } from "./company.js";
 import type { SessionRead } from "./session-read.js";
-import type { Step } from "./workload.js";
+import type { WorkloadStep } from "./workload.js";
 
 const RETRY_MS = 40;
 /** How long the client waits before it looks for a running node again. */
@@ -20,7 +20,7 @@ export class Request {
   constructor(
     readonly all: Company,
     readonly operation: Operation,
-    readonly step: Step,
+    readonly step: WorkloadStep,
     readonly commandOf: (attempt: number) => GetCommand | PutCommand,
     /** Decides whether the answer to a read may be shown. */
     readonly session?: SessionRead,

@@ -2,17 +2,17 @@
 import type { Timeline } from "../world/timeline.js";
 
 /** It yields a function that calls `resume` when the wait is over. */
-export type Errand<T = void> = Generator<(resume: () => void, timeline: Timeline) => void, T, void>;
+export type Routine<T = void> = Generator<(resume: () => void, timeline: Timeline) => void, T, void>;
 
 const LOOK_MS = 150;
 
 /** The returned function tells whether the errand has ended. */
-export function begin(timeline: Timeline, errand: Errand<unknown>): () => boolean {
+export function begin(timeline: Timeline, routine: Routine<unknown>): () => boolean {
   let isOver = false;
   // In an event of its own, so that it never runs inside a member's process.
   const resume = (): unknown =>
     timeline.after(0, () => {
-      const step = errand.next();
+      const step = routine.next();
       if (step.done === true) isOver = true;
       else step.value(resume, timeline);
     });
@@ -20,15 +20,15 @@ export function begin(timeline: Timeline, errand: Errand<unknown>): () => boolea
   return () => isOver;
 }
 
-export function* sleep(forMs: number): Errand {
+export function* sleep(forMs: number): Routine {
   yield (resume, timeline) => timeline.after(forMs, resume);
 }
 
-export function* until(condition: () => boolean): Errand {
+export function* until(condition: () => boolean): Routine {
   while (!condition()) yield* sleep(LOOK_MS);
 }
 
-export function* answerOf<T>(ask: (answer: (value: T) => void) => void): Errand<T> {
+export function* answerOf<T>(ask: (answer: (value: T) => void) => void): Routine<T> {
   let answer: T | undefined;
   yield (resume) =>
     ask((value) => {

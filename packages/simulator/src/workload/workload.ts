@@ -13,7 +13,7 @@ import { lullEndMs } from "../run/lull.js";
  */
 export type ContextSource = "blind" | "fresh" | "last" | "own";
 
-export interface Step {
+export interface WorkloadStep {
   /** The tag in the written value, unique in the workload. Empty for a read. */
   readonly tag: string;
   readonly kind: "put" | "delete" | "get";
@@ -53,7 +53,7 @@ export interface ClientPlan {
   readonly name: string;
   /** Whether the client uses a session: read your writes, monotonic reads. */
   readonly session?: boolean;
-  readonly steps: readonly Step[];
+  readonly steps: readonly WorkloadStep[];
 }
 
 export interface BucketPlan {
@@ -130,7 +130,7 @@ function aroundLull(client: ClientPlan, notBeforeMs: number): ClientPlan {
   return { ...client, steps: client.steps.map((step, at) => (at < half ? step : { ...step, notBeforeMs })) };
 }
 
-function drawStep(rng: Rng, name: string, shape: WorkloadShape, isLww: boolean, thinkMs: number): Step {
+function drawStep(rng: Rng, name: string, shape: WorkloadShape, isLww: boolean, thinkMs: number): WorkloadStep {
   const kind = rng.chance(GET_SHARE) ? "get" : rng.chance(0.1) ? "delete" : "put";
   const isRetried = kind !== "get" && rng.chance(0.4) && shape.journalBytesMax === undefined;
   const own = kind === "get" ? shape.r : shape.w;
@@ -156,7 +156,12 @@ function drawStep(rng: Rng, name: string, shape: WorkloadShape, isLww: boolean, 
  * Adds what only some runs have. The random numbers depend on the step's own name, so that the rest of the run stays
  * the same without this.
  */
-function varied(rng: Rng, drawn: Step, session: boolean, { briefShare = 0, ownShare = 0 }: WorkloadShape): Step {
+function varied(
+  rng: Rng,
+  drawn: WorkloadStep,
+  session: boolean,
+  { briefShare = 0, ownShare = 0 }: WorkloadShape,
+): WorkloadStep {
   const own = rng.fork(`varied/${drawn.thinkMs}/${drawn.tag}/${drawn.key}`);
   const isOwn = drawn.kind === "put" && drawn.context === "blind" && own.fork("own").chance(ownShare);
   const step = isOwn ? { ...drawn, context: "own" as const } : drawn;
@@ -172,7 +177,7 @@ function varied(rng: Rng, drawn: Step, session: boolean, { briefShare = 0, ownSh
 }
 
 /** The step of a client that loads new keys, many at once. */
-function loading(step: Step): Step {
+function loading(step: WorkloadStep): WorkloadStep {
   const { kind, tag, node, thinkMs, timeoutMs, filler, attempts } = step;
   if (kind !== "put" || step.ttlSeconds !== undefined || step.ifAbsent === true) return step;
   const place = { bucket: SIBLINGS_BUCKET, key: `once-${tag}` };
@@ -195,7 +200,7 @@ function loading(step: Step): Step {
  * The steps of a client that deletes each key that it creates. Other keys are seldom left with only a tombstone. There
  * are no retries, because the tombstone of a named write is kept for minutes.
  */
-function shortLived(client: string, steps: readonly Step[]): Step[] {
+function shortLived(client: string, steps: readonly WorkloadStep[]): WorkloadStep[] {
   return steps.map((step, at) => {
     const isPut = at % 2 === 0 || at < SHORT_LIFE_STEPS;
     const tag = `${client}.${isPut ? at : at - SHORT_LIFE_STEPS}`;
@@ -207,7 +212,7 @@ function shortLived(client: string, steps: readonly Step[]): Step[] {
 }
 
 /** Sessions are tested best by reading a key right after writing it, from a node that may not have the write yet. */
-function lookingBack(rng: Rng, steps: readonly Step[]): Step[] {
+function lookingBack(rng: Rng, steps: readonly WorkloadStep[]): WorkloadStep[] {
   return steps.map((step, at) => {
     const before = steps[at - 1];
     const own = rng.fork(`back/${at}`);
@@ -220,7 +225,7 @@ function lookingBack(rng: Rng, steps: readonly Step[]): Step[] {
 function drawPlace(
   rng: Rng,
   name: string,
-  kind: Step["kind"],
+  kind: WorkloadStep["kind"],
   shape: WorkloadShape,
   isLww: boolean,
 ): { readonly bucket: string; readonly key: string } {

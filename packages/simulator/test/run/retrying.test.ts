@@ -15,7 +15,7 @@ const SMALL: Partial<RunConfig> = {
 };
 const small = (seed: number, retrying: Retried): Script => drawScript(seed, { ...SMALL, retrying });
 
-it("a run through DynamoDB's door is the same when it is run again", async () => {
+it("a run through the DynamoDB API is the same when it is run again", async () => {
   const script = small(1, "table-changes");
   const first = await run(script, { primitives });
   expect(first.violations).toEqual([]);

@@ -22,7 +22,7 @@ const WRITES_AT_ONCE = 50;
 const PAGE = 20;
 /** The reaper makes its first pass after the pages, and the scrub begins still later. */
 const [IDLE_MS, REAP_MS] = [500, 10_000];
-const options = { door: "embedded", timeoutMs: 10_000 } as const;
+const options = { via: "embedded", timeoutMs: 10_000 } as const;
 
 type Done = (page: Outcome<ItemPage | KeyPage>) => void;
 type Ask = (node: Node, query: { bucket: string; limit: number; cursor?: string }, done: Done) => void;

@@ -3,7 +3,7 @@ import { isBytes } from "../../base/is-bytes.js";
 import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./trees.js";
 
 /** One call of `decode`. */
-export interface Reading {
+export interface Decoding {
   readonly schema: object;
   readonly bytes: Uint8Array;
   /** A copy of what the program got. */
@@ -11,7 +11,7 @@ export interface Reading {
 }
 
 export interface Origin {
-  readonly reading: Reading;
+  readonly reading: Decoding;
   readonly parent: Origin | undefined;
   readonly step: string | number;
 }
@@ -23,7 +23,7 @@ export function originOf(value: unknown): Origin | undefined {
 }
 
 export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): void {
-  const reading: Reading = { schema, bytes, shown: undefined };
+  const reading: Decoding = { schema, bytes, shown: undefined };
   const noted = (part: unknown, parent: Origin | undefined, step: string | number): unknown => {
     if (!isObject(part)) return part;
     // A transform may link an object to its parent.

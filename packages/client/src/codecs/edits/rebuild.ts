@@ -1,6 +1,6 @@
 /** Applies the difference between what a program was shown and what it writes to the value as it is stored (SPEC, I631). */
 import { identityOf, placesBeforeEdit, placesInInput, type Places } from "./elements.js";
-import { originOf, type Origin, type Reading } from "./origins.js";
+import { originOf, type Origin, type Decoding } from "./origins.js";
 import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, type Fields, type Path } from "./trees.js";
 
 /** A part of a value before and after the schema. */
@@ -40,7 +40,7 @@ export interface Basis {
   /** The first root is no merge of the others, so their hidden fields are added to its own. */
   readonly isUnmerged: boolean;
   /** Undefined for a reading of another value, whose hidden fields must not get into this one. */
-  rootOf(reading: Reading): Part | undefined;
+  rootOf(reading: Decoding): Part | undefined;
 }
 
 /** For schemas that change the shape of a value. */

@@ -1,6 +1,6 @@
 /** What a write through a schema was made from. */
 import { equalBytes } from "@kvorum/core/client";
-import { originOf, type Reading } from "./origins.js";
+import { originOf, type Decoding } from "./origins.js";
 import { Part, type Basis } from "./rebuild.js";
 import { tried, type Steps } from "./steps.js";
 
@@ -27,10 +27,10 @@ export function* basisOf(
     if (part !== undefined) parts.set(each, part);
   }
   if (parts.size === 0) return undefined;
-  const isOf = (reading: Reading, stored: Uint8Array | undefined): boolean =>
+  const isOf = (reading: Decoding, stored: Uint8Array | undefined): boolean =>
     reading.schema === schema && stored !== undefined && equalBytes(reading.bytes, stored);
-  const known = new Map<Reading, Part | undefined>();
-  const rootOf = (reading: Reading): Part | undefined => {
+  const known = new Map<Decoding, Part | undefined>();
+  const rootOf = (reading: Decoding): Part | undefined => {
     if (!known.has(reading)) {
       const [, part] = [...parts].find(([stored]) => isOf(reading, stored)) ?? [];
       known.set(reading, part && new Part(part.stored, reading.shown));

@@ -6,7 +6,7 @@ import { ask, get, keyPath, path, send, type Ask } from "../../data/api.js";
 import { conflictPath, decide, post, type Resolved } from "../../data/decisions.js";
 import { titleOf, type KeyName } from "../../data/names.js";
 import { writeRegister } from "./register-writes.js";
-import type { BucketChange, BucketConfig, Entry, KeyPage, Page, Preview, StoredKey, Version } from "./types.js";
+import type { BucketChange, BucketConfig, ListedItem, KeyPage, Page, Preview, StoredKey, Version } from "./types.js";
 
 /** Longer texts are changed in an editor of one's own. */
 export const EDITED_CHARS_MAX = 200_000;
@@ -54,8 +54,8 @@ export async function readRange(
   { bucket, key }: KeyName,
   query: NonNullable<Ask["query"]>,
   signal?: AbortSignal,
-): Promise<Page<Entry>> {
-  const page = await get<{ items: Entry[]; cursor: string | null }>(path("v1", "ranges", bucket, key), {
+): Promise<Page<ListedItem>> {
+  const page = await get<{ items: ListedItem[]; cursor: string | null }>(path("v1", "ranges", bucket, key), {
     query,
     signal,
   });
@@ -71,9 +71,12 @@ export async function readEntries(
   bucket: string,
   query: NonNullable<Ask["query"]>,
   signal: AbortSignal,
-): Promise<Page<Entry>> {
+): Promise<Page<ListedItem>> {
   const options = { query: { ...query, values: "true" }, signal };
-  const { entries, cursor } = await get<{ entries: Entry[]; cursor: string | null }>(path("v1", "kv", bucket), options);
+  const { entries, cursor } = await get<{ entries: ListedItem[]; cursor: string | null }>(
+    path("v1", "kv", bucket),
+    options,
+  );
   return { rows: entries, cursor };
 }
 
@@ -89,7 +92,7 @@ export async function findByIndex(
   signal: AbortSignal,
 ): Promise<Page<KeyName>> {
   const to = path("v1", "indexes", bucket, index);
-  const { entries, cursor } = await get<{ entries: Entry[]; cursor: string | null }>(to, { query, signal });
+  const { entries, cursor } = await get<{ entries: ListedItem[]; cursor: string | null }>(to, { query, signal });
   return { rows: entries.map(({ key, sort }) => ({ bucket, key, sort })), cursor };
 }
 

@@ -17,7 +17,7 @@ export interface Bucket extends BucketCount, Pick<Settings, "consistency" | "ord
 export type Listed = KeyName & { readonly isCollection?: boolean | undefined };
 
 /** An item, as a range or a list with values has it. */
-export interface Entry {
+export interface ListedItem {
   readonly key: string;
   readonly sort: string;
   readonly siblings: readonly Version[];

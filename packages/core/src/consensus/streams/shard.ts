@@ -5,11 +5,11 @@
 import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import { readBallot, writeBallot, type Ballot } from "../ballot.js";
-import type { Occasion, RegisterFunction, Step } from "../operation.js";
+import type { Occasion, RegisterFunction, RegisterStep } from "../operation.js";
 import type { Published } from "./outbox.js";
 
 /** One change in a page. */
-export interface Entry {
+export interface StreamChange {
   /** Of the register's id. With the version, it tells this change from all others. */
   readonly hash: bigint;
   readonly version: Ballot;
@@ -19,7 +19,7 @@ export interface Entry {
 export interface Page {
   /** When it was appended, in milliseconds since the epoch. */
   readonly atMs: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly StreamChange[];
 }
 
 export interface Anchor {
@@ -44,12 +44,12 @@ export function firstPageAt(atMs: number): number {
   return Math.floor(atMs) * PAGES_PER_MS;
 }
 
-export function nameOf({ hash, version: { epoch, round, n } }: Pick<Entry, "hash" | "version">): string {
+export function nameOf({ hash, version: { epoch, round, n } }: Pick<StreamChange, "hash" | "version">): string {
   return `${hash}.${epoch}.${round}.${n}`;
 }
 
 /** How many of the entries, from the first, make one page: at least one. */
-export function countFitting(entries: Iterable<Pick<Entry, "record">>): number {
+export function countFitting(entries: Iterable<Pick<StreamChange, "record">>): number {
   let [count, bytes] = [0, 0];
   for (const { record } of entries) {
     bytes += record.length;
@@ -60,7 +60,7 @@ export function countFitting(entries: Iterable<Pick<Entry, "record">>): number {
 }
 
 /** Writes the page, or shows the one that is there. So of all who append to a shard of one length, one succeeds (I478). */
-export const CREATE_PAGE: RegisterFunction<readonly Entry[]> = {
+export const CREATE_PAGE: RegisterFunction<readonly StreamChange[]> = {
   name: "stream-page",
   apply(content, entries, occasion) {
     if (content.value !== undefined && !occasion.injectedBugs.has("stream-page-overwritten")) return { kind: "shown" };
@@ -101,7 +101,7 @@ export const EMPTY_OUTBOX: RegisterFunction<Published> = {
   read: (reader) => ({ shard: reader.string(), upTo: readBallot(reader) }),
 };
 
-function stored(occasion: Occasion, lifeMs: number, write: (writer: Writer) => void): Step & { kind: "done" } {
+function stored(occasion: Occasion, lifeMs: number, write: (writer: Writer) => void): RegisterStep & { kind: "done" } {
   const writer = new Writer(occasion.primitives.text);
   writer.u8(FORMAT);
   write(writer);
@@ -128,7 +128,7 @@ function readerOf(text: TextCodec, bytes: Uint8Array): Reader {
   return reader;
 }
 
-export function writeEntries(writer: Writer, entries: readonly Entry[]): void {
+export function writeEntries(writer: Writer, entries: readonly StreamChange[]): void {
   writer.uvarint(entries.length);
   for (const { hash, version, record } of entries) {
     writer.u64(hash);
@@ -138,7 +138,7 @@ export function writeEntries(writer: Writer, entries: readonly Entry[]): void {
 }
 
 /** @throws MalformedError */
-export function readEntries(reader: Reader): Entry[] {
+export function readEntries(reader: Reader): StreamChange[] {
   return Array.from({ length: reader.count(12, limits.streamPageChangesMax) }, () => ({
     hash: reader.u64(),
     version: readBallot(reader),

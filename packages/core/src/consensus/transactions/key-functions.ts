@@ -1,7 +1,7 @@
 /** What a transaction does at each of its keys: it stores an intent, and later resolves it. Both are harmless to repeat. */
 import { equalBytes, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.js";
-import type { Occasion, RegisterFunction, Step } from "../operation.js";
+import type { Occasion, RegisterFunction, RegisterStep } from "../operation.js";
 import { hasExpired, type Content } from "../register.js";
 import { decodeIntent, encodeIntent, isSameAttempt, readAttempt, readVerdict, resolved } from "./intent.js";
 import { writeAttempt, writeVerdict, type Attempt, type Intent, type Verdict } from "./intent.js";
@@ -56,9 +56,9 @@ function applyClaim<Argument>(
   met: Intent | undefined,
   { attempt, argument, verdict }: Claim<Argument>,
   occasion: Occasion,
-): Step {
+): RegisterStep {
   const { text } = occasion.primitives;
-  const run = (on: Content, ballot = occasion.ballot): Step => {
+  const run = (on: Content, ballot = occasion.ballot): RegisterStep => {
     // What was computed ahead does not hold for the value of another transaction's intent.
     const computed = on.value === content.value ? occasion.computed : undefined;
     return inner.apply(on, argument, { ...occasion, ballot, computed });
@@ -105,7 +105,7 @@ export function droppingAll(name: Uint8Array): Verdict {
   return { attempt: { name, begun: { epoch: 2 ** 32 - 1, round: 0, n: 0 } }, applies: undefined };
 }
 
-function claimed(text: TextCodec, step: Step, ballot: Ballot, next: Content | undefined): Step {
+function claimed(text: TextCodec, step: RegisterStep, ballot: Ballot, next: Content | undefined): RegisterStep {
   if (step.kind !== "done") return step;
   const writer = new Writer(text);
   writeBallot(writer, ballot);

@@ -8,12 +8,12 @@ import { equalBytes } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { READ } from "../functions.js";
-import type { Occasion, RegisterFunction, Step } from "../operation.js";
+import type { Occasion, RegisterFunction, RegisterStep } from "../operation.js";
 import { readAttempt, writeAttempt, type Attempt } from "./intent.js";
 import { ABORTED, encodeRecord, isOfAttempt, readDecision, readProposal, recordIn, UNDECIDED } from "./record.js";
 import { writeDecision, writeProposal, type Decision, type Proposal, type TransactionRecord } from "./record.js";
 
-const SHOWN: Step = { kind: "shown" };
+const SHOWN: RegisterStep = { kind: "shown" };
 /** A record has this in the place of an intent until it is finished. So it does not expire, and the search for intents finds it. */
 const UNFINISHED = Uint8Array.of(0);
 
@@ -92,7 +92,7 @@ export const REOPEN: RegisterFunction<Uint8Array> = {
   read: (reader) => reader.blob(),
 };
 
-function stored(record: TransactionRecord, { ballot, nowMs, primitives }: Occasion): Step & { kind: "done" } {
+function stored(record: TransactionRecord, { ballot, nowMs, primitives }: Occasion): RegisterStep & { kind: "done" } {
   const isFinished = record.keys.length === 0;
   const expiresAtMs = isFinished ? Math.ceil(nowMs) + limits.receiptLifeMs : undefined;
   const value = { bytes: encodeRecord(primitives.text, record), contentType: "", expiresAtMs, writer: undefined };

@@ -17,7 +17,7 @@ import { withFront } from "../record/codec.js";
 import { encodedWhole } from "../record/fitting.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
 import { withMarks } from "../record/provenance.js";
-import { eachEntry, type ChangeNode, type Entry } from "../record/record.js";
+import { eachEntry, type ChangeNode, type PathEntry } from "../record/record.js";
 import { forgetValues } from "../record/forgetting.js";
 import { isBlindPut } from "../record/release-0.2.js";
 import type { Hashing, MergeVersion } from "../types.js";
@@ -104,7 +104,7 @@ function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode
   const note = (marks: Marks = NO_MARKS): void => {
     if ((room -= marks.length) >= 0) for (const { actor } of marks) named.add(actor);
   };
-  const visit = ({ marks, removals, earlier, tally, provenance }: Entry): void => {
+  const visit = ({ marks, removals, earlier, tally, provenance }: PathEntry): void => {
     for (const each of [marks, removals, tally?.base, tally?.assigned?.marks, tally?.totals.map(({ dot }) => dot)])
       note(each);
     for (const { since } of earlier) note(since);
@@ -180,7 +180,7 @@ class Names {
     };
   }
 
-  #entry(entry: Entry, isRoot: boolean): Entry {
+  #entry(entry: PathEntry, isRoot: boolean): PathEntry {
     const { marks, removals, earlier, tally, provenance } = entry;
     return {
       ...entry,

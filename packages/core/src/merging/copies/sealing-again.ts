@@ -10,7 +10,7 @@ import type { Json } from "../values/json.js";
 import { carriedBy } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import type { Marks } from "../record/marks.js";
-import { eachEntry, type ChangeNode, type Earlier, type Entry, type Kept, type Sealed } from "../record/record.js";
+import { eachEntry, type ChangeNode, type Earlier, type PathEntry, type Kept, type Sealed } from "../record/record.js";
 import { digestOf, seal, unseal } from "../record/sealing.js";
 import { ORDER, Trail } from "../record/trail.js";
 import { RulesAt } from "../values/rules.js";
@@ -106,7 +106,7 @@ function sealedIn(kept: Kept): Sealed[] {
 }
 
 /** The earlier values whose salts contain dots. The ancestor of a carried candidate is salted without any. */
-function saltedIn(entry: Entry): Earlier[] {
+function saltedIn(entry: PathEntry): Earlier[] {
   return carriedBy(entry) === undefined ? entry.earlier.filter(({ kept }) => sealedIn(kept).length > 0) : [];
 }
 

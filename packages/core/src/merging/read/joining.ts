@@ -14,7 +14,7 @@ import { isDecision } from "../record/carried.js";
 import { Cursor, entryFrom } from "../record/cursor.js";
 import { coveringDeep } from "../record/forgetting.js";
 import { NO_MARKS, coversAll, sameMarks, unionOf } from "../record/marks.js";
-import { NO_EARLIER, boundOf, type ChangeNode, type Entry } from "../record/record.js";
+import { NO_EARLIER, boundOf, type ChangeNode, type PathEntry } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
 
 interface Joined {
@@ -39,7 +39,7 @@ export function takenAmong(
 }
 
 /** The entry of a value that was computed from all these values as wholes, for example by a rule. */
-export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): Entry {
+export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): PathEntry {
   const marks = unionOf(cursors.map((at) => at.marks));
   const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
   const stamp = Math.max(...cursors.map((at) => at.stamp));
@@ -118,12 +118,13 @@ export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
 }
 
 /** Joins the entries of the path itself. The result also applies to the paths below that have no entries. */
-function joinOwn(cursors: readonly Cursor[]): Entry | undefined {
+function joinOwn(cursors: readonly Cursor[]): PathEntry | undefined {
   const entries = cursors.map(({ node }) => node?.entry);
   const [first] = entries;
   if (entries.every((entry) => entry === undefined)) return undefined;
   const isExact = entries.every((entry) => entry?.isExact === true);
-  if (isExact && entries.every((entry) => sameMarks((entry as Entry).marks, (first as Entry).marks))) return first;
+  if (isExact && entries.every((entry) => sameMarks((entry as PathEntry).marks, (first as PathEntry).marks)))
+    return first;
   const isShallow = entries.some((entry) => entry?.isShallow);
   const bound = boundOf(
     unionOf(cursors.map(({ entry, node }) => (isShallow && node?.entry ? coveringDeep(entry) : entry.marks))),

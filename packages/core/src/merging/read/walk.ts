@@ -24,7 +24,7 @@ import { carriedBy, type Carried } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./joining.js";
 import { sameMarks } from "../record/marks.js";
-import { leafOf, type ChangeNode, type Entry, type Question } from "../record/record.js";
+import { leafOf, type ChangeNode, type PathEntry, type CarriedConflict } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
 import type { PathRule } from "../values/rules.js";
 import { mergedSides, sequenceGroups, type SequenceGroup } from "../sequences/groups.js";
@@ -65,7 +65,7 @@ interface Contest {
 export class Walk {
   readonly open: OpenPath[] = [];
   /** The same, if a write follows. */
-  readonly questions: Question[] = [];
+  readonly questions: CarriedConflict[] = [];
   readonly #unequal = new Map<Json, Json>();
 
   constructor(private readonly options: WalkOptions) {}
@@ -195,7 +195,7 @@ export class Walk {
   #made(
     value: Json | undefined,
     sides: readonly Side[],
-    details?: Partial<Pick<Entry, "tally" | "provenance">>,
+    details?: Partial<Pick<PathEntry, "tally" | "provenance">>,
   ): Outcome {
     if (!this.options.isRecorded) return plain(value, undefined);
     const entry = joinWholes(

@@ -8,7 +8,7 @@
  * If Bob's clock does not cover A5, he never had `/k`, and the merge keeps it without a conflict.
  */
 import { OWN, sameMarks, type Marks } from "./marks.js";
-import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type Entry, type Kept } from "./record.js";
+import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type PathEntry, type Kept } from "./record.js";
 
 /** A birth is stored as an earlier value with an empty text. Release 0.2 reads that as a value that is not known. */
 const BIRTH: Kept = { kind: "plain", json: "" };
@@ -23,7 +23,7 @@ export function isBirth(kept: Kept): boolean {
  * The write that created the entry's path; undefined if that is not known. Creating a path again after its removal does
  * not count, because a concurrent version may have removed the path's earlier value.
  */
-export function birthOf({ marks, removals, isAbsent, earlier }: Entry): Marks | undefined {
+export function birthOf({ marks, removals, isAbsent, earlier }: PathEntry): Marks | undefined {
   const last = earlier.at(-1);
   if (last === undefined || isBirth(last.kept)) return last?.since;
   if (last.kept.kind !== "absent" || removals.length > 0 || isAbsent) return undefined;
@@ -37,7 +37,7 @@ export function bornAt(since: Marks | undefined): readonly Earlier[] {
 }
 
 /** The earlier values of a merged path: only its birth, and only if all versions agree on that. */
-export function commonBirth(cursors: readonly { readonly entry: Entry }[]): readonly Earlier[] {
+export function commonBirth(cursors: readonly { readonly entry: PathEntry }[]): readonly Earlier[] {
   const [first, ...others] = cursors.map(({ entry }) => birthOf(entry));
   return first && others.every((other) => other && sameMarks(first, other)) ? bornAt(first) : NO_EARLIER;
 }

@@ -13,7 +13,14 @@
 import type { Json } from "../values/json.js";
 import type { OpenPath } from "../types.js";
 import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
-import { eachEntry, type ChangeNode, type Entry, type Kept, type MarkedCandidate, type Question } from "./record.js";
+import {
+  eachEntry,
+  type ChangeNode,
+  type PathEntry,
+  type Kept,
+  type MarkedCandidate,
+  type CarriedConflict,
+} from "./record.js";
 
 export interface Carried {
   /** The writes that have set the candidate, or have edited it since. */
@@ -45,7 +52,7 @@ export function carriedEntry(
   value: Json | undefined,
   kind: OpenPath["kind"],
   ancestor: Kept = OPEN,
-): Entry {
+): PathEntry {
   const isAbsent = value === undefined;
   const place = origin.findIndex(({ actor }) => actor.instance === setter);
   const earlier = [
@@ -61,14 +68,14 @@ export function carriedEntry(
  * the draft. If the marks of all candidates are many, it gets only the marks of that one: a long list would be
  * shortened to the version's own dot, which the resolving version does not cover, and the conflict would return.
  */
-export function leftEntry(joined: Entry, { candidates }: Question): Entry {
+export function leftEntry(joined: PathEntry, { candidates }: CarriedConflict): PathEntry {
   const drafted = candidates.findLast(({ value }) => value !== undefined);
   if (drafted === undefined || joined.marks.length <= CANDIDATE_MARKS_MAX) return joined;
   return { ...joined, marks: drafted.marks, removals: drafted.marks };
 }
 
 /** The inverse of {@link carriedEntry}. Undefined if the entry does not carry a candidate. */
-export function carriedBy(entry: Entry | undefined): Carried | undefined {
+export function carriedBy(entry: PathEntry | undefined): Carried | undefined {
   const [first, second] = entry?.earlier ?? [];
   if (first?.kept.kind !== "open" || second === undefined) return undefined;
   const setter = second.since[second.at ?? Infinity]?.actor.instance;
@@ -77,13 +84,13 @@ export function carriedBy(entry: Entry | undefined): Carried | undefined {
 }
 
 /** Whether the entry carries a candidate that was edited while its conflict was open. */
-export function isEditedCandidate(entry: Entry | undefined): boolean {
+export function isEditedCandidate(entry: PathEntry | undefined): boolean {
   const carried = carriedBy(entry);
   return carried !== undefined && !sameMarks(carried.since, carried.origin);
 }
 
 /** Whether the entry's write has closed a conflict at its path. */
-export function isDecision(entry: Entry | undefined): boolean {
+export function isDecision(entry: PathEntry | undefined): boolean {
   return entry?.isExact === true && entry.earlier.length === 1 && entry.earlier[0]?.kept.kind === "open";
 }
 
@@ -97,7 +104,8 @@ export function carriesAny({ node }: Pick<At, "node">): boolean {
 /** Like `Cursor.marks`, but a write that has only carried a candidate does not count as a change. */
 export function marksOfChanges(at: At): Marks {
   const all = [carriedBy(at.node?.entry)?.since ?? at.ownMarks];
-  const add = (entry: Entry): unknown => all.push(carriedBy(entry)?.since ?? unionOf([entry.marks, entry.removals]));
+  const add = (entry: PathEntry): unknown =>
+    all.push(carriedBy(entry)?.since ?? unionOf([entry.marks, entry.removals]));
   at.node?.children?.forEach((child) => eachEntry(child, add));
   return unionOf(all);
 }

@@ -11,7 +11,7 @@ import { sharedLimits } from "../../base/limits.js";
 import { check, type Decoder } from "./decoder.js";
 import { Encoder } from "./encoder.js";
 import { CHILDREN, ENTRY } from "./layout.js";
-import { copyOf, type ChangeNode, type Entry } from "./record.js";
+import { copyOf, type ChangeNode, type PathEntry } from "./record.js";
 import { DIGEST_BYTES } from "./sealing.js";
 
 /** A flag of a node without `ENTRY`: the number of an earlier entry follows. */
@@ -63,7 +63,7 @@ function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
   const scratch = new Writer(text);
   const encoder = new Encoder(scratch, newest);
   const [entries, nodes] = [new Map<string, number>(), new Map<string, Grouped>()];
-  const idOf = (entry: Entry): number => {
+  const idOf = (entry: PathEntry): number => {
     const { tally } = entry;
     scratch.reset();
     encoder.entry(entry, false);
@@ -90,14 +90,14 @@ function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
 }
 
 export function readCompact(reader: Reader, decoder: Decoder, valueBytes: number): ChangeNode {
-  const entries: Entry[] = [];
+  const entries: PathEntry[] = [];
   const most = compactNodesMax(valueBytes + reader.remaining);
   let nodes = 0;
   const read = (depth: number): ChangeNode => {
     check(depth <= sharedLimits.jsonDepthMax + 1);
     nodes++;
     const flags = reader.u8();
-    let entry: Entry | undefined;
+    let entry: PathEntry | undefined;
     if (flags & ENTRY) entries.push((entry = decoder.entry(flags)));
     else if (flags & REPEATS) check((entry = entries[reader.uvarint()]) !== undefined);
     if (!(flags & CHILDREN)) return { entry, shape: undefined, children: undefined };

@@ -8,7 +8,7 @@ import type { VersionVector } from "../../versions/version-vector.js";
 import { parseJson, type Json } from "../values/json.js";
 import { assignedTally } from "./assignments.js";
 import { decodeRecord } from "./codec.js";
-import { boundOf, creationOf, leafOf, type ChangeNode, type Entry } from "./record.js";
+import { boundOf, creationOf, leafOf, type ChangeNode, type PathEntry } from "./record.js";
 import { isBlindPut } from "./release-0.2.js";
 import type { MergeVersion } from "../types.js";
 
@@ -43,7 +43,7 @@ export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
   // creation. A merge then reports a conflict instead of guessing a sum.
   const isCreation = isFirst(version) && version.release02 !== "possibly";
   const root = isCreation ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
-  if (isBlindPut(version)) root.entry = { ...(root.entry as Entry), tally: assignedTally(own, stamp) };
+  if (isBlindPut(version)) root.entry = { ...(root.entry as PathEntry), tally: assignedTally(own, stamp) };
   return root;
 }
 

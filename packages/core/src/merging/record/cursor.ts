@@ -15,12 +15,12 @@ import { birthOf, bornAt } from "./births.js";
 import { isEditedCandidate } from "./carried.js";
 import { NO_MARKS, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
-import { boundOf, eachEntry, leafOf, type ChangeNode, type Entry, type Tally } from "./record.js";
+import { boundOf, eachEntry, leafOf, type ChangeNode, type PathEntry, type Tally } from "./record.js";
 
 /** What the entries above a path say about it. */
 export interface Above {
   /** The nearest entry above the path. */
-  readonly entry: Entry;
+  readonly entry: PathEntry;
   /** Covers the removals of the paths below it. */
   readonly removals: Marks;
   /** Set if the parent's removals are shallow. Then this, and not `removals`, covers a removal of the path itself. */
@@ -39,11 +39,11 @@ export class Cursor {
   ) {}
 
   static root(value: Json | undefined, node: ChangeNode): Cursor {
-    return new Cursor(value, node, { entry: node.entry as Entry, removals: NO_MARKS });
+    return new Cursor(value, node, { entry: node.entry as PathEntry, removals: NO_MARKS });
   }
 
   /** The path's own entry, or else the nearest above it. */
-  get entry(): Entry {
+  get entry(): PathEntry {
     return this.node?.entry ?? this.above.entry;
   }
 
@@ -116,7 +116,7 @@ export class Cursor {
 }
 
 /** An entry for a path that has a value and no entry, which says what the path has inherited so far. */
-export function entryFrom({ entry }: Above): Entry {
+export function entryFrom({ entry }: Above): PathEntry {
   const { marks, stamp, earlier } = entry;
   const isCreated = earlier[0]?.kept.kind === "absent";
   if (isCreated) return { ...entry, earlier: earlier.slice(0, 1) };

@@ -22,7 +22,7 @@ import { NO_MARKS, type Marks } from "./marks.js";
 import { withStandIns } from "./old-starts.js";
 import { NO_RECEIPTS, nameIn } from "./receipts.js";
 import { ABSENT, NO_EARLIER } from "./record.js";
-import type { ChangeNode, Copy, Earlier, Entry, Kept, KeptValue, Tally, Total } from "./record.js";
+import type { ChangeNode, Copy, Earlier, PathEntry, Kept, KeptValue, Tally, Total } from "./record.js";
 import { DIGEST_BYTES } from "./sealing.js";
 import { withOwnCounted } from "./tally.js";
 
@@ -71,7 +71,7 @@ export class Decoder {
     return shape as Shape;
   }
 
-  entry(flags: number): Entry {
+  entry(flags: number): PathEntry {
     const forgotten = this.forgotten;
     const marks = this.marks();
     const isExact = (flags & EXACT) !== 0 && forgotten === this.forgotten;

@@ -8,11 +8,11 @@
  */
 import { withLastValue, type Place } from "./forgetting.js";
 import { OWN_STAMP } from "./marks.js";
-import type { Copy, Entry, Kept } from "./record.js";
+import type { Copy, PathEntry, Kept } from "./record.js";
 
 export interface Detailed extends Place {
   /** Its entry without details; undefined if there is nothing to choose. */
-  outline: Entry | undefined;
+  outline: PathEntry | undefined;
   /** Whether the path was removed, which makes its whole entry a detail. */
   isRemoved: boolean;
 }
@@ -26,7 +26,7 @@ const SEALED_BYTES = 10;
 export function keepDetails(all: readonly Detailed[], room: number, spare: number): number {
   const choices = [];
   for (const place of all) {
-    const full = place.node.entry as Entry;
+    const full = place.node.entry as PathEntry;
     if (place.outline === undefined || (!place.isRemoved && full.earlier.length === 0)) continue;
     place.entry = place.outline;
     place.isDropped = place.isRemoved;
@@ -38,12 +38,12 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   const present = old.filter(({ place }) => !place.isRemoved);
 
   let used = 0;
-  const add = (some: typeof own, most: number, form = (full: Entry) => full): void => {
+  const add = (some: typeof own, most: number, form = (full: PathEntry) => full): void => {
     for (const { place, full } of some) {
       if (used >= most) return;
       if (place.entry === full && !place.isDropped) continue;
       const entry = form(full);
-      const had = place.isDropped ? -ENTRY_BYTES - place.token.length : earlierBytes(place.entry as Entry);
+      const had = place.isDropped ? -ENTRY_BYTES - place.token.length : earlierBytes(place.entry as PathEntry);
       const more = earlierBytes(entry) - had;
       if (used + more > most) continue;
       used += more;
@@ -63,7 +63,7 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   return used;
 }
 
-export function earlierBytes({ earlier }: Entry): number {
+export function earlierBytes({ earlier }: PathEntry): number {
   let bytes = Math.min(1, earlier.length);
   for (const { since, kept } of earlier) bytes += 2 + DOT_BYTES * since.length + keptBytes(kept);
   return bytes;

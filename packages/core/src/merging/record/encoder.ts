@@ -16,7 +16,7 @@ import {
 } from "./layout.js";
 import { OWN, OWN_PAST, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
 import { NO_RECEIPTS, withReceipt } from "./receipts.js";
-import type { ChangeNode, Copy, Earlier, Entry, Kept, Tally } from "./record.js";
+import type { ChangeNode, Copy, Earlier, PathEntry, Kept, Tally } from "./record.js";
 
 /** What the encoder measures as it goes, so that fitting.ts need not walk through the record again. */
 export interface Measures {
@@ -55,7 +55,7 @@ export class Encoder {
   }
 
   /** Writes the flags of a node, and then its entry, if it has one. */
-  entry(entry: Entry | undefined, hasChildren: boolean): void {
+  entry(entry: PathEntry | undefined, hasChildren: boolean): void {
     const flags = (entry === undefined ? 0 : flagsOf(entry)) | (hasChildren ? CHILDREN : 0);
     this.writer.u8(flags);
     if (entry === undefined) return;
@@ -149,7 +149,7 @@ export class Encoder {
   }
 }
 
-function flagsOf({ marks, removals, isExact, isAbsent, isShallow, earlier, tally }: Entry): number {
+function flagsOf({ marks, removals, isExact, isAbsent, isShallow, earlier, tally }: PathEntry): number {
   const deep = removals.length === 0 ? 0 : sameMarks(removals, marks) ? REMOVALS : REMOVALS | OTHER_REMOVALS;
   return (
     ENTRY |

@@ -18,7 +18,7 @@ import { earlierBytes, keepDetails, type Detailed } from "./details.js";
 import { keptOf, MARKS_MAX, shortenMarks, withEarlier, withoutValues } from "./forgetting.js";
 import { assertEntry } from "./invariants.js";
 import { OWN, type Marks } from "./marks.js";
-import { eachEntry, NO_EARLIER, type ChangeNode, type Entry } from "./record.js";
+import { eachEntry, NO_EARLIER, type ChangeNode, type PathEntry } from "./record.js";
 import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from "./room.js";
 
 /**
@@ -198,10 +198,10 @@ class Trimmer {
    */
   #dropLargestAncestors(): void {
     const carried = this.#parts.concat(this.#top).filter(({ entry }) => carriedBy(entry) !== undefined);
-    const bytesOf = ({ entry }: Part): number => earlierBytes(entry as Entry);
+    const bytesOf = ({ entry }: Part): number => earlierBytes(entry as PathEntry);
     let room = sharedLimits.changesCountedBytesMax / 8;
     for (const part of carried.sort((a, b) => bytesOf(a) - bytesOf(b)))
-      if ((room -= bytesOf(part)) < 0) part.entry = withoutValues(part.entry as Entry);
+      if ((room -= bytesOf(part)) < 0) part.entry = withoutValues(part.entry as PathEntry);
   }
 
   #size(): number {

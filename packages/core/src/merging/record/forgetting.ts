@@ -11,7 +11,7 @@
 import { birthOf, bornAt, isBirth } from "./births.js";
 import { carriedBy } from "./carried.js";
 import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
-import { NO_EARLIER, type ChangeNode, type Earlier, type Entry } from "./record.js";
+import { NO_EARLIER, type ChangeNode, type Earlier, type PathEntry } from "./record.js";
 
 /** Longer lists of marks are replaced by the dots of the versions that were read. */
 export const MARKS_MAX = 16;
@@ -22,16 +22,16 @@ export interface Place {
   readonly node: ChangeNode;
   readonly token: string;
   readonly below: readonly Place[];
-  entry: Entry | undefined;
+  entry: PathEntry | undefined;
   /** A place may be dropped only if all places below it are dropped too. */
   isDropped: boolean;
 }
 
 /** A new record of what is to be kept. `above`: the nearest entry above the place. */
-export function keptOf({ node, below, entry: own }: Place, above?: Entry): ChangeNode {
-  const nearest = (own ?? above) as Entry;
+export function keptOf({ node, below, entry: own }: Place, above?: PathEntry): ChangeNode {
+  const nearest = (own ?? above) as PathEntry;
   let children: Map<string, ChangeNode> | undefined;
-  let dropped: Entry[] | undefined;
+  let dropped: PathEntry[] | undefined;
   for (const place of below) {
     const child = keptOf(place, nearest);
     if (!place.isDropped) (children ??= new Map()).set(place.token, child);
@@ -48,7 +48,7 @@ export function keptOf({ node, below, entry: own }: Place, above?: Entry): Chang
  * The parent's entry with the dropped entries folded in. Removed children go into shallow `removals` and not into
  * `marks`, so that the remaining children do not look changed (I626).
  */
-function withDroppedEntries(own: Entry | undefined, nearest: Entry, dropped: readonly Entry[]): Entry {
+function withDroppedEntries(own: PathEntry | undefined, nearest: PathEntry, dropped: readonly PathEntry[]): PathEntry {
   const isShallow = own?.isShallow === true || dropped.some(({ isAbsent }) => isAbsent);
   const marks = [isShallow && own !== undefined ? coveringDeep(own) : nearest.marks];
   const removals = [own?.removals ?? NO_MARKS];
@@ -73,18 +73,18 @@ function withDroppedEntries(own: Entry | undefined, nearest: Entry, dropped: rea
 }
 
 /** The `marks` that an entry needs when its removals become shallow: they must then cover the deeper removals. */
-export function coveringDeep({ marks, removals, isShallow }: Entry): Marks {
+export function coveringDeep({ marks, removals, isShallow }: PathEntry): Marks {
   return isShallow === true ? marks : unionOf([marks, removals]);
 }
 
-export function withEarlier(entry: Entry, earlier: readonly Earlier[]): Entry {
+export function withEarlier(entry: PathEntry, earlier: readonly Earlier[]): PathEntry {
   if (entry.isShallow === true || entry.provenance !== undefined) return { ...entry, earlier };
   const { marks, removals, isExact, isAbsent, stamp, tally } = entry;
   return { marks, removals, isExact, isAbsent, stamp, earlier, tally };
 }
 
 /** The entry without its earlier values, but with its birth. A carried candidate loses only its conflict's ancestor. */
-export function withoutValues(entry: Entry): Entry {
+export function withoutValues(entry: PathEntry): PathEntry {
   const [first, second] = entry.earlier;
   if (first === undefined) return entry;
   return withEarlier(
@@ -105,7 +105,7 @@ export function forgetValues(node: ChangeNode): void {
  * The entry with only its birth and its last earlier value. A sealed value loses its share but keeps its digest, which
  * is enough to recognise it in a sibling.
  */
-export function withLastValue(entry: Entry): Entry {
+export function withLastValue(entry: PathEntry): PathEntry {
   const [first, second] = entry.earlier;
   if (first === undefined) return entry;
   const { since, kept, at } = first;
@@ -140,7 +140,7 @@ export function shortenMarks(node: ChangeNode, read: Marks): void {
   node.children?.forEach((child) => shortenMarks(child, read));
 }
 
-function hasLongMarks({ marks, removals, earlier, tally }: Entry): boolean {
+function hasLongMarks({ marks, removals, earlier, tally }: PathEntry): boolean {
   return (
     Math.max(marks.length, removals.length) > MARKS_MAX ||
     earlier.some(({ since }) => since.length > MARKS_MAX) ||

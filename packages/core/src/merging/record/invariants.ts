@@ -11,9 +11,9 @@ import { assert } from "../../base/assert.js";
 import { compareActors, type Dot } from "../../versions/actor.js";
 import { NO_MARKS, OWN, type Marks } from "./marks.js";
 import { GONE_MAX, type Run } from "./provenance.js";
-import type { Entry, Tally, Total } from "./record.js";
+import type { PathEntry, Tally, Total } from "./record.js";
 
-export function assertEntry({ marks, removals, earlier, tally, provenance }: Entry): void {
+export function assertEntry({ marks, removals, earlier, tally, provenance }: PathEntry): void {
   assert(isSorted(marks) && isSorted(removals), "the marks of an entry are sorted by actor");
   assert(earlier.length <= 2, "an entry has at most two earlier values");
   for (const { since } of earlier) assert(isSorted(since), "the marks of an earlier value are sorted by actor");

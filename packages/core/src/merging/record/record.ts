@@ -22,7 +22,7 @@ import type { Provenance } from "./provenance.js";
 /** One path of the value. The root always has an entry. */
 export interface ChangeNode {
   /** It also applies to each path below that has no entry of its own. */
-  entry: Entry | undefined;
+  entry: PathEntry | undefined;
   /** How the value was split into `children`: as an object, a set, or a list with ids. */
   shape: Shape | undefined;
   /** By token (trail.ts). */
@@ -30,11 +30,11 @@ export interface ChangeNode {
   /** Never stored. A merge sets it for the write that follows, if this path or one below it has a conflict. */
   open?: "here" | "below";
   /** The conflict, if `open` is `here`. */
-  question?: Question;
+  question?: CarriedConflict;
 }
 
 /** A conflict, with what a write needs to carry it over into its new versions (carried.ts). */
-export interface Question extends OpenPath {
+export interface CarriedConflict extends OpenPath {
   readonly candidates: readonly MarkedCandidate[];
   /** For a counter: the increments that were made while the conflict was open. Every candidate includes them. */
   readonly totals: readonly Total[];
@@ -62,7 +62,7 @@ export interface MarkedCandidate extends Candidate {
  *
  * invariants.ts asserts the invariants that are marked "asserted".
  */
-export interface Entry {
+export interface PathEntry {
   /**
    * The last changes of this path, and of the paths below it that have a value and no entry.
    *
@@ -190,12 +190,12 @@ export interface Total {
 export const ABSENT: Kept = { kind: "absent" };
 export const NO_EARLIER: readonly Earlier[] = [];
 
-export function leafOf(entry: Entry): ChangeNode {
+export function leafOf(entry: PathEntry): ChangeNode {
   return { entry, shape: undefined, children: undefined };
 }
 
 /** An inexact entry. It says only that nothing here has changed after these marks. */
-export function boundOf(marks: Marks, removals: Marks, stamp: number): Entry {
+export function boundOf(marks: Marks, removals: Marks, stamp: number): PathEntry {
   return { marks, removals, isExact: false, isAbsent: false, stamp, earlier: NO_EARLIER, tally: undefined };
 }
 
@@ -206,13 +206,16 @@ export function creationOf(marks: Marks, stamp: number, since: Marks = NO_MARKS)
 }
 
 /** Calls `visit` for the entries at and below a node. */
-export function eachEntry(node: ChangeNode | undefined, visit: (entry: Entry) => void): void {
+export function eachEntry(node: ChangeNode | undefined, visit: (entry: PathEntry) => void): void {
   if (node?.entry !== undefined) visit(node.entry);
   node?.children?.forEach((child) => eachEntry(child, visit));
 }
 
 /** A copy of the record, in which `change` has replaced each entry. */
-export function withEntries({ entry, shape, children }: ChangeNode, change: (entry: Entry) => Entry): ChangeNode {
+export function withEntries(
+  { entry, shape, children }: ChangeNode,
+  change: (entry: PathEntry) => PathEntry,
+): ChangeNode {
   const below = children && new Map(Array.from(children, ([token, child]) => [token, withEntries(child, change)]));
   return { entry: entry && change(entry), shape, children: below };
 }

@@ -3,7 +3,7 @@ import { sharedLimits } from "../../base/limits.js";
 import { birthOf } from "./births.js";
 import { carriedBy } from "./carried.js";
 import { earlierBytes } from "./details.js";
-import type { ChangeNode, Entry } from "./record.js";
+import type { ChangeNode, PathEntry } from "./record.js";
 
 /**
  * Two weeks, as a difference of stamps. Older entries are dropped before a record gets more space or the compact
@@ -33,7 +33,7 @@ export function annexBytesMax(valueBytes: number, recordBytes: number): number {
  * Whether the entry counts towards a higher limit, because a merge needs it however old it is. That holds for counters,
  * the elements of sets, sequences, and carried candidates.
  */
-export function isCounted(entry: Entry | undefined, isInSet: boolean): boolean {
+export function isCounted(entry: PathEntry | undefined, isInSet: boolean): boolean {
   return (
     (entry?.tally ?? entry?.provenance) !== undefined ||
     (isInSet && entry?.isAbsent === false) ||
@@ -53,7 +53,7 @@ export function limitOf(
   isOutline = false,
 ): number {
   const entriesByStamp = new Map<number, number>();
-  const isOfSmallWrite = ({ stamp, isAbsent }: Entry): boolean => {
+  const isOfSmallWrite = ({ stamp, isAbsent }: PathEntry): boolean => {
     if (stamp < newest - RECENT || (isAbsent && !isOutline)) return false;
     const before = entriesByStamp.get(stamp) ?? 0;
     entriesByStamp.set(stamp, before + 1);

@@ -14,7 +14,7 @@ import { encodeBase64url } from "../../base/base64url.js";
 import { formatDot } from "../../versions/actor.js";
 import { JsonNumber } from "../values/decimal.js";
 import { canonicalJson, isJsonList, type Json } from "../values/json.js";
-import { pointerOf, type Step } from "../values/paths.js";
+import { pointerOf, type PathStep } from "../values/paths.js";
 import type { RulesAt } from "../values/rules.js";
 import type { Hashing } from "../types.js";
 import type { Marks } from "./marks.js";
@@ -49,7 +49,7 @@ export class Trail {
     readonly hashing: Hashing,
     readonly rules: RulesAt,
     readonly parent?: Trail,
-    readonly step?: Step,
+    readonly step?: PathStep,
     token?: string,
   ) {
     this.#token = token;
@@ -59,7 +59,7 @@ export class Trail {
     return new Trail(hashing, rules, undefined, undefined, "");
   }
 
-  below(step: Step): Trail {
+  below(step: PathStep): Trail {
     return new Trail(this.hashing, this.rules.below(step), this, step);
   }
 
@@ -67,7 +67,7 @@ export class Trail {
     return new Trail(this.hashing, this.rules, this, undefined, token);
   }
 
-  get steps(): Step[] {
+  get steps(): PathStep[] {
     const above = this.parent?.steps ?? [];
     if (this.step !== undefined) above.push(this.step);
     return above;
@@ -80,7 +80,7 @@ export class Trail {
   /** What a record calls the last step. A name or an identity may be a secret too, and is then replaced by its digest. */
   get token(): string {
     if (this.#token !== undefined) return this.#token;
-    const [step, parent] = [this.step as Step, this.parent as Trail];
+    const [step, parent] = [this.step as PathStep, this.parent as Trail];
     const key = typeof step === "string" ? step : canonicalJson(step.id);
     const isOrdinary =
       typeof step === "string"

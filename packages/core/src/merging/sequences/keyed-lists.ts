@@ -10,7 +10,7 @@ import { carriesAny, marksOfChanges } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { NO_MARKS, unionOf, type Marks } from "../record/marks.js";
 import { originOf } from "../record/provenance.js";
-import { boundOf, leafOf, type ChangeNode, type Entry } from "../record/record.js";
+import { boundOf, leafOf, type ChangeNode, type PathEntry } from "../record/record.js";
 import { ORDER, type Trail } from "../record/trail.js";
 import { isJsonList } from "../values/json.js";
 import { isKeyed, partsIn, stepTo, takeApart, type Shape } from "../values/shapes.js";
@@ -38,7 +38,7 @@ function shapeOf({ rules }: Trail, { value, node }: Cursor): Shape | undefined {
 }
 
 /** If it is not known, every version counts as having seen it. So the element may cause a conflict, but is never doubled. */
-function insertionIn(entry: Entry): Marks {
+function insertionIn(entry: PathEntry): Marks {
   return entry.isExact && entry.earlier[0]?.kept.kind === "absent" ? entry.marks : (birthOf(entry) ?? NO_MARKS);
 }
 
@@ -49,7 +49,7 @@ export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cu
   const sequence = isSequence ? sequenceOf(contentsOf(value), entry.provenance) : undefined;
   if (sequence === undefined || sequence.items.length === 1) return list.shaped(shape);
   const children = new Map<string, ChangeNode>();
-  const changedBy = (marks: Marks): Entry => ({ ...boundOf(marks, marks, entry.stamp), isExact: true });
+  const changedBy = (marks: Marks): PathEntry => ({ ...boundOf(marks, marks, entry.stamp), isExact: true });
   for (const [index, [key, element]] of [...(partsIn(value, shape) ?? [])].entries()) {
     const item = sequence.items[index] as Item;
     const [marks, birth] = [marksOf(item, sequence), insertionOf(item)];

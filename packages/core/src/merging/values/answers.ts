@@ -7,7 +7,7 @@
  *     result    { "qty": 2 }
  */
 import { canonicalJson, isJsonList, isJsonObject, memberOf, sameJson, type Json } from "./json.js";
-import type { Step } from "./paths.js";
+import type { PathStep } from "./paths.js";
 import type { Held, Place } from "../types.js";
 
 /** The value to put at a place. Undefined removes what is there. */
@@ -23,7 +23,7 @@ export function applyAnswers(draft: Json | undefined, answers: readonly Answer[]
 }
 
 /** Follows `steps` into the value. Returns undefined if the value lacks that path. */
-export function valueAt(value: Json | undefined, steps: readonly Step[]): Json | undefined {
+export function valueAt(value: Json | undefined, steps: readonly PathStep[]): Json | undefined {
   return steps.reduce((parent, step) => {
     if (typeof step === "string") return isJsonObject(parent) ? memberOf(parent, step) : undefined;
     return isJsonList(parent) ? parent.find((element) => sameJson(identityOf(element, step.by), step.id)) : undefined;
@@ -32,7 +32,7 @@ export function valueAt(value: Json | undefined, steps: readonly Step[]): Json |
 
 function changedAt(
   value: Json | undefined,
-  [step, ...rest]: readonly Step[],
+  [step, ...rest]: readonly PathStep[],
   change: (old: Json | undefined) => Json | undefined,
 ): Json | undefined {
   if (step === undefined) return change(value);

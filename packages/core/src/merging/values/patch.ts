@@ -13,7 +13,7 @@ import { valueAt } from "./answers.js";
 import { addDecimals, isAddable, type Decimal } from "./decimal.js";
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
 import { ListIndex } from "./list-index.js";
-import { namesOfPointer, pointerOf, type Step } from "./paths.js";
+import { namesOfPointer, pointerOf, type PathStep } from "./paths.js";
 import { isWholeRule, RulesAt, type MergeRules } from "./rules.js";
 
 export const MERGE_PATCH_TYPE = "application/merge-patch+json";
@@ -119,9 +119,9 @@ export function applyPatch(
 }
 
 /** Tells whether the patch assigns or removes what is at these steps of `value`, or something around it. */
-export function assignmentsOf(patch: Patch, value: Json): (steps: readonly Step[]) => boolean {
+export function assignmentsOf(patch: Patch, value: Json): (steps: readonly PathStep[]) => boolean {
   if (patch.type === MERGE_PATCH_TYPE) {
-    const assigns = (part: Json | undefined, [step, ...rest]: readonly Step[]): boolean =>
+    const assigns = (part: Json | undefined, [step, ...rest]: readonly PathStep[]): boolean =>
       isJsonObject(part) ? typeof step === "string" && assigns(memberOf(part, step), rest) : part !== undefined;
     return (steps) => assigns(patch.value, steps);
   }
@@ -138,7 +138,7 @@ export function assignmentsOf(patch: Patch, value: Json): (steps: readonly Step[
     if (name === undefined) return () => true;
     assigned.set(parent, (assigned.get(parent) ?? new Set()).add(isJsonList(parent) ? partAt(parent, name) : name));
   }
-  const assigns = (parent: Json | undefined, [step, ...rest]: readonly Step[]): boolean => {
+  const assigns = (parent: Json | undefined, [step, ...rest]: readonly PathStep[]): boolean => {
     if (parent === undefined || step === undefined) return false;
     const part = valueAt(parent, [step]);
     return assigned.get(parent)?.has(typeof step === "string" ? step : part) === true || assigns(part, rest);

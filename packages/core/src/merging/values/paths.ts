@@ -5,14 +5,14 @@ import { canonicalJson, type Json } from "./json.js";
  * One step down: to the member with this name, or to the element of a list whose field `by` has the value `id`. Without
  * `by` the list is a set, and `id` is the element.
  */
-export type Step = string | { readonly by?: string; readonly id: Json };
+export type PathStep = string | { readonly by?: string; readonly id: Json };
 
 /** Such as `/lines/sku=pen/qty`. The whole value is "". */
-export function pointerOf(steps: readonly Step[]): string {
+export function pointerOf(steps: readonly PathStep[]): string {
   return steps.map((step) => `/${nameOfStep(step).replaceAll("~", "~0").replaceAll("/", "~1")}`).join("");
 }
 
-export function nameOfStep(step: Step): string {
+export function nameOfStep(step: PathStep): string {
   if (typeof step === "string") return step;
   // A text that could be mistaken for another value keeps its quotes, so that no two elements have one name.
   const isPlain = typeof step.id === "string" && !/^(?:["[{]|(?:-?\d[\d.e+-]*|true|false|null)$)/.test(step.id);

@@ -1,6 +1,6 @@
 /** A bucket's settings for merging: the rules by path, and what its versions keep of earlier values. */
 import { sharedLimits } from "../../base/limits.js";
-import { namesOfPointer, type Step } from "./paths.js";
+import { namesOfPointer, type PathStep } from "./paths.js";
 
 export const mergeRuleNames = [
   "ask",
@@ -89,7 +89,7 @@ export type PathRule = MergeRule | "typed" | "count";
 
 const BELOW_TYPE: Readonly<Record<string, PathRule>> = { M: "attributes", N: "count", SS: "set", NS: "set", BS: "set" };
 
-function inheritedFrom(rule: PathRule | undefined, step: Step): PathRule | undefined {
+function inheritedFrom(rule: PathRule | undefined, step: PathStep): PathRule | undefined {
   if (rule === "attributes") return "typed";
   if (rule === "typed")
     return typeof step === "string" && Object.hasOwn(BELOW_TYPE, step) ? BELOW_TYPE[step] : undefined;
@@ -140,7 +140,7 @@ export class RulesAt {
     return rule === "attributes" || rule === "typed" || rule === "count" || this.has("sum") || this.has("attributes");
   }
 
-  below(step: Step): RulesAt {
+  below(step: PathStep): RulesAt {
     const inherited = inheritedFrom(this.rule, step);
     if (this.patterns.length === 0 && inherited === this.rule) return this;
     const matching = this.patterns.filter(({ names }) => names[this.depth] === "*" || names[this.depth] === step);

@@ -9,7 +9,7 @@
  *     ["x", "y"] without a rule              none    it is merged as a sequence instead
  */
 import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, type Json } from "./json.js";
-import type { Step } from "./paths.js";
+import type { PathStep } from "./paths.js";
 import { isKeyedRule, isWholeRule, RulesAt, type MergeRules, type PathRule } from "./rules.js";
 
 /** An object, a set, or a list whose elements are identified by the field after the equals sign. */
@@ -71,7 +71,7 @@ export function isKeyed(shape: Shape): boolean {
 }
 
 /** The step to the part `part`, which has the key `key`. */
-export function stepTo(shape: Shape, key: string, part: Json): Step {
+export function stepTo(shape: Shape, key: string, part: Json): PathStep {
   if (shape === "{}") return key;
   return shape === "[]" ? { id: part } : { by: shape.slice(1), id: identityIn(part, shape) as Json };
 }
@@ -165,8 +165,8 @@ export function inSameOrder(a: readonly string[], b: readonly string[]): boolean
 export function partsOf(
   values: readonly (Json | undefined)[],
   rules: MergeRules,
-  steps: readonly Step[],
-): { readonly step: Step; readonly values: readonly (Json | undefined)[] }[] | undefined {
+  steps: readonly PathStep[],
+): { readonly step: PathStep; readonly values: readonly (Json | undefined)[] }[] | undefined {
   const present = values.filter((value) => value !== undefined);
   const { rule } = steps.reduce((at, step) => at.below(step), RulesAt.root(rules));
   const apart = present.length === 0 ? undefined : takeApart(present, rule);

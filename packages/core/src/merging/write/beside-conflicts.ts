@@ -19,7 +19,7 @@ import { withCandidates, withConflictsOfLists, type Choice } from "./candidate-v
 import { afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
 import { rebased } from "./rebasing.js";
 import { Cursor } from "../record/cursor.js";
-import { copyOf, type ChangeNode, type MarkedCandidate, type Question } from "../record/record.js";
+import { copyOf, type ChangeNode, type MarkedCandidate, type CarriedConflict } from "../record/record.js";
 import { Trail } from "../record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
 import { encodedRecord, recordChanges } from "./recording.js";
@@ -70,7 +70,7 @@ export function besideConflicts(
   };
 
   /** Each question that stays, with the candidates that it has after the write. */
-  const waiting = new Map<Question, Question>();
+  const waiting = new Map<CarriedConflict, CarriedConflict>();
   const unlessDecided: Carrying = (here, question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
     // The order that was shown also has the elements that only other versions have.
@@ -110,11 +110,11 @@ function withEditInAll(trail: Trail, candidates: readonly MarkedCandidate[], { i
 }
 
 /** For each version but the last, which candidates it carries. */
-function choicesFor(waiting: ReadonlyMap<Question, Question>): Choice[] {
+function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Choice[] {
   const questions = [...waiting.values()];
   const orders = questions.filter(({ order }) => order !== undefined);
   const lists = new Set(orders.map(({ path }) => path));
-  const mayLeaveList = ({ path, candidates }: Question): boolean =>
+  const mayLeaveList = ({ path, candidates }: CarriedConflict): boolean =>
     lists.has(path.slice(0, path.lastIndexOf("/"))) && candidates.some(({ value }) => value === undefined);
   // A version without an element cannot tell its place in an order. Then the orders get versions that have all elements.
   const groups = questions.some(mayLeaveList) ? [questions.filter(({ order }) => !order), orders] : [questions];

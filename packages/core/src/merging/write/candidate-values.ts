@@ -3,14 +3,14 @@ import { joinWholes } from "../read/joining.js";
 import { keysOf } from "../read/orders.js";
 import { Cursor } from "../record/cursor.js";
 import { unionOf } from "../record/marks.js";
-import { leafOf, type ChangeNode, type MarkedCandidate, type Question } from "../record/record.js";
+import { leafOf, type ChangeNode, type MarkedCandidate, type CarriedConflict } from "../record/record.js";
 import { ORDER, type Trail } from "../record/trail.js";
 import { sequenceOfElements } from "../sequences/keyed-lists.js";
 import { provenanceOf, type Item, type Sequence } from "../sequences/sequence.js";
 import { isJsonList, type Json } from "../values/json.js";
 import { interleaved, partsIn, putTogether, stepTo, takeApart, type Shape } from "../values/shapes.js";
 
-export type Choice = (question: Question) => MarkedCandidate | undefined;
+export type Choice = (question: CarriedConflict) => MarkedCandidate | undefined;
 
 /** The draft of a merge with other candidates, in one pass however many they are. */
 export function withCandidates(
@@ -62,7 +62,7 @@ export function withConflictsOfLists(trail: Trail, draft: Cursor, written: Json 
  * Its newest candidate has the newest of each conflict in the list, the one before has the second newest, and so on. They all have the
  * order that is shown, because a list without ids has no conflicts about its order. Undefined if there was no other.
  */
-function questionOfList(trail: Trail, draft: Cursor): Question | undefined {
+function questionOfList(trail: Trail, draft: Cursor): CarriedConflict | undefined {
   const { shape, children } = draft.node as ChangeNode & { readonly shape: Shape };
   const sequence = sequenceOfElements(trail, draft) as Sequence;
   const elements = Array.from(partsIn(draft.value, shape) ?? [], ([key, value], at) => {
@@ -74,7 +74,7 @@ function questionOfList(trail: Trail, draft: Cursor): Question | undefined {
   const length = questions.reduce((most, { candidates }) => Math.max(most, candidates.length), 0);
   if (length === 0) return undefined;
   const candidates = Array.from({ length }, (_, age): MarkedCandidate => {
-    const pick = (each: Question): MarkedCandidate =>
+    const pick = (each: CarriedConflict): MarkedCandidate =>
       (each.candidates.at(-1 - age) ?? each.candidates.at(-1)) as MarkedCandidate;
     const items = elements.flatMap(({ below, node, item, questions: own }) => {
       const value = withCandidates(below, item.value, node, pick);
@@ -96,7 +96,7 @@ function questionOfList(trail: Trail, draft: Cursor): Question | undefined {
   return { ...place, kind: "conflict", ancestor: undefined, candidates: candidates.reverse(), totals: [] };
 }
 
-function questionsIn(node: ChangeNode | undefined): Question[] {
+function questionsIn(node: ChangeNode | undefined): CarriedConflict[] {
   if (node?.question !== undefined) return [node.question];
   return node?.open === undefined ? [] : [...(node.children?.values() ?? [])].flatMap(questionsIn);
 }

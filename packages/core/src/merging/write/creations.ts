@@ -10,7 +10,7 @@ import { assignedTally } from "../record/assignments.js";
 import { amountIn } from "../record/cursor.js";
 import { OWN, OWN_STAMP, type Marks } from "../record/marks.js";
 import { hashOf, withName } from "../record/provenance.js";
-import { ABSENT, leafOf, type ChangeNode, type Earlier, type Entry, type Tally } from "../record/record.js";
+import { ABSENT, leafOf, type ChangeNode, type Earlier, type PathEntry, type Tally } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { provenanceOfAppended } from "../sequences/edits.js";
 import { sequenceKind } from "../sequences/sequence.js";
@@ -28,7 +28,7 @@ const ELEMENTS_MAX = 8;
 /** `node`: the entry of the creation. Its counters need a place for their receipts. */
 export function withCounters(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
   const { receipt } = counting;
-  const entry = node.entry as Entry;
+  const entry = node.entry as PathEntry;
   const tally = assignedBy(trail, counting);
   if (tally !== undefined) return leafOf({ ...entry, tally });
   if (receipt === undefined || !trail.rules.maySum) return node;
@@ -54,7 +54,7 @@ export function withLists(
   since: Marks,
   options: Counting,
 ): ChangeNode {
-  const own = created.entry as Entry;
+  const own = created.entry as PathEntry;
   const inherited = { ...own, tally: undefined, earlier: [{ since, kept: ABSENT, at: undefined }] };
   let left = LISTS_MAX;
   const visit = (trail: Trail, node: ChangeNode | undefined, value: Json | undefined): ChangeNode | undefined => {

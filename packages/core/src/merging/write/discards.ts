@@ -15,7 +15,7 @@ import { applyAnswers, identityOf, valueAt } from "../values/answers.js";
 import { encodeDiscards, type Discard } from "./discard-codec.js";
 import { showDocument, type ShownDocument } from "../read/document.js";
 import { canonicalJson, isJsonList, isJsonObject, parseJson, printJson, sameJson, type Json } from "../values/json.js";
-import { pointerOf, type Step } from "../values/paths.js";
+import { pointerOf, type PathStep } from "../values/paths.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { contentsOf, keysOfItems } from "../sequences/sequence.js";
 import { takeApart } from "../values/shapes.js";
@@ -151,7 +151,7 @@ function isStillInConflict(finder: Finder, open: Map<string, OpenPath>, place: P
 class Finder {
   readonly #elements = new Map<readonly Json[], Map<string | undefined, Map<string, Json>>>();
 
-  at(value: Json | undefined, steps: readonly Step[]): Json | undefined {
+  at(value: Json | undefined, steps: readonly PathStep[]): Json | undefined {
     return steps.reduce((parent, step) => {
       if (typeof step === "string" || !isJsonList(parent)) return valueAt(parent, [step]);
       const known = this.#elements.get(parent) ?? new Map<string | undefined, Map<string, Json>>();
@@ -179,7 +179,7 @@ class Finder {
   }
 }
 
-function canTake(value: Json | undefined, step: Step): boolean {
+function canTake(value: Json | undefined, step: PathStep): boolean {
   return typeof step === "string" ? isJsonObject(value) : isJsonList(value);
 }
 

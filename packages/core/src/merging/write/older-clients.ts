@@ -15,7 +15,7 @@ import { mergeForWrite } from "../read/merge.js";
 import { carriedBy } from "../record/carried.js";
 import { decodeRecord, withFront, withoutAnnex } from "../record/codec.js";
 import { encodedWhole } from "../record/fitting.js";
-import { withEntries, type Earlier, type Entry, type Question } from "../record/record.js";
+import { withEntries, type Earlier, type PathEntry, type CarriedConflict } from "../record/record.js";
 import { Trail } from "../record/trail.js";
 import type { Hashing, MergeOptions, MergeVersion } from "../types.js";
 import { applyAnswers, valueAt } from "../values/answers.js";
@@ -40,11 +40,11 @@ export function asReadBy<V extends MergeVersion>(
   });
 }
 
-function withoutRevision2(entry: Entry): Entry {
+function withoutRevision2(entry: PathEntry): PathEntry {
   return { ...entry, provenance: entry.provenance && asRevision1(entry.provenance) };
 }
 
-function withoutEditsBesideConflict(entry: Entry): Entry {
+function withoutEditsBesideConflict(entry: PathEntry): PathEntry {
   if (carriedBy(entry) === undefined) return entry;
   const [first, second] = entry.earlier as [Earlier, Earlier];
   return { ...entry, tally: undefined, earlier: [first, { ...second, since: first.since }] };
@@ -93,7 +93,7 @@ function shownFor(
   versions: readonly MergeVersion[],
   rules: MergeRules,
   options: Omit<MergeOptions, "decide">,
-): { readonly value: Json | undefined; readonly questions: readonly Question[] } {
+): { readonly value: Json | undefined; readonly questions: readonly CarriedConflict[] } {
   const { draft, questions = [] } = mergeForWrite(versions, "json", rules, options) ?? {};
   const removals = questions.flatMap((question) =>
     question.candidates.at(-1)?.value === undefined ? { ...question, value: undefined } : [],

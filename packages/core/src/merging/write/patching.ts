@@ -25,7 +25,7 @@ import {
   type Patch,
   type PatchType,
 } from "../values/patch.js";
-import type { Step } from "../values/paths.js";
+import type { PathStep } from "../values/paths.js";
 import { recordChanges } from "./recording.js";
 import type { MergeRules } from "../values/rules.js";
 import type { Merge, OpenPath } from "../types.js";
@@ -166,7 +166,7 @@ export function meaningOfPatch(sent: SentPatch, value: Json, text: TextCodec): M
   if (patch.type === MERGE_PATCH_TYPE) return { decides, isRelative: () => false };
   const operations = patch.operations.filter(({ verb }) => verb === "set");
   const assigned = operations.length === 0 ? undefined : applyPatch(value, { ...patch, operations });
-  const isRelative = (steps: readonly Step[]): boolean =>
+  const isRelative = (steps: readonly PathStep[]): boolean =>
     assigned?.ok !== true || sameJson(valueAt(assigned.value, steps), valueAt(value, steps));
   return { decides, isRelative };
 }

@@ -9,11 +9,11 @@
  */
 import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js";
 import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
-import type { Step } from "../values/paths.js";
+import type { PathStep } from "../values/paths.js";
 import { emptyLike, isOfKind, rebased } from "./rebasing.js";
 import { amountIn } from "../record/cursor.js";
 import type { Provenance } from "../record/provenance.js";
-import type { MarkedCandidate, Question } from "../record/record.js";
+import type { MarkedCandidate, CarriedConflict } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { isWholeRule, type PathRule } from "../values/rules.js";
 import { afterDispute } from "../sequences/disputes.js";
@@ -29,7 +29,7 @@ export interface Meaning extends Pick<RecordOptions, "isIncremented"> {
   /** The conflicts that the write says it resolves. */
   readonly decides?: ((question: OpenPath) => boolean) | undefined;
   /** Only for a patch or a table's update: whether it has only said what to add or remove at these steps. Elsewhere it assigns. */
-  readonly isRelative?: ((steps: readonly Step[]) => boolean) | undefined;
+  readonly isRelative?: ((steps: readonly PathStep[]) => boolean) | undefined;
 }
 
 /** The same for one question. */
@@ -52,7 +52,8 @@ export interface AfterWrite {
 export const DECIDING: Intent = { decides: true, isRelative: false, isCounted: () => false };
 
 export function intentAt(question: OpenPath, { decides, isRelative, isIncremented }: Meaning): Intent {
-  const isAdded = (steps: readonly Step[]): boolean => isRelative?.(steps) === true || isIncremented?.(steps) === true;
+  const isAdded = (steps: readonly PathStep[]): boolean =>
+    isRelative?.(steps) === true || isIncremented?.(steps) === true;
   return {
     decides: decides?.(question) === true,
     isRelative: isAdded(question.steps),
@@ -64,7 +65,7 @@ export function intentAt(question: OpenPath, { decides, isRelative, isIncremente
 export function afterWrite(
   trail: Trail,
   rule: PathRule | undefined,
-  question: Question,
+  question: CarriedConflict,
   next: Json | undefined,
   intent: Intent,
 ): AfterWrite {
@@ -98,7 +99,7 @@ export function afterWrite(
 function afterSequences(
   { rules }: Trail,
   rule: PathRule | undefined,
-  question: Question,
+  question: CarriedConflict,
   candidates: readonly MarkedCandidate[],
   { decides, isRelative }: Intent,
 ): MarkedCandidate[] | undefined {
@@ -118,7 +119,13 @@ function afterSequences(
 }
 
 /** Whether `next`, which differs from the shown candidate, is an answer to the question. */
-function replaces(trail: Trail, rule: PathRule | undefined, question: Question, next: Json, intent: Intent): boolean {
+function replaces(
+  trail: Trail,
+  rule: PathRule | undefined,
+  question: CarriedConflict,
+  next: Json,
+  intent: Intent,
+): boolean {
   const { candidates, order } = question;
   const shown = candidates.at(-1)?.value;
   if (order !== undefined || isWholeRule(rule)) return true;
@@ -156,7 +163,7 @@ function onlyRemoves(shown: Json | undefined, next: Json): boolean {
   return matched(keysOfItems(contentsOf(shown)), keys).every((place, at) => place >= 0 || keys[at] === "");
 }
 
-function withAllChanges({ ancestor, candidates }: Question, rule: PathRule | undefined): Decimal | undefined {
+function withAllChanges({ ancestor, candidates }: CarriedConflict, rule: PathRule | undefined): Decimal | undefined {
   const start = ancestor && amountIn(ancestor.value ?? 0, rule);
   const amounts = candidates.map(({ value }) => amountIn(value, rule));
   if (start === undefined || amounts.includes(undefined)) return undefined;
@@ -175,7 +182,7 @@ function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule |
 /** The rival with the write's edit; none if the written value has all its changes. */
 function edited(
   trail: Trail,
-  { ancestor, candidates }: Question,
+  { ancestor, candidates }: CarriedConflict,
   rival: MarkedCandidate,
   next: Json,
   intent: Intent,

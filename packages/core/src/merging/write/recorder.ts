@@ -20,7 +20,16 @@ import { checksumOf } from "../record/checksum.js";
 import { amountIn, Cursor, isCountable } from "../record/cursor.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
 import { ABSENT, NO_EARLIER, boundOf, copyOf, leafOf } from "../record/record.js";
-import type { ChangeNode, Copy, Earlier, Kept, KeptValue, MarkedCandidate, Question, Tally } from "../record/record.js";
+import type {
+  ChangeNode,
+  Copy,
+  Earlier,
+  Kept,
+  KeptValue,
+  MarkedCandidate,
+  CarriedConflict,
+  Tally,
+} from "../record/record.js";
 import { withName } from "../record/provenance.js";
 import { recordBytesMax } from "../record/room.js";
 import { seal } from "../record/sealing.js";
@@ -41,7 +50,7 @@ type Decided = Pick<AfterWrite, "provenance"> & { readonly marks?: undefined };
  */
 export type Carrying = (
   trail: Trail,
-  question: Question,
+  question: CarriedConflict,
   next: Json | undefined,
   draft: Json | undefined,
 ) => MarkedCandidate | Decided | "left";
@@ -101,8 +110,8 @@ export class Recorder {
     const carried: ReturnType<Carrying> | undefined =
       question &&
       (this.carrying?.(trail, question, next, old.value) ?? afterWrite(trail, rule, question, next, DECIDING));
-    if (carried === "left") return leafOf(leftEntry(old.entry, question as Question));
-    if (carried?.marks !== undefined) return this.#carried(trail, question as Question, carried, next);
+    if (carried === "left") return leafOf(leftEntry(old.entry, question as CarriedConflict));
+    if (carried?.marks !== undefined) return this.#carried(trail, question as CarriedConflict, carried, next);
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
@@ -146,7 +155,7 @@ export class Recorder {
   }
 
   /** With the edits of the candidate since it was first carried: in a tally, or in the entries of its parts. */
-  #carried(trail: Trail, question: Question, candidate: MarkedCandidate, next: Json | undefined): ChangeNode {
+  #carried(trail: Trail, question: CarriedConflict, candidate: MarkedCandidate, next: Json | undefined): ChangeNode {
     const { kind, ancestor, totals } = question;
     const { origin, edited, parts, stamp } = candidate;
     const { rule } = trail.rules;

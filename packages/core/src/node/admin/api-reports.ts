@@ -15,7 +15,7 @@ import { askMembers, reachable, type Members } from "./ask-members.js";
 import { JOBS_TOPIC } from "./jobs-report.js";
 import type { AdminRequests } from "./requests.js";
 
-export interface DoorReportsOptions extends Members {
+export interface ApiReportsOptions extends Members {
   readonly requests: AdminRequests;
   readonly jobs: Jobs;
   readonly order: Pick<OwnOrder, "progress" | "sharesOf">;
@@ -31,12 +31,12 @@ export const INDEXES_TOPIC = "indexes/";
 /** With a bucket's name behind it. The report says whether the member has tombstones or expired values there, or is null. */
 export const DEAD_TOPIC = "dead/";
 
-export class DoorReports implements Reports {
+export class ApiReports implements Reports {
   /** A node without an HTTP server has no reports. */
   source: ReportSource = () => undefined;
-  readonly #options: DoorReportsOptions;
+  readonly #options: ApiReportsOptions;
 
-  constructor(options: DoorReportsOptions) {
+  constructor(options: ApiReportsOptions) {
     this.#options = options;
   }
 

@@ -10,7 +10,7 @@ import { BucketAdmin, type BucketAdminOptions } from "./bucket-admin.js";
 import { Collections, type CollectionsOptions } from "./collections.js";
 import { Confirmations, type ConfirmationsOptions } from "./confirmations.js";
 import { DeletionExpiry } from "./deletion-expiry.js";
-import { DoorReports, type DoorReportsOptions } from "./api-reports.js";
+import { ApiReports, type ApiReportsOptions } from "./api-reports.js";
 import { Explainer, type ExplainerOptions } from "./explainer.js";
 import { LinkAdmin, type LinkAdminOptions } from "./link-admin.js";
 import { LinkAdoption } from "./link-adoption.js";
@@ -29,7 +29,7 @@ type Options = AdminQuorumOptions &
   BucketAdminOptions &
   CollectionsOptions &
   ConfirmationsOptions &
-  DoorReportsOptions &
+  ApiReportsOptions &
   ExplainerOptions &
   LinkAdminOptions &
   MembershipAdminOptions &
@@ -46,7 +46,7 @@ type MadeHere =
   | "hasDead"
   | "fallbacksOf"
   | "overview"
-  | "doorReports"
+  | "apiReports"
   | "strays"
   | "collections"
   | "riskReport"
@@ -87,9 +87,9 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     stats.bucketsWithDead(placements.owned).filter((bucket) => linkFacts.of(bucket).length > 0);
   const hasDead = (bucket: string): boolean | undefined =>
     replicaService.isCounting() ? undefined : stats.bucketsWithDead(placements.owned).includes(bucket);
-  const doorReports = new DoorReports({ ...node, linkedWithDead, hasDead });
+  const apiReports = new ApiReports({ ...node, linkedWithDead, hasDead });
   const [strays, collections] = [new Strays(node), new Collections(node)];
-  const riskReport = new RiskReport({ ...node, doorReports, overview, strays, collections });
+  const riskReport = new RiskReport({ ...node, apiReports, overview, strays, collections });
   const fallbacksOf = (partition: number): readonly string[] =>
     healthyFallbacks({ ...environment, membership, placements }, partition);
   const roomWatch = new RoomWatch(node);
@@ -99,7 +99,7 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     confirmations,
     bucketAdmin,
     overview,
-    doorReports,
+    apiReports,
     riskReport,
     roomWatch,
     admission: new Admission(node),
@@ -116,7 +116,7 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     administerLinks({ links, linked, reports, positions }: LinkingParts): LinkAdmin {
       riskReport.links = () => links.list();
       const adoption = new LinkAdoption({ ...changing, overview, linked });
-      return new LinkAdmin({ ...changing, adoption, doorReports, links, reports, positions });
+      return new LinkAdmin({ ...changing, adoption, apiReports, links, reports, positions });
     },
     start(): void {
       new DeletionExpiry(changing).start(jobs.scope("expiry of bucket deletions"));

@@ -6,12 +6,12 @@ import type { IndexView } from "../api/bucket-indexes.js";
 import { peerIdOf, type IndexReads } from "../api/ranges.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { allNames, type Members } from "./ask-members.js";
-import { INDEXES_TOPIC, type DoorReports } from "./api-reports.js";
+import { INDEXES_TOPIC, type ApiReports } from "./api-reports.js";
 
 export interface IndexReportOptions extends Members {
   readonly configuredIndexes: Pick<ConfiguredIndexes, "named">;
   readonly indexes: Pick<IndexReads, "isReady">;
-  readonly doorReports: Pick<DoorReports, "gather">;
+  readonly apiReports: Pick<ApiReports, "gather">;
 }
 
 /** A member that hangs still seems alive for a while, and a page of the console must not wait for it. */
@@ -32,7 +32,7 @@ export function* indexReport(
       options.indexes.isReady(bucket, peerIdOf(definition), askMs, done),
     );
   const [reports, answers] = yield* all([
-    options.doorReports.gather(INDEXES_TOPIC + bucket, askMs),
+    options.apiReports.gather(INDEXES_TOPIC + bucket, askMs),
     all(named.map(readiness)),
   ]);
   const views = named.map(({ name, paths, local = false, definition }, at): IndexView => {

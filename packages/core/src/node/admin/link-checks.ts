@@ -24,7 +24,7 @@ import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import { FULLNESS_MAX, hasKeys } from "./bucket-admin.js";
-import { DEAD_TOPIC, type DoorReports } from "./api-reports.js";
+import { DEAD_TOPIC, type ApiReports } from "./api-reports.js";
 
 export interface LinkChecksOptions {
   readonly environment: Environment;
@@ -34,7 +34,7 @@ export interface LinkChecksOptions {
   readonly lister: Pick<KeyLister, "hasKeys">;
   readonly linkFacts: LinkFacts;
   readonly quorum: AdminQuorum;
-  readonly doorReports: DoorReports;
+  readonly apiReports: ApiReports;
 }
 
 export interface WantedLink extends Narrowing {
@@ -103,11 +103,11 @@ export class LinkChecks {
 
   /** A tombstone of an earlier copy would hide the inviting site's value, and could not delete it there. */
   *#hasDead(bucket: string): Task<boolean> {
-    const { environment, buckets, doorReports } = this.options;
+    const { environment, buckets, apiReports } = this.options;
     // The link waits for the end of this deletion.
     if (buckets.deletedAt(bucket) !== NO_STAMP) return false;
     for (let attempt = 1; ; attempt++) {
-      const reports = [...(yield* doorReports.gather(DEAD_TOPIC + bucket, limits.requestTimeoutMs)).values()];
+      const reports = [...(yield* apiReports.gather(DEAD_TOPIC + bucket, limits.requestTimeoutMs)).values()];
       if (!reports.includes("null") || attempt === COUNTING.attempts) return reports.includes("true");
       yield* sleep(environment.clock, COUNTING.pauseMs, "the members to count their keys");
     }

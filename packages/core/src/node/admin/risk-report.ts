@@ -33,7 +33,7 @@ import type { Gathered } from "../rpc/peers.js";
 import type { Reaper } from "../tombstones/reaper.js";
 import { askMembers, reachable, type Members } from "./ask-members.js";
 import type { Collections } from "./collections.js";
-import type { DoorReports } from "./api-reports.js";
+import type { ApiReports } from "./api-reports.js";
 import type { Overview } from "./overview.js";
 import type { Strays } from "./strays.js";
 
@@ -49,7 +49,7 @@ export interface RiskReportOptions extends Members {
   readonly reaper: Reaper;
   readonly antiEntropy: AntiEntropy;
   readonly recordRepair: RecordRepair;
-  readonly doorReports: DoorReports;
+  readonly apiReports: ApiReports;
   readonly overview: Pick<Overview, "countConflicts">;
   readonly scope: Scope;
 }
@@ -118,7 +118,7 @@ export class RiskReport {
     ];
     const none = new Map<string, string>();
     const [certificates = none, builds = none, journals = none, tombstones = none] = yield* all(
-      topics.map((topic) => this.#options.doorReports.gather(topic, timeoutMs)),
+      topics.map((topic) => this.#options.apiReports.gather(topic, timeoutMs)),
     );
     const findings = linkFindings(links, tombstones.values(), limits.tombstoneOldMs);
     return { certificates: certificatesOf(certificates), builds, journals: journalFindings(journals), links: findings };

@@ -11,7 +11,7 @@ import { compareAge, type Sibling } from "../../versions/sibling.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { PastVersion, Reply, ValueHistory } from "../api/api.js";
 import type { Placements } from "../membership/placements.js";
-import { PAST_KINDS, pastQuestion, type PastKind } from "../replica/history-request.js";
+import { PAST_KINDS, historyRequest, type PastKind } from "../replica/history-request.js";
 import type { States } from "../replica/states.js";
 import type { ReplicaService } from "../requests/replica-service.js";
 import { askMembers, reachable, type Members } from "./ask-members.js";
@@ -51,7 +51,7 @@ export class MembersHistory implements ValueHistory {
 
   *#gather(id: Uint8Array, kind: PastKind, timeoutMs: number): Task<Kept[]> {
     const { placements, states, replicaService } = this.#options;
-    const message = { kind: "peek", id: pastQuestion(states, placements.keyOf(id), kind) } as const;
+    const message = { kind: "peek", id: historyRequest(states, placements.keyOf(id), kind) } as const;
     const replies = yield* askMembers(this.#options, reachable(this.#options), message, timeoutMs, (answer) =>
       replicaService.handle(message, answer),
     );

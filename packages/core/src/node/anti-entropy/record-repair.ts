@@ -38,7 +38,7 @@ interface Damaged {
 }
 
 /** Why a record has to be tried again. Undefined if its repair is over. */
-type Setback = string | undefined;
+type RetryReason = string | undefined;
 
 const NO_COPY = "damaged record lost: no other replica has it";
 const NOT_ALL = "not all other owners have sent their states";
@@ -108,26 +108,28 @@ export class RecordRepair {
       const epoch = epochs.enter();
       try {
         yield* spend(budget, "repair", limits.recordRepairBytes);
-        const setback = yield* damaged.key.id.length === 0 ? this.#identifyAndRepair(damaged) : this.#repair(damaged);
-        if (setback === undefined) this.#pending.delete(damaged.key.hash);
-        else yield* this.#retryLater(damaged, setback);
+        const retryReason = yield* damaged.key.id.length === 0
+          ? this.#identifyAndRepair(damaged)
+          : this.#repair(damaged);
+        if (retryReason === undefined) this.#pending.delete(damaged.key.hash);
+        else yield* this.#retryLater(damaged, retryReason);
       } finally {
         epochs.leave(epoch);
       }
     }
   }
 
-  #retryLater(damaged: Damaged, setback: string): Task {
+  #retryLater(damaged: Damaged, retryReason: string): Task {
     const pauseMs = Math.min(limits.recordRepairRetryMaxMs, limits.recordRepairRetryMinMs * 2 ** damaged.tries++);
     this.#scope.after(pauseMs, () => {
       this.#queue.push(damaged);
       this.#queued.wake();
     });
-    return noteFailure(`a record of partition ${damaged.key.partition} is not repaired yet: ${setback}`);
+    return noteFailure(`a record of partition ${damaged.key.partition} is not repaired yet: ${retryReason}`);
   }
 
   /** Only the key's hash is known. Another owner's record with this hash contains the key. */
-  *#identifyAndRepair(damaged: Damaged): Task<Setback> {
+  *#identifyAndRepair(damaged: Damaged): Task<RetryReason> {
     const { key } = damaged;
     const { replies, coverage } = yield* this.#askOthers(key, { kind: "merge", states: [], wanted: [key.hash] });
     for (const reply of replies.values()) {
@@ -139,7 +141,7 @@ export class RecordRepair {
     return coverage === "all" && replies.size > 0 ? this.#lose(key, NO_COPY) : "no other owner has named its key";
   }
 
-  *#repair({ key, tries }: Damaged): Task<Setback> {
+  *#repair({ key, tries }: Damaged): Task<RetryReason> {
     const { environment, placements, replica } = this.#options;
     // In the meantime read repair may have healed the record, or it may be readable again.
     const held = yield* wait<Held>((done) => replica.read(key, done));
@@ -191,7 +193,7 @@ export class RecordRepair {
    * Removes the damaged record. No other owner has a state of the key that it can read, so this is the same as merging
    * the key from all of them.
    */
-  *#remove(key: KeyId): Task<Setback> {
+  *#remove(key: KeyId): Task<RetryReason> {
     const isRemoved = yield* wait<boolean>((done) => {
       const decide = (held: Held): { remove: true } | undefined => {
         if (isDamaged(held) && recordOf(held) === undefined) return { remove: true };

@@ -1,4 +1,4 @@
-/** What the doors (HTTP, the peer protocol, embedding) can ask of a node. Answers come by callback, at most once each. */
+/** What the APIs (HTTP, the peer protocol, embedding) can ask of a node. Answers come by callback, at most once each. */
 import type { MayList } from "../../access/rights.js";
 import type { Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
@@ -84,12 +84,12 @@ export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "c
   readonly indexes?: IndexSettings | null | undefined;
 };
 
-/** What this node's doors know about a topic, as JSON; undefined for a topic that they don't know. */
+/** What this node's APIs know about a topic, as JSON; undefined for a topic that they don't know. */
 export type ReportSource = (topic: string) => string | undefined;
 
-/** The reports that each member's doors make, for example about the requests of their clients. */
+/** The reports that each member's APIs make, for example about the requests of their clients. */
 export interface Reports {
-  /** Makes those of this node. Its door sets it. */
+  /** Makes those of this node. Its API sets it. */
   source: ReportSource;
   /** Collects the reports of all members on a topic, by the member's name. Those that did not answer are missing. */
   ask(topic: string, timeoutMs: number, reply: Reply<ReadonlyMap<string, string>>): void;
@@ -109,8 +109,8 @@ export interface ValueHistory {
 }
 
 export interface NodeApi {
-  readonly doorReports: Reports;
-  /** Lets a door remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
+  readonly apiReports: Reports;
+  /** Lets an API remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
   readonly watches: WatchApi;

@@ -1,4 +1,4 @@
-/** How a door asks whether a request comes too late, because its call may have ended (decision 89). */
+/** How an API asks whether a request comes too late, because its call may have ended (decision 89). */
 import type { Outcome } from "../../base/failure.js";
 import type { Requester } from "../../base/requester.js";
 

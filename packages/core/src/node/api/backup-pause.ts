@@ -2,7 +2,7 @@
 import type { Failure } from "../../base/failure.js";
 
 /** Calls `ended` when its writes have been answered. */
-export type Step = (ended: () => void) => void;
+export type PausableStep = (ended: () => void) => void;
 
 /** For a step of a request, which cannot wait for longer than its client does. */
 export interface Patience {
@@ -20,5 +20,5 @@ export interface BackupPauseApi {
   /** False if the pause had ended already. */
   end(name: string): boolean;
   /** Runs the step now, or when no backup pauses this node. */
-  run(step: Step, patience?: Patience): void;
+  run(step: PausableStep, patience?: Patience): void;
 }

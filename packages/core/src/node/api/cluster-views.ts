@@ -22,9 +22,9 @@ export interface MemberHealth {
 
 export interface MemberView extends MemberHealth {
   readonly name: string;
-  /** `host:port` of the peer door. */
+  /** `host:port` of the peer API. */
   readonly address: string;
-  /** `host:port` of the HTTP door. */
+  /** `host:port` of the HTTP API. */
   readonly http: string;
   readonly zone: string;
   readonly status: MemberStatus;

@@ -1,4 +1,4 @@
-/** How a door runs functions of its own on keys. Every member must have them among its `functions` when it starts. */
+/** How an API runs functions of its own on keys. Every member must have them among its `functions` when it starts. */
 import type { Outcome } from "../../base/failure.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { Operation, RegisterFunction } from "../../consensus/operation.js";

@@ -1,4 +1,4 @@
-/** The public form of a link's status, which all doors give. */
+/** The public form of a link's status, which all APIs give. */
 import { withKeyHidden, type MayList } from "../../access/rights.js";
 import type { LinkState, LinkView } from "./links.js";
 

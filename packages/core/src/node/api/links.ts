@@ -1,4 +1,4 @@
-/** Links to other clusters, as the doors see them. */
+/** Links to other clusters, as the APIs see them. */
 import type { Outcome } from "../../base/failure.js";
 import type { Requester } from "../../base/requester.js";
 import type { GivenNarrowing, Narrowing } from "../../links/narrowing.js";

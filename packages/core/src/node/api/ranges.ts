@@ -143,7 +143,7 @@ export interface OwnIndexEntries {
   /** Calls `hear` when a built index of a bucket may gain entries. Returns the function that ends this. */
   watch(hear: (bucket: string) => void): () => void;
   /** Grows when a full disk undoes writes. Removed entries then come back, and `watch` does not report them. */
-  readonly setbacks: number;
+  readonly retryReasons: number;
 }
 
 /** Of a node that builds its order: after an upgrade, a restore or damage, or for a new index. */

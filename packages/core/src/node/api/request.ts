@@ -13,16 +13,16 @@ import type { Trace, TracedAnswer, TracedHint, TracedQuestion } from "../../base
  * How the request arrived. `client`: at the peer port. `node`: this node itself needs the answer, for example for a list
  * of keys.
  */
-export type Door = "http" | "dynamodb" | "client" | "websocket" | "embedded" | "member" | "node";
+export type RequestSource = "http" | "dynamodb" | "client" | "websocket" | "embedded" | "member" | "node";
 
 /** Whether the request came in a frame of the peer protocol, and its answer is encoded at once. */
-export function isInFrame(door: Door): boolean {
-  return door === "client" || door === "websocket" || door === "member";
+export function isInFrame(via: RequestSource): boolean {
+  return via === "client" || via === "websocket" || via === "member";
 }
 
 /** Where a request comes from, and how it shall be answered. */
 export interface RequestOptions {
-  readonly door: Door;
+  readonly via: RequestSource;
   /** How many milliseconds remain for the request. */
   readonly timeoutMs: number;
   /** Whether the answer shall contain the request's {@link Trace}. */
@@ -86,7 +86,7 @@ export class Request {
     readonly key: KeyId,
     /** The owners of the key when the request arrived. Replaced if a reply contains a newer assignment. */
     public placement: Placement,
-    readonly door: Door,
+    readonly via: RequestSource,
     readonly startedAtMs: number,
     readonly deadlineAtMs: number,
     /** If the request is not answered by this time, it counts as slow and is written to the log. */

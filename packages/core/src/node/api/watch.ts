@@ -1,4 +1,4 @@
-/** Watching keys, as the doors see it: they ask for one page after the other, each with the cursor of the last. */
+/** Watching keys, as the APIs see it: they ask for one page after the other, each with the cursor of the last. */
 import type { Outcome } from "../../base/failure.js";
 import type { Hangup } from "../../ports/hangup.js";
 import type { ClientWatch, ClientWatched } from "../../wire/watch-messages.js";

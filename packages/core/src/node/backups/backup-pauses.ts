@@ -7,7 +7,7 @@ import { fail } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import type { Clock } from "../../ports/clock.js";
-import type { BackupPauseApi, Patience, Step } from "../api/backup-pause.js";
+import type { BackupPauseApi, Patience, PausableStep } from "../api/backup-pause.js";
 import { STOPPING } from "../rpc/serve.js";
 
 const PAUSED = fail("overloaded", "a backup held the request back until its time was over; try again", "none", {
@@ -59,7 +59,7 @@ export class BackupPauses implements BackupPauseApi {
     return true;
   }
 
-  run(step: Step, patience?: Patience): void {
+  run(step: PausableStep, patience?: Patience): void {
     if (this.#pauses.size === 0) return this.#start(step);
     const cancel =
       patience &&
@@ -75,7 +75,7 @@ export class BackupPauses implements BackupPauseApi {
     this.#held.set(goOn, patience);
   }
 
-  #start(step: Step): void {
+  #start(step: PausableStep): void {
     this.#running++;
     step(() => {
       if (--this.#running === 0) for (const done of this.#beginning.splice(0)) done();

@@ -1,4 +1,4 @@
-/** What a node is made from: its ports, what its start has read from the data folder, and the functions of its doors. */
+/** What a node is made from: its ports, what its start has read from the data folder, and the functions of its APIs. */
 import type { Journal } from "../../receipts/journal.js";
 import type { KeyFunction } from "../api/functions.js";
 import type { Network } from "../../ports/network.js";

@@ -13,7 +13,7 @@ import { Witness } from "../boot/witness.js";
 import { Outbidding } from "../consensus/outbidding.js";
 import type { Promises } from "../consensus/promises.js";
 import type { Registers } from "../consensus/registers.js";
-import { OwnSuffrage } from "../consensus/voting-rights.js";
+import { OwnVotingRights } from "../consensus/voting-rights.js";
 import { EntryCheck } from "../expiry/entry-check.js";
 import { EntryCount } from "../expiry/entry-count.js";
 import { LinkLosses } from "../links/link-losses.js";
@@ -82,7 +82,7 @@ export class NodeParts {
   readonly placements: Placements;
   readonly fence: Fence;
   readonly promises: Promises;
-  readonly suffrage: OwnSuffrage;
+  readonly votingRights: OwnVotingRights;
   readonly outbidding: Outbidding;
   readonly registers: Registers;
   readonly upkeep: Upkeep;
@@ -274,10 +274,14 @@ export class NodeParts {
       },
     });
     const { replica, releases } = this;
-    this.suffrage = new OwnSuffrage({ environment, placements, isFolderConfirmed: () => this.boot.isConfirmed });
+    this.votingRights = new OwnVotingRights({
+      environment,
+      placements,
+      isFolderConfirmed: () => this.boot.isConfirmed,
+    });
     this.receipts = composeReceipts({
       ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
-      ...{ buckets, replica, states, journal, suffrage: this.suffrage },
+      ...{ buckets, replica, states, journal, votingRights: this.votingRights },
       scope: this.jobs.scope("journal"),
     });
     const { journalCopies } = this.receipts;

@@ -28,7 +28,7 @@ export function composeRanges(
   { intake, coordinator }: Pick<RequestParts, "intake" | "coordinator">,
 ): RangeParts {
   const { environment, deadlines, peers, membership, placements, fence, buckets } = parts;
-  const { replica, states, stats, deleted, registers, suffrage } = parts;
+  const { replica, states, stats, deleted, registers, votingRights } = parts;
   const tombstones = new ChosenTombstones(parts);
   const expired = new ExpiredValues(parts, parts.jobs.scope("expired keys in the sorted index"));
   replica.writer.onTombstone = () => tombstones.expect();
@@ -37,7 +37,7 @@ export function composeRanges(
     environment,
     placements,
     fence,
-    suffrage,
+    votingRights,
     buckets,
     replica,
     states,
@@ -50,7 +50,7 @@ export function composeRanges(
     expired,
   });
   const readAlone: PageReadParts["readAlone"] = (id, r, timeoutMs, done) => {
-    const request = intake.request(id, { door: "node", timeoutMs });
+    const request = intake.request(id, { via: "node", timeoutMs });
     coordinator.get(request, { kind: "get", id, r, sloppy: false, local: false, hops: 0 }, (outcome) => {
       done(outcome);
       request.leave();

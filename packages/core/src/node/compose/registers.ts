@@ -18,7 +18,7 @@ type Parts = Omit<RegistersOptions, "scope" | "time" | "mergeFrom" | "hasLeft" |
 
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
-  const { replica, deleted, promises, suffrage, journal } = parts;
+  const { replica, deleted, promises, votingRights, journal } = parts;
   // Deleting an expired value cannot be undone, so a leap of the clock is doubted as it is for reaping (I83).
   const time = (nowMs: number): TimeBounds => {
     if (!parts.clock.isKnown) return { earliestMs: 0, latestMs: nowMs };
@@ -41,7 +41,7 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     replica,
     deleted,
     promises,
-    suffrage,
+    votingRights,
     journal,
     receiptService: parts.receipts.receiptService,
     scope: parts.jobs.scope("consensus catch-up"),

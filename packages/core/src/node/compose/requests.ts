@@ -7,7 +7,7 @@ import { Intake } from "../requests/intake.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";
 import { SilentOwners } from "../requests/silent-owners.js";
-import { OwnersAtRest } from "../fast-path/stable-owners.js";
+import { StableOwners } from "../fast-path/stable-owners.js";
 import { FastWrites } from "../fast-path/fast-writes.js";
 import { sharedStores } from "../fast-path/shared-stores.js";
 import { hasFastPath } from "../api/injected-bugs.js";
@@ -75,9 +75,9 @@ function coordinatorOf(
 ): Coordinator {
   const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors, attempts } = parts;
   const { self, identity, settings, clock, rng, injectedBugs } = environment;
-  const ownersAtRest = new OwnersAtRest({ environment, membership, placements });
-  const { reading, putting } = driversOf(parts, ownersAtRest);
-  const fastPath = { self, clock, calls: parts.calls, deadlines, replica, ownersAtRest, sharedService };
+  const stableOwners = new StableOwners({ environment, membership, placements });
+  const { reading, putting } = driversOf(parts, stableOwners);
+  const fastPath = { self, clock, calls: parts.calls, deadlines, replica, stableOwners, sharedService };
   const isFast = hasFastPath(environment);
   const fastWrites = isFast
     ? new FastWrites({
@@ -181,7 +181,7 @@ function coordinatorOf(
 
 function driversOf(
   parts: NodeParts,
-  ownersAtRest: OwnersAtRest,
+  stableOwners: StableOwners,
 ): { readonly reading: ReadParts; readonly putting: PutParts } {
   const { self, identity, settings, clock, injectedBugs } = parts.environment;
   const { deadlines, epochs, peers, membership, placements, fence, buckets } = parts;
@@ -220,7 +220,7 @@ function driversOf(
       replica,
       hints,
       fence,
-      ownersAtRest,
+      stableOwners,
       notes: parts.tombstones.notes,
       stores: sharedStores(clock, parts.calls),
     },

@@ -17,7 +17,7 @@ import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Answers } from "./answers.js";
-import type { Suffrage } from "./api.js";
+import type { VotingRights } from "./api.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Promises } from "./promises.js";
 
@@ -29,7 +29,7 @@ export interface AcceptorOptions {
   readonly buckets: Pick<Buckets, "isDropped">;
   readonly deleted: Pick<DeletedBuckets, "covers">;
   readonly promises: Promises;
-  readonly suffrage: Suffrage;
+  readonly votingRights: VotingRights;
   readonly proposers: KnownProposers;
   readonly answers: Answers;
 }
@@ -197,10 +197,10 @@ export class Acceptor {
   }
 
   /** Undefined if this node agrees, and has the right to. */
-  #refusal(partition: number, verdict: Verdict, right: keyof Suffrage): OwnerSaid | undefined {
-    const { placements, fence, promises, suffrage, proposers } = this.#options;
+  #refusal(partition: number, verdict: Verdict, right: keyof VotingRights): OwnerSaid | undefined {
+    const { placements, fence, promises, votingRights, proposers } = this.#options;
     if (verdict === "fenced") return fence.refusal(partition);
-    if (!placements.isOwner(partition) || !suffrage[right](partition)) return ABSTAINS;
+    if (!placements.isOwner(partition) || !votingRights[right](partition)) return ABSTAINS;
     if (verdict === "agreed") return undefined;
     return { kind: "outranked", promise: promises.of(partition), proposer: proposers.nameOf(partition) ?? "" };
   }

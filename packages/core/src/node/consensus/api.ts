@@ -33,7 +33,7 @@ export interface Outboxes {
 }
 
 /** Whether this node's copies of a partition count. An owner that may have lost votes or promises must abstain. */
-export interface Suffrage {
+export interface VotingRights {
   /** Whether it may promise, answer read rounds, and report that it has no record. */
   mayPromise(partition: number): boolean;
   /** Whether it may vote, and report its votes. A new owner may while it is being filled. */

@@ -21,7 +21,7 @@ import type { NoReply } from "../rpc/calls.js";
 import type { Peers } from "../rpc/peers.js";
 import { PATIENCE_MS, type Heard, type Owners } from "./owners.js";
 import type { Job } from "./job.js";
-import { ownSetback, setbackOf, type Setback } from "./retry-reason.js";
+import { ownRetryReason, retryReasonOf, type RetryReason } from "./retry-reason.js";
 import type { Tenure } from "./terms.js";
 
 export interface BallotSearchOptions {
@@ -94,7 +94,9 @@ export class BallotSearch {
     const floor = buckets.floorOf(key.id);
     // If the bucket is deleted meanwhile, only the job's sender knows whether it means the next one of that name (I233).
     const goOn = (job: Job): void =>
-      buckets.floorOf(key.id) === floor ? resubmit(job) : job.end(ownSetback(environment.self, { kind: "outranked" }));
+      buckets.floorOf(key.id) === floor
+        ? resubmit(job)
+        : job.end(ownRetryReason(environment.self, { kind: "outranked" }));
     // After the round is computed, because a search may push pages out of the cache that the other jobs count on.
     environment.clock.after(0, () => {
       while (leaving.length > 0) this.#search(key, tenure, round, leaving.splice(0, limits.roundOperationsMax), goOn);
@@ -117,7 +119,7 @@ export class BallotSearch {
       jobs.every(
         (job) => areHarmless(horizons, round, job) || !round.isUnsettled(job, { receipts, isComplete: false }),
       );
-    const end = (result: Replies | Setback): void => {
+    const end = (result: Replies | RetryReason): void => {
       if ("failure" in result) return jobs.forEach((job) => job.end(result));
       const findings = { receipts: result.receipts, horizons: result.horizons, tenure, askedAtMs, pages };
       for (const job of jobs) this.#findings.set(job, findings);
@@ -131,7 +133,7 @@ export class BallotSearch {
     { electorate }: Tenure,
     question: FindReceipts,
     settles: (replies: Replies) => boolean,
-    done: (result: Replies | Setback) => void,
+    done: (result: Replies | RetryReason) => void,
   ): void {
     const { environment, peers, owners, journal, receiptService } = this.#options;
     const { self, injectedBugs } = environment;
@@ -152,7 +154,7 @@ export class BallotSearch {
       }
       const received = whole + horizons.length;
       if (open.has(self) || (received < needed && open.size > 0)) return;
-      if (received < needed) return done(setbackOf(refusals, { needed, received }));
+      if (received < needed) return done(retryReasonOf(refusals, { needed, received }));
       // Any majority will do, so the one counts that has lost least.
       const earliest = horizons.sort((a, b) => a.atMs - b.atMs).slice(0, Math.max(0, needed - whole));
       const replies = { receipts, horizons: earliest };

@@ -20,7 +20,7 @@ import type { Job } from "./job.js";
 import type { KnownProposers } from "./known-proposers.js";
 import type { Pace } from "./pace.js";
 import type { Proposer } from "./proposer.js";
-import { ownSetback, TOO_LATE, type Setback } from "./retry-reason.js";
+import { ownRetryReason, TOO_LATE, type RetryReason } from "./retry-reason.js";
 import type { Stalls } from "./stalls.js";
 
 export interface ForwardingOptions {
@@ -39,7 +39,7 @@ export interface ForwardingOptions {
 }
 
 /** `elsewhere`: the member has done nothing, because it takes `proposer` for the proposer. */
-export type Forwarded = Answer | Setback | { readonly elsewhere: string };
+export type Forwarded = Answer | RetryReason | { readonly elsewhere: string };
 
 /** The proposer gets a little less than the remaining time, so that its reason for a failure still arrives. */
 const PROPOSER_SHARE = 0.9;
@@ -67,7 +67,7 @@ export class Forwarding {
   }
 
   /**
-   * Calls `done` once. A setback's effect tells whether the member may have proposed the operation.
+   * Calls `done` once. A failed attempt's effect tells whether the member may have proposed the operation.
    * A member that has answered no operation for too long is given up, but not one that is only slow with some keys.
    * `patience` stretches that time.
    */
@@ -100,7 +100,7 @@ export class Forwarding {
     const take = (reply: Message | NoReply): void => {
       timer.cancel();
       if (reply.kind === "fenced") {
-        return fence.reconcile(member, partition, reply, () => done(ownSetback(member, reply)));
+        return fence.reconcile(member, partition, reply, () => done(ownRetryReason(member, reply)));
       }
       if (reply.kind === "proposed") this.#heardAtMs.set(member, clock.monotonicMs());
       else proposers.shun(member);
@@ -174,7 +174,7 @@ export class Forwarding {
     return buckets.definitions.revisionOf(buckets.nameOf(id)) < revision && !buckets.isDropped(id);
   }
 
-  #endingOf(result: Answer | Setback, isProposed: boolean): Ending {
+  #endingOf(result: Answer | RetryReason, isProposed: boolean): Ending {
     if (!("kind" in result))
       return {
         kind: result.isOutranked ? "outranked" : "setback",
@@ -195,7 +195,7 @@ export class Forwarding {
   #resultOf(member: string, reply: Message | NoReply): Forwarded {
     if (reply.kind !== "proposed") {
       const effect = reply.kind === "unsent" || reply.kind === "busy" || reply.kind === "failed" ? "none" : "unknown";
-      return { failure: { ...ownSetback(member, { kind: "silent" }).failure, effect }, isOutranked: false };
+      return { failure: { ...ownRetryReason(member, { kind: "silent" }).failure, effect }, isOutranked: false };
     }
     const { ending } = reply;
     if (ending.kind === "elsewhere") return { elsewhere: ending.proposer };

@@ -6,13 +6,13 @@ import { compareTerms, type Term } from "../../consensus/ballot.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
-import type { Suffrage } from "./api.js";
+import type { VotingRights } from "./api.js";
 
 export interface KnownProposersOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly placements: Pick<Placements, "of">;
-  readonly suffrage: Suffrage;
+  readonly votingRights: VotingRights;
 }
 
 interface Known {
@@ -82,9 +82,9 @@ export class KnownProposers {
   }
 
   isFit(partition: number, name: string, passed: readonly string[]): boolean {
-    const { environment, membership, placements, suffrage } = this.#options;
+    const { environment, membership, placements, votingRights } = this.#options;
     if (passed.includes(name) || !placements.of(partition).reads.includes(name)) return false;
-    if (name === environment.self) return suffrage.mayPromise(partition);
+    if (name === environment.self) return votingRights.mayPromise(partition);
     const shunnedMs = environment.clock.monotonicMs() - (this.#shunnedAtMs.get(name) ?? -Infinity);
     return shunnedMs >= SHUNNED_MS && membership.seemsAlive(name);
   }

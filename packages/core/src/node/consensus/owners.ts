@@ -49,11 +49,11 @@ const VALID_MS = 50;
 export const SILENT: Heard = { kind: "silent" };
 
 /** One key's part of a shared message. */
-class Question<Item> implements Asker<OwnerSaid> {
+class KeyRequest<Item> implements Asker<OwnerSaid> {
   isRepeated = false;
 
   constructor(
-    readonly take: (this: Question<Item>, from: OtherOwner, said: OwnerSaid | undefined) => void,
+    readonly take: (this: KeyRequest<Item>, from: OtherOwner, said: OwnerSaid | undefined) => void,
     readonly partition: number,
     readonly item: Item,
     readonly listener: Listener,
@@ -70,8 +70,8 @@ class Question<Item> implements Asker<OwnerSaid> {
 
 /** The shared messages of one kind. */
 interface Channel<Item> {
-  readonly calls: SharedCalls<Question<Item>, OwnerSaid>;
-  readonly take: Question<Item>["take"];
+  readonly calls: SharedCalls<KeyRequest<Item>, OwnerSaid>;
+  readonly take: KeyRequest<Item>["take"];
 }
 
 export class Owners {
@@ -155,11 +155,11 @@ export class Owners {
   ): void {
     const owner = this.#memberOf(member);
     if (owner.address === "") listener.hear(member, SILENT);
-    else calls.ask(owner, new Question(take, partition, item, listener));
+    else calls.ask(owner, new KeyRequest(take, partition, item, listener));
   }
 
   #channel<Item>(message: (items: Item[]) => Message, bytesOf: (item: Item) => number): Channel<Item> {
-    const calls = new SharedCalls<Question<Item>, OwnerSaid>({
+    const calls = new SharedCalls<KeyRequest<Item>, OwnerSaid>({
       clock: this.#options.environment.clock,
       calls: this.#options.calls,
       message: (questions) => message(questions.map(({ item }) => item)),
@@ -167,7 +167,7 @@ export class Owners {
       answersIn,
       patienceMs: PATIENCE_MS,
     });
-    const taken = (question: Question<Item>, from: OtherOwner, said: OwnerSaid | undefined): void => {
+    const taken = (question: KeyRequest<Item>, from: OtherOwner, said: OwnerSaid | undefined): void => {
       if (said?.kind === "agreed") return question.listener.hear(from.name, said);
       if (said?.kind === "again") return calls.ask(from, question);
       const again = (): void => {

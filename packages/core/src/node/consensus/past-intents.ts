@@ -3,7 +3,7 @@ import { fail, ok, type Failure } from "../../base/failure.js";
 import type { Answer, Seen } from "../../consensus/operation.js";
 import type { Reply } from "../api/api.js";
 import type { CallRecord, Request } from "../api/request.js";
-import type { Errand } from "./pending-operation.js";
+import type { PendingOperation } from "./pending-operation.js";
 import type { Registers } from "./registers.js";
 
 export type Done = Extract<Answer, { kind: "done" }>;
@@ -21,10 +21,15 @@ export function readCommitted(registers: Registers, request: Request, reply: Rep
 }
 
 /** A write that meets an intent has it resolved, and runs again. */
-export function runPastIntents(registers: Registers, errand: Errand, reply: Reply<Done>, blockedAtMs?: number): void {
+export function runPastIntents(
+  registers: Registers,
+  pending: PendingOperation,
+  reply: Reply<Done>,
+  blockedAtMs?: number,
+): void {
   const { intents, stats } = registers;
   const failed = (failure: Failure): void => reply({ ok: false, failure });
-  errand.run((outcome) => {
+  pending.run((outcome) => {
     if (!outcome.ok) return reply(outcome);
     const answer = outcome.value;
     if (answer.kind === "done") return reply(ok(answer));
@@ -34,12 +39,12 @@ export function runPastIntents(registers: Registers, errand: Errand, reply: Repl
       if (code === "exists" || code === "condition-failed") stats.conditionsFailed++;
       if (code === "outcome-unknown") stats.unsettled++;
       // This refusal has left no receipt, so another attempt may still run.
-      return failed(code === "clock-skew" ? errand.failed(answer.failure) : answer.failure);
+      return failed(code === "clock-skew" ? pending.failed(answer.failure) : answer.failure);
     }
-    const sinceMs = blockedAtMs ?? errand.parts.environment.clock.wallMs();
-    intents.clear(errand.key.id, answer.seen, sinceMs, errand.deadlineAtMs, (cleared) => {
-      if (cleared.ok) runPastIntents(registers, errand, reply, sinceMs);
-      else failed(errand.failed({ ...cleared.failure, effect: "none" }));
+    const sinceMs = blockedAtMs ?? pending.parts.environment.clock.wallMs();
+    intents.clear(pending.key.id, answer.seen, sinceMs, pending.deadlineAtMs, (cleared) => {
+      if (cleared.ok) runPastIntents(registers, pending, reply, sinceMs);
+      else failed(pending.failed({ ...cleared.failure, effect: "none" }));
     });
   });
 }

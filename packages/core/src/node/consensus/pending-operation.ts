@@ -1,5 +1,5 @@
 /**
- * One operation at the node that took it in. It goes to the proposer, and after a setback to the next likely one, until
+ * One operation at the node that took it in. It goes to the proposer, and after a failed attempt to the next likely one, until
  * it is answered or its time is over. From the first attempt that may have been proposed, it is a retry.
  */
 import { ok, type Failure } from "../../base/failure.js";
@@ -20,9 +20,9 @@ import type { KnownProposers } from "./known-proposers.js";
 import type { Owners } from "./owners.js";
 import type { Pace } from "./pace.js";
 import type { Proposer } from "./proposer.js";
-import { BUCKET_DELETED, TOO_LATE, type Setback } from "./retry-reason.js";
+import { BUCKET_DELETED, TOO_LATE, type RetryReason } from "./retry-reason.js";
 
-export interface ErrandParts {
+export interface PendingOperationParts {
   readonly environment: Environment;
   readonly deadlines: Deadlines;
   readonly placements: Pick<Placements, "of">;
@@ -36,12 +36,12 @@ export interface ErrandParts {
   readonly hasLeft: () => boolean;
 }
 
-/** The longest random pause after the first setback. It doubles with each further one, so that duels end. */
+/** The longest random pause after the first failed attempt. It doubles with each further one, so that duels end. */
 const PAUSE_MS = 10;
 const PAUSE_MS_MAX = 200;
 const NOBODY: readonly string[] = [];
 
-export class Errand implements Job {
+export class PendingOperation implements Job {
   isGivenUp = false;
   isProposed = false;
   calls: CallRecord[] | undefined;
@@ -49,7 +49,7 @@ export class Errand implements Job {
   #deadline: Deadline | undefined;
   /** The members that have failed with it since all were last tried. */
   #passed = NOBODY;
-  #setbacks = 0;
+  #retryReasons = 0;
   /** How often a proposer was given up that may still be at work. Each time, the next one gets longer. */
   #losses = 0;
   #failure = TOO_LATE.failure;
@@ -57,7 +57,7 @@ export class Errand implements Job {
   readonly #deletionsHeard: number;
 
   constructor(
-    readonly parts: ErrandParts,
+    readonly parts: PendingOperationParts,
     readonly key: KeyId,
     readonly operation: Operation,
     public isRetry: boolean,
@@ -82,7 +82,7 @@ export class Errand implements Job {
   }
 
   /** The answer of this node's own proposer. */
-  end(result: Answer | Setback): void {
+  end(result: Answer | RetryReason): void {
     if (this.isGivenUp) return;
     if (!("kind" in result)) this.isRetry ||= this.isProposed;
     this.isProposed = false;
@@ -105,7 +105,7 @@ export class Errand implements Job {
     this.#pause();
   }
 
-  /** `redirects`: how many members have named another proposer since the last setback. */
+  /** `redirects`: how many members have named another proposer since the last failed attempt. */
   #give(member: string, redirects: number): void {
     const { environment, proposers, proposer, forwarding } = this.parts;
     const { self, clock } = environment;
@@ -146,7 +146,7 @@ export class Errand implements Job {
     );
   }
 
-  #take(member: string, result: Answer | Setback): void {
+  #take(member: string, result: Answer | RetryReason): void {
     if ("kind" in result || result.isOutranked) this.parts.pace.worked(this.#givenAtMs);
     if ("kind" in result) return this.#finish(ok(result));
     if (isTelling(result.failure) || !isTelling(this.#failure)) this.#failure = result.failure;
@@ -156,7 +156,7 @@ export class Errand implements Job {
 
   #pause(): void {
     const { clock, rng } = this.parts.environment;
-    clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#setbacks++), () => this.#route());
+    clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#retryReasons++), () => this.#route());
   }
 
   /** Only clients' writes have names. Other operations go on after a deletion, so that transactions can be finished. */

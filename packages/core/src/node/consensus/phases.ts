@@ -8,9 +8,9 @@ import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { Deadlines } from "../rpc/deadlines.js";
-import { Canvass } from "./vote-count.js";
+import { VoteCount } from "./vote-count.js";
 import { PATIENCE_MS, SILENT, type Heard, type Owners } from "./owners.js";
-import { ownSetback, type Setback } from "./retry-reason.js";
+import { ownRetryReason, type RetryReason } from "./retry-reason.js";
 import type { Tenure, Terms } from "./terms.js";
 import { traced, type Traceable } from "./tracing.js";
 
@@ -44,21 +44,24 @@ export class Phases {
   survey(
     { tenure, key, jobs }: Subject,
     own: Register,
-    done: (highest: Register | Setback, hasLaggard: boolean) => void,
+    done: (highest: Register | RetryReason, hasLaggard: boolean) => void,
   ): void {
     const { environment, epochs, placements, owners, terms } = this.#options;
     const epoch = epochs.enter();
-    const canvass = new Canvass([tenure.electorate.readers], ({ isWon, highest: { ballot, body }, outrankedBy }) => {
-      if (!isWon) terms.end(tenure, outrankedBy);
-      const isOwn = body === undefined || compareBallots(ballot, own.ballot) <= 0;
-      done(
-        isWon ? (isOwn ? own : decodeRegister(environment.primitives.text, body)) : canvass.setback,
-        canvass.hasLaggard,
-      );
-      epochs.leave(epoch);
-    });
-    canvass.onAgreed = (member) => tenure.promised.add(member);
-    const listener = traced(canvass, jobs, "state", environment.clock);
+    const voteCount = new VoteCount(
+      [tenure.electorate.readers],
+      ({ isWon, highest: { ballot, body }, outrankedBy }) => {
+        if (!isWon) terms.end(tenure, outrankedBy);
+        const isOwn = body === undefined || compareBallots(ballot, own.ballot) <= 0;
+        done(
+          isWon ? (isOwn ? own : decodeRegister(environment.primitives.text, body)) : voteCount.retryReason,
+          voteCount.hasLaggard,
+        );
+        epochs.leave(epoch);
+      },
+    );
+    voteCount.onAgreed = (member) => tenure.promised.add(member);
+    const listener = traced(voteCount, jobs, "state", environment.clock);
     const survey = { id: key.id, term: tenure.term, known: own.ballot };
     const { reads } = placements.of(key.partition);
     for (const member of tenure.electorate.readers) {
@@ -76,27 +79,27 @@ export class Phases {
   accept(
     { tenure, key, jobs }: Subject,
     { proposal: register, longResults }: Pick<Round, "proposal" | "longResults">,
-    decided: (setback: Setback | undefined) => void,
-    done: (setback: Setback | undefined) => void,
+    decided: (retryReason: RetryReason | undefined) => void,
+    done: (retryReason: RetryReason | undefined) => void,
   ): void {
     const { environment, deadlines, epochs, placements, owners, terms } = this.#options;
     const { self, clock, injectedBugs } = environment;
     const epoch = epochs.enter();
-    let setback: Setback | undefined;
+    let retryReason: RetryReason | undefined;
     let open = 2;
     const goOn = (): void => {
       if (--open > 0) return;
       epochs.leave(epoch);
-      done(setback);
+      done(retryReason);
     };
-    const canvass = new Canvass(tenure.electorate.writers, ({ isWon, outrankedBy }) => {
+    const voteCount = new VoteCount(tenure.electorate.writers, ({ isWon, outrankedBy }) => {
       if (!isWon) terms.end(tenure, outrankedBy);
-      const failed = isWon ? undefined : canvass.setback;
-      setback ??= failed;
+      const failed = isWon ? undefined : voteCount.retryReason;
+      retryReason ??= failed;
       decided(failed);
       goOn();
     });
-    const listener = traced(canvass, jobs, "store", clock);
+    const listener = traced(voteCount, jobs, "store", clock);
     let hasVoted = false;
     const hear = (_: string, said: Heard): void => {
       if (hasVoted) return;
@@ -104,7 +107,7 @@ export class Phases {
       deadline.cancel();
       if (said.kind !== "agreed" && !injectedBugs.has("term-kept-after-loss")) {
         terms.end(tenure);
-        setback = ownSetback(self, said);
+        retryReason = ownRetryReason(self, said);
       }
       listener.hear(self, said);
       goOn();

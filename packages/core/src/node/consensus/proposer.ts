@@ -27,7 +27,7 @@ import type { Outboxes, TimeBounds } from "./api.js";
 import type { BallotSearch } from "./ballot-search.js";
 import type { Job } from "./job.js";
 import type { Phases } from "./phases.js";
-import { BUCKET_DELETED, ownSetback, type Setback } from "./retry-reason.js";
+import { BUCKET_DELETED, ownRetryReason, type RetryReason } from "./retry-reason.js";
 import { Tenure, type Terms } from "./terms.js";
 
 export interface ProposerOptions {
@@ -75,7 +75,7 @@ export class Proposer {
     if (isTableBucket(bucket)) return;
     // If the bucket exists again, this node has heard late. Only a write's sender knows then which bucket it means.
     const isBack = isConsistentKind(buckets.kindOf(bucket));
-    const why = isBack ? ownSetback(environment.self, { kind: "outranked" }) : BUCKET_DELETED;
+    const why = isBack ? ownRetryReason(environment.self, { kind: "outranked" }) : BUCKET_DELETED;
     const isWrite = ({ operation }: Job): boolean => operation.name !== undefined;
     for (const line of this.#queue.lines().filter(({ key }) => buckets.nameOf(key.id) === bucket)) {
       const writes = line.waiting.filter(isWrite);
@@ -93,7 +93,7 @@ export class Proposer {
   }
 
   /** Ends the line, and all its jobs. */
-  #fail(line: Line, why: Answer | Setback): void {
+  #fail(line: Line, why: Answer | RetryReason): void {
     this.#queue.close(line);
     for (const job of line.waiting) job.end(why);
   }
@@ -107,7 +107,7 @@ export class Proposer {
     replica.modify(
       line.key,
       (held) => {
-        if (held.kind === "unknown") this.#fail(line, ownSetback(environment.self, { kind: "abstains" }));
+        if (held.kind === "unknown") this.#fail(line, ownRetryReason(environment.self, { kind: "abstains" }));
         else this.#findBase(line, tenure, recordOf(held)?.body);
         return undefined;
       },
@@ -132,7 +132,7 @@ export class Proposer {
     const { environment, terms, phases, search, stats } = this.#options;
     const { key } = line;
     if (terms.of(key.partition) !== tenure)
-      return this.#fail(line, ownSetback(environment.self, { kind: "outranked" }));
+      return this.#fail(line, ownRetryReason(environment.self, { kind: "outranked" }));
     const round = this.#roundOn(key, tenure, found);
     line.waiting = search.divert(key, tenure, round, line.waiting, (job) => this.submit(key, job));
     const first = line.waiting.find(({ isGivenUp }) => !isGivenUp);
@@ -151,20 +151,20 @@ export class Proposer {
     const { jobs, answers } = applyWaiting(line, round, computed);
     if (jobs.length === 0) return this.#queue.next(line);
     stats.repeats += round.repeats;
-    const answer = (setback?: Setback): void =>
-      jobs.forEach((job, at) => job.end(setback ?? (answers[at] as Answer | Setback)));
-    const decided = (setback?: Setback): void => {
-      if (setback !== undefined || round.outbox.length === 0) return answer(setback);
+    const answer = (retryReason?: RetryReason): void =>
+      jobs.forEach((job, at) => job.end(retryReason ?? (answers[at] as Answer | RetryReason)));
+    const decided = (retryReason?: RetryReason): void => {
+      if (retryReason !== undefined || round.outbox.length === 0) return answer(retryReason);
       // Writers wait for their records, so that they find them in the stream, and cannot outrun it.
       this.#options.outboxes().publish(key, round.outbox, round.hasRecorded ? answer : undefined);
       if (!round.hasRecorded) answer();
     };
     if (environment.injectedBugs.has("published-before-chosen")) this.#options.outboxes().publish(key, round.outbox);
-    const goOn = (setback?: Setback): void =>
-      setback === undefined ? this.#queue.next(line) : this.#fail(line, setback);
-    const end = (setback?: Setback): void => {
-      decided(setback);
-      goOn(setback);
+    const goOn = (retryReason?: RetryReason): void =>
+      retryReason === undefined ? this.#queue.next(line) : this.#fail(line, retryReason);
+    const end = (retryReason?: RetryReason): void => {
+      decided(retryReason);
+      goOn(retryReason);
     };
     const isRefusedEarly = environment.injectedBugs.has("retry-refused-without-accept") && !round.hasChanged;
     if (isRefusedEarly && jobs.every(({ isRetry }) => isRetry)) return end();
@@ -226,9 +226,9 @@ function applyWaiting(
   line: Line,
   round: Round,
   computed: Outcome<unknown> | undefined,
-): { readonly jobs: readonly Job[]; readonly answers: readonly (Answer | Setback)[] } {
+): { readonly jobs: readonly Job[]; readonly answers: readonly (Answer | RetryReason)[] } {
   const jobs = line.waiting.filter(({ isGivenUp }) => !isGivenUp);
-  const answers: (Answer | Setback)[] = [];
+  const answers: (Answer | RetryReason)[] = [];
   let bytes = 0;
   let weights = 0;
   for (const job of jobs) {

@@ -5,7 +5,7 @@
 import type { KeyId } from "../../base/key-id.js";
 import { compareBallots, NO_BALLOT, type Ballot } from "../../consensus/ballot.js";
 import { majorityOf, type Electorate } from "../../consensus/majorities.js";
-import { judgeRead, type Reading, type Report } from "../../consensus/reading.js";
+import { judgeRead, type ReadVerdict, type Report } from "../../consensus/reading.js";
 import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { CallRecord } from "../api/request.js";
 import type { Environment } from "../environment.js";
@@ -103,7 +103,7 @@ export class Reader implements Listener {
     this.#end(undefined);
   }
 
-  #judge(): Reading {
+  #judge(): ReadVerdict {
     const { injectedBugs } = this.parts.environment;
     if (injectedBugs.size === 0) return judgeRead(this.#electorate, this.#reports);
     const highest = this.#states

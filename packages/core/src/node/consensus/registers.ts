@@ -17,7 +17,7 @@ import { Acceptor, type AcceptorOptions } from "./acceptor.js";
 import { Answers } from "./answers.js";
 import type { Intents, Outboxes, RegisterAccess } from "./api.js";
 import { BallotSearch, type BallotSearchOptions } from "./ballot-search.js";
-import { Errand, type ErrandParts } from "./pending-operation.js";
+import { PendingOperation, type PendingOperationParts } from "./pending-operation.js";
 import { Forwarding, type ForwardingOptions } from "./forwarding.js";
 import { KnownProposers } from "./known-proposers.js";
 import { Owners, type OwnersOptions } from "./owners.js";
@@ -45,9 +45,9 @@ export type RegistersOptions = Omit<
 > & {
   readonly storage: { readonly isFull: boolean };
   readonly placements: Placements;
-  readonly buckets: ErrandParts["buckets"] & ForwardingOptions["buckets"];
+  readonly buckets: PendingOperationParts["buckets"] & ForwardingOptions["buckets"];
   readonly membership: ForwardingOptions["membership"];
-  readonly hasLeft: ErrandParts["hasLeft"];
+  readonly hasLeft: PendingOperationParts["hasLeft"];
 };
 
 export class Registers implements RegisterAccess {
@@ -70,7 +70,7 @@ export class Registers implements RegisterAccess {
   readonly answers: Answers;
   readonly #options: RegistersOptions;
   readonly #acceptor: Acceptor;
-  readonly #parts: ErrandParts;
+  readonly #parts: PendingOperationParts;
   readonly #stalls: Stalls;
 
   constructor(options: RegistersOptions) {
@@ -118,7 +118,7 @@ export class Registers implements RegisterAccess {
   }
 
   run<Argument>(id: Uint8Array, operation: Operation<Argument>, deadlineAtMs: number, done: Reply<Answer>): void {
-    this.errand(this.#options.placements.keyOf(id), operation, undefined, deadlineAtMs).run(done);
+    this.pending(this.#options.placements.keyOf(id), operation, undefined, deadlineAtMs).run(done);
   }
 
   read(id: Uint8Array, deadlineAtMs: number, done: Reply<Seen>): void {
@@ -131,9 +131,9 @@ export class Registers implements RegisterAccess {
   }
 
   /** `ageMs`: of a retry, how long ago its first attempt began. */
-  errand(key: KeyId, operation: Operation, ageMs: number | undefined, deadlineAtMs: number): Errand {
+  pending(key: KeyId, operation: Operation, ageMs: number | undefined, deadlineAtMs: number): PendingOperation {
     const nowMs = this.#options.environment.clock.monotonicMs();
-    return new Errand(
+    return new PendingOperation(
       this.#parts,
       key,
       operation,
@@ -150,9 +150,9 @@ export class Registers implements RegisterAccess {
       const seen = register && this.#shown(key, register);
       if (seen !== undefined) return done(ok(seen));
       this.stats.writeBacks++;
-      const errand = this.errand(key, { function: READ, argument: undefined }, undefined, deadlineAtMs);
-      errand.calls = calls;
-      errand.run((outcome) => {
+      const pending = this.pending(key, { function: READ, argument: undefined }, undefined, deadlineAtMs);
+      pending.calls = calls;
+      pending.run((outcome) => {
         if (!outcome.ok) return done(outcome);
         const answer = outcome.value;
         done(answer.kind === "refused" ? { ok: false, failure: answer.failure } : ok(answer.seen ?? NO_REGISTER));

@@ -2,9 +2,9 @@
 import { fail, type Failure } from "../../base/failure.js";
 import type { Heard } from "./owners.js";
 
-export interface Setback {
+export interface RetryReason {
   readonly failure: Failure;
-  /** A higher term was in the way. After any other setback, another owner should be tried. */
+  /** A higher term was in the way. After any other failed attempt, another owner should be tried. */
   readonly isOutranked: boolean;
 }
 
@@ -18,10 +18,10 @@ const REASONS: Partial<Record<Heard["kind"], string>> = {
 };
 
 /** `refusals`: by member, what it has answered instead of agreeing. */
-export function setbackOf(
+export function retryReasonOf(
   refusals: readonly (readonly [string, Heard["kind"]])[],
   count?: Pick<Failure, "needed" | "received">,
-): Setback {
+): RetryReason {
   const why = refusals.map(([member, kind]) => `${member} ${REASONS[kind] ?? "did not respond"}`).join(", and ");
   const code = refusals.every(([, kind]) => kind === "full") ? "storage-full" : "quorum-not-met";
   const { failure } = fail(code, `${NEEDS_MAJORITY}, but ${why}`, "none", count);
@@ -29,17 +29,17 @@ export function setbackOf(
 }
 
 /** This member cannot propose, because of what it has answered as an owner. */
-export function ownSetback(member: string, { kind }: Pick<Heard, "kind">): Setback {
-  return setbackOf([[member, kind]]);
+export function ownRetryReason(member: string, { kind }: Pick<Heard, "kind">): RetryReason {
+  return retryReasonOf([[member, kind]]);
 }
 
 /** No other proposer is tried after it: the write would land in the next bucket of that name (I233). */
-export const BUCKET_DELETED: Setback = {
+export const BUCKET_DELETED: RetryReason = {
   failure: fail("kind-fixed", "the bucket was deleted while the request was waiting").failure,
   isOutranked: false,
 };
 
-export const TOO_LATE: Setback = {
+export const TOO_LATE: RetryReason = {
   failure: fail("quorum-not-met", `${NEEDS_MAJORITY}, but too few responded in time`).failure,
   isOutranked: false,
 };

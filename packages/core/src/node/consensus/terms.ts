@@ -16,20 +16,20 @@ import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { Deadlines } from "../rpc/deadlines.js";
-import type { Suffrage } from "./api.js";
-import { Canvass } from "./vote-count.js";
+import type { VotingRights } from "./api.js";
+import { VoteCount } from "./vote-count.js";
 import type { KnownProposers } from "./known-proposers.js";
 import { SILENT, type Heard, type Owners } from "./owners.js";
 import type { Pace } from "./pace.js";
 import type { Promises } from "./promises.js";
-import { ownSetback, type Setback } from "./retry-reason.js";
+import { ownRetryReason, type RetryReason } from "./retry-reason.js";
 
 export interface TermsOptions {
   readonly environment: Environment;
   readonly deadlines: Deadlines;
   readonly placements: Pick<Placements, "of">;
   readonly promises: Promises;
-  readonly suffrage: Suffrage;
+  readonly votingRights: VotingRights;
   readonly proposers: KnownProposers;
   readonly owners: Owners;
   readonly pace: Pace;
@@ -71,7 +71,7 @@ export class Tenure {
   readonly nextBallot = (): Ballot => ({ epoch: this.term.epoch, round: this.term.round, n: ++this.#n });
 }
 
-type Waiter = (result: Tenure | Setback) => void;
+type Waiter = (result: Tenure | RetryReason) => void;
 
 export class Terms {
   readonly #options: TermsOptions;
@@ -87,12 +87,12 @@ export class Terms {
 
   /** Undefined unless this node is the partition's proposer. */
   of(partition: number): Tenure | undefined {
-    const { placements, promises, suffrage } = this.#options;
+    const { placements, promises, votingRights } = this.#options;
     const tenure = this.#tenures.get(partition);
     if (tenure === undefined) return undefined;
     const isInForce =
       compareTerms(promises.of(partition), tenure.term) === 0 && placements.of(partition).epoch === tenure.term.epoch;
-    if (isInForce && suffrage.mayPromise(partition)) return tenure;
+    if (isInForce && votingRights.mayPromise(partition)) return tenure;
     this.end(tenure);
     return undefined;
   }
@@ -149,7 +149,7 @@ export class Terms {
     const { environment, deadlines, placements, promises, proposers, owners, pace } = this.#options;
     const { self, clock } = environment;
     const placement = placements.of(partition);
-    if (!placement.reads.includes(self)) return done(ownSetback(self, { kind: "fenced" }));
+    if (!placement.reads.includes(self)) return done(ownRetryReason(self, { kind: "fenced" }));
     const heard = this.#highest.get(partition) ?? NO_BALLOT;
     const own = promises.of(partition);
     const term = termAfter(
@@ -163,8 +163,8 @@ export class Terms {
       if (isOver) return;
       isOver = true;
       deadline.cancel();
-      if (said.kind === "agreed") this.#canvass(tenure, placement, before !== undefined && before !== self, done);
-      else done(ownSetback(self, said));
+      if (said.kind === "agreed") this.#voteCount(tenure, placement, before !== undefined && before !== self, done);
+      else done(ownRetryReason(self, said));
     };
     const askedAtMs = clock.monotonicMs();
     const deadline = deadlines.at(askedAtMs + owners.prepareMs, () => hear(self, SILENT));
@@ -176,24 +176,24 @@ export class Terms {
     });
   }
 
-  #canvass(tenure: Tenure, { reads }: Placement, isTakeover: boolean, done: Waiter): void {
+  #voteCount(tenure: Tenure, { reads }: Placement, isTakeover: boolean, done: Waiter): void {
     const { environment, owners, stats } = this.#options;
     const { partition, term, electorate } = tenure;
-    const canvass = new Canvass([electorate.readers], ({ isWon, outrankedBy }) => {
+    const voteCount = new VoteCount([electorate.readers], ({ isWon, outrankedBy }) => {
       if (!isWon) {
         this.end(tenure, outrankedBy);
-        return done(canvass.setback);
+        return done(voteCount.retryReason);
       }
       stats.terms++;
       if (isTakeover) stats.takeovers++;
       this.#tenures.set(partition, tenure);
       done(tenure);
     });
-    canvass.onAgreed = (member) => tenure.promised.add(member);
+    voteCount.onAgreed = (member) => tenure.promised.add(member);
     for (const member of electorate.readers) {
-      if (member === environment.self) canvass.hear(member, { kind: "agreed" });
-      else if (reads.includes(member)) owners.prepare(member, partition, term, canvass);
-      else canvass.hear(member, SILENT);
+      if (member === environment.self) voteCount.hear(member, { kind: "agreed" });
+      else if (reads.includes(member)) owners.prepare(member, partition, term, voteCount);
+      else voteCount.hear(member, SILENT);
     }
   }
 }

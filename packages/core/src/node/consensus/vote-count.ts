@@ -2,11 +2,11 @@
 import { NO_BALLOT, compareBallots, compareTerms, type Ballot, type Term } from "../../consensus/ballot.js";
 import { Poll } from "../../consensus/majorities.js";
 import type { Heard, Listener } from "./owners.js";
-import { setbackOf, type Setback } from "./retry-reason.js";
+import { retryReasonOf, type RetryReason } from "./retry-reason.js";
 
-export class Canvass implements Listener {
+export class VoteCount implements Listener {
   readonly #poll: Poll;
-  #done: ((canvass: Canvass) => void) | undefined;
+  #done: ((voteCount: VoteCount) => void) | undefined;
   /** Why members have not agreed. */
   #refusals: Map<string, Heard["kind"]> | undefined;
   /** The highest promise that an owner has answered with. */
@@ -19,7 +19,7 @@ export class Canvass implements Listener {
   onAgreed: ((member: string) => void) | undefined;
 
   /** `done` is called once, when the poll is decided. */
-  constructor(sets: readonly (readonly string[])[], done: (canvass: Canvass) => void) {
+  constructor(sets: readonly (readonly string[])[], done: (voteCount: VoteCount) => void) {
     this.#poll = new Poll(sets);
     this.#done = done;
   }
@@ -37,8 +37,8 @@ export class Canvass implements Listener {
     done(this);
   }
 
-  get setback(): Setback {
-    return setbackOf([...(this.#refusals ?? [])], this.#poll.count);
+  get retryReason(): RetryReason {
+    return retryReasonOf([...(this.#refusals ?? [])], this.#poll.count);
   }
 
   #takes(member: string, heard: Heard): boolean {

@@ -1,19 +1,20 @@
 /** Says in which partitions this node's promises and votes count: only where it can have lost none of them (I360). */
+import { COPYING } from "../../ring/assignment.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
-import type { Suffrage } from "./api.js";
+import type { VotingRights } from "./api.js";
 
-export interface OwnSuffrageOptions {
+export interface OwnVotingRightsOptions {
   readonly environment: Pick<Environment, "self" | "injectedBugs">;
   readonly placements: Pick<Placements, "of" | "isOwner" | "isSyncing">;
   /** Whether other members have confirmed that the data folder is not an old copy. */
   readonly isFolderConfirmed: () => boolean;
 }
 
-export class OwnSuffrage implements Suffrage {
-  readonly #options: OwnSuffrageOptions;
+export class OwnVotingRights implements VotingRights {
+  readonly #options: OwnVotingRightsOptions;
 
-  constructor(options: OwnSuffrageOptions) {
+  constructor(options: OwnVotingRightsOptions) {
     this.#options = options;
   }
 
@@ -28,7 +29,7 @@ export class OwnSuffrage implements Suffrage {
     if (this.mayPromise(partition)) return true;
     const { environment, placements } = this.#options;
     const { phase, reads } = placements.of(partition);
-    return phase === 1 && !reads.includes(environment.self) && this.#isTrustedOwner(partition);
+    return phase === COPYING && !reads.includes(environment.self) && this.#isTrustedOwner(partition);
   }
 
   #isTrustedOwner(partition: number): boolean {

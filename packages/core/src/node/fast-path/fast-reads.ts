@@ -16,10 +16,10 @@ import type { Replica } from "../replica/replica.js";
 import type { Copy } from "../replica/states.js";
 import type { Calls } from "../rpc/calls.js";
 import type { Deadlines } from "../rpc/deadlines.js";
-import type { OwnersAtRest } from "./stable-owners.js";
+import type { StableOwners } from "./stable-owners.js";
 import { SharedCalls, type Asker, type OtherOwner, type SharedCall } from "../rpc/shared-calls.js";
 import type { SharedService } from "./shared-service.js";
-import { tellCalls } from "./traced-calls.js";
+import { traceCalls } from "./traced-calls.js";
 
 /** The state on which the owners agree. `merged` is undefined if none has the key. */
 export interface Agreed {
@@ -48,7 +48,7 @@ export interface FastReadsOptions {
   readonly calls: Calls;
   readonly deadlines: Deadlines;
   readonly replica: Replica;
-  readonly ownersAtRest: OwnersAtRest;
+  readonly stableOwners: StableOwners;
   readonly sharedService: SharedService;
 }
 
@@ -92,10 +92,10 @@ export class FastReads<O extends Order> {
   /** Returns false if the request must take the general path. `needed`: how many owners must have the same state. */
   start(order: O, needed: number, done: AgreedDone): boolean {
     const { request } = order;
-    const { clock, ownersAtRest, replica } = this.options;
+    const { clock, stableOwners, replica } = this.options;
     const nowMs = clock.monotonicMs();
     if (request.isExplained || request.deadlineAtMs - nowMs < TIME_MIN_MS) return false;
-    const all = ownersAtRest.othersOf(request, nowMs);
+    const all = stableOwners.othersOf(request, nowMs);
     const others = all?.every(isAlive) === false ? all.filter(isAlive) : all;
     if (others === undefined || needed > others.length + 1) return false;
     const record = replica.glance(request.key);
@@ -156,7 +156,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   readonly #first: bigint | undefined;
   /** The latest known digest of this node's state. */
   #digest: bigint | undefined;
-  readonly #setbacks: number;
+  readonly #retryReasons: number;
   #startedAtMs = 0;
   #isAnswered = false;
   /** Whether the read has ended or continues on the general path. */
@@ -181,7 +181,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     this.phase = placement.phase;
     this.#first = digest;
     this.#digest = digest;
-    this.#setbacks = reads.options.replica.writer.setbacks;
+    this.#retryReasons = reads.options.replica.writer.retryReasons;
   }
 
   start(first: readonly OtherOwner[], nowMs: number): void {
@@ -250,7 +250,8 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     const { request } = this.order;
     const { replica } = this.reads.options;
     const record = replica.glance(request.key);
-    const isBack = replica.writer.setbacks !== this.#setbacks || (record === "absent" && this.#digest !== undefined);
+    const isBack =
+      replica.writer.retryReasons !== this.#retryReasons || (record === "absent" && this.#digest !== undefined);
     if (record === undefined || isBack) return this.#goGeneral();
     this.#isAnswered = true;
     request.answeredAtMs = nowMs;
@@ -263,8 +264,8 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
    * process may keep the answer, and so may a write that has read first: they get a copy.
    */
   #copyOf(record: Uint8Array): Copy {
-    const { door, operation } = this.order.request;
-    const isLent = operation === "get" && isInFrame(door);
+    const { via, operation } = this.order.request;
+    const isLent = operation === "get" && isInFrame(via);
     return { body: bodyIn(isLent ? record : this.reads.copies.copy(record)), digest: digestIn(record) };
   }
 
@@ -289,7 +290,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     const { self } = this.reads.options;
     const times = { askedAtMs: this.#startedAtMs, endedAtMs: this.#startedAtMs };
     const answer = this.#first === undefined ? "absent" : "state";
-    tellCalls(this.order.request, { member: self, asked: "state", ...times, answer }, this, "digest", ({ status }) =>
+    traceCalls(this.order.request, { member: self, asked: "state", ...times, answer }, this, "digest", ({ status }) =>
       status === "state" ? "digest" : status,
     );
   }

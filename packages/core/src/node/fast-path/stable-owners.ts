@@ -2,6 +2,7 @@
  * Decides which requests may share messages, and take the fast path: this node owns the partition, and its owners are
  * not changing.
  */
+import { STABLE } from "../../ring/assignment.js";
 import type { Placement } from "../../ring/placement.js";
 import { hasFastPath } from "../api/injected-bugs.js";
 import type { Request } from "../api/request.js";
@@ -21,19 +22,19 @@ interface Known {
  */
 const VALID_MS = 50;
 
-export interface OwnersAtRestOptions {
+export interface StableOwnersOptions {
   readonly environment: Environment;
   readonly membership: Membership;
   readonly placements: Placements;
 }
 
-export class OwnersAtRest {
-  readonly #options: OwnersAtRestOptions;
+export class StableOwners {
+  readonly #options: StableOwnersOptions;
   readonly #known = new WeakMap<Placement, Known>();
   readonly #members = new Map<string, OtherOwner>();
   readonly #isOpen: boolean;
 
-  constructor(options: OwnersAtRestOptions) {
+  constructor(options: StableOwnersOptions) {
     this.#options = options;
     this.#isOpen = hasFastPath(options.environment);
   }
@@ -59,7 +60,7 @@ export class OwnersAtRest {
 
   #othersIn({ phase, all, reads }: Placement): readonly OtherOwner[] | undefined {
     const { self } = this.#options.environment;
-    if (phase !== 3 || all.length !== reads.length || !all.includes(self)) return undefined;
+    if (phase !== STABLE || all.length !== reads.length || !all.includes(self)) return undefined;
     return all.filter((name) => name !== self).map((name) => this.#memberOf(name));
   }
 

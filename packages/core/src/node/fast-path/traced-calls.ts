@@ -4,7 +4,7 @@ import type { CallRecord, Request } from "../api/request.js";
 import type { Asker } from "../rpc/shared-calls.js";
 
 /** `own`: this node's own part. */
-export function tellCalls<Answer>(
+export function traceCalls<Answer>(
   request: Request,
   own: CallRecord,
   asker: Asker<Answer>,

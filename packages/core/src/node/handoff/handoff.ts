@@ -12,6 +12,7 @@ import { Backoff } from "../../replication/backoff.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import type { HintTarget } from "../../replication/hint.js";
 import type { LocalRecord } from "../../replication/record.js";
+import { STABLE } from "../../ring/assignment.js";
 import type { NodeStats } from "../api/api.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -189,7 +190,7 @@ export class Handoff {
     const { all, reads, phase } = placements.of(partition);
     // The partition is changing owners. An old owner may receive the state too late to pass it on to the new ones, so
     // the hint waits for the end of the change.
-    if (phase !== 3) return undefined;
+    if (phase !== STABLE) return undefined;
     const isOld = this.#isOld(hint) || this.isUrgent;
     // Find the member by its instance, because a hint that was repaired has no name.
     const name = membership.memberTable.nameOf(target.instance);
@@ -205,7 +206,7 @@ export class Handoff {
   #otherOwner(hint: QueuedHint): string | undefined {
     const { environment, membership, placements, hints } = this.#options;
     const { reads, phase } = placements.of(hint.partition);
-    if (phase !== 3 || hints.mayBeCounted(hint)) return undefined;
+    if (phase !== STABLE || hints.mayBeCounted(hint)) return undefined;
     if (reads.includes(environment.self)) return this.isUrgent ? undefined : environment.self;
     const name = membership.memberTable.nameOf(hint.target.instance);
     return reads.find((owner) => owner !== name && membership.seemsAlive(owner));

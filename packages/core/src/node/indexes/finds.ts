@@ -12,7 +12,7 @@ import { peerIdOf, type IndexQuery, type ItemPage } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { takePage, type PageIntakeParts, type PagePlan } from "../ranges/page-intake.js";
-import { denial } from "../requests/unconfirmed-refusals.js";
+import { unconfirmed } from "../requests/unconfirmed-refusals.js";
 import type { Indexes } from "./indexes.js";
 
 export interface FindsParts extends PageIntakeParts {
@@ -47,7 +47,7 @@ export class Finds {
       plan: (kind) => {
         const planned = this.#plan(asked, kind);
         // This member may have missed a change of the indexes, so it hears a majority before it refuses (I520).
-        if (!planned.ok) return denial(planned);
+        if (!planned.ok) return unconfirmed(planned);
         return ok((search = planned.value));
       },
       run: (read) => this.indexes.fill(read, search.query, search.index.definition),

@@ -114,7 +114,7 @@ export class Indexes implements IndexReads {
     const query = { bucket, index, equal: [], limit: 1 };
     const answer: Reply<ItemPage> = (outcome) =>
       reply(outcome.ok ? ok(true) : outcome === NOT_BUILT ? ok(false) : outcome);
-    this.#take(query, { door: "node", timeoutMs }, answer, (read) => {
+    this.#take(query, { via: "node", timeoutMs }, answer, (read) => {
       const end: Reply<unknown> = (outcome) => read.answer(outcome.ok ? NO_PAGE : outcome);
       new Cover(this.parts, read, askOf(query, read.span, 1), () => false, end).start();
     });

@@ -10,7 +10,7 @@ import type { Storage } from "../../ports/storage.js";
 import type { AskCandidates, CandidatesSaid } from "../../wire/messages.js";
 import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import type { IndexQuery, OwnIndexEntries } from "../api/ranges.js";
-import type { Suffrage } from "../consensus/api.js";
+import type { VotingRights } from "../consensus/api.js";
 import type { Build } from "../order/builds.js";
 import type { ConfiguredIndexes } from "../order/configured-indexes.js";
 import type { EntryWriter } from "../order/entry-writer.js";
@@ -27,7 +27,7 @@ export interface OwnIndexesOptions extends EntryAuditParts, Omit<ExpiredCandidat
   readonly entries: Pick<EntryWriter, "indexListeners">;
   readonly storage: Storage;
   readonly replica: Pick<Replica, "writer" | "read">;
-  readonly suffrage: Suffrage;
+  readonly votingRights: VotingRights;
   readonly trees: Pick<TreeKeeper, "forest">;
 }
 
@@ -78,21 +78,27 @@ export class OwnIndexes implements OwnIndexEntries {
     return () => indexListeners.delete(hear);
   }
 
-  get setbacks(): number {
-    return this.#options.replica.writer.setbacks;
+  get retryReasons(): number {
+    return this.#options.replica.writer.retryReasons;
   }
 
   #witness(ask: AskCandidates, group: number, answer: (said: CandidatesSaid) => void): void {
-    const { environment, placements, storage, replica, suffrage } = this.#options;
+    const { environment, placements, storage, replica, votingRights } = this.#options;
     const partition = partitionOfGroup(group, environment.identity.partitions);
-    const [{ epoch }, { setbacks }, before] = [placements.of(partition), replica.writer, this.#sumOf(partition, group)];
+    const [{ epoch }, { retryReasons }, before] = [
+      placements.of(partition),
+      replica.writer,
+      this.#sumOf(partition, group),
+    ];
     this.#candidates(ask, (said) => {
-      if (covers(said, partition) === 0 || !suffrage.mayPromise(partition)) return answer(said);
+      if (covers(said, partition) === 0 || !votingRights.mayPromise(partition)) return answer(said);
       const sum = this.#sumOf(partition, group) === before ? before : undefined;
       // An entry goes before the vote that removes it is flushed, and a power cut or a full disk would bring it back.
       storage.apply({}, (error) => {
         const stands =
-          error === undefined && setbacks === replica.writer.setbacks && epoch === placements.of(partition).epoch;
+          error === undefined &&
+          retryReasons === replica.writer.retryReasons &&
+          epoch === placements.of(partition).epoch;
         answer(stands ? { ...said, witness: { epoch, sum } } : said);
       });
     });

@@ -5,6 +5,7 @@
  */
 import { majorityOf } from "../../consensus/majorities.js";
 import { partitionOfGroup } from "../../ordering/item-positions.js";
+import { STABLE } from "../../ring/assignment.js";
 import type { AskCandidates, CandidatesSaid, Message } from "../../wire/messages.js";
 import type { PageRead } from "../ranges/page-read.js";
 import type { NoReply } from "../rpc/calls.js";
@@ -26,7 +27,7 @@ export function askWitnesses(
   const { phase, epoch, reads, named } = placements.of(partitionOfGroup(ask.group, identity.partitions));
   const needed = majorityOf(named.reads);
   const asked = reads.filter((name) => name === self || membership.seemsAlive(name));
-  if (phase !== 3 || asked.length < needed) return done(undefined);
+  if (phase !== STABLE || asked.length < needed) return done(undefined);
   const answers: CandidatesSaid[] = [];
   const requestIds: number[] = [];
   let [waiting, isOver] = [asked.length, false];

@@ -44,7 +44,7 @@ export class CopyService {
   *show(ask: AskCopies): Task<Message> {
     const { storage, replica, linked } = this.options;
     if (linked.agreedOn(ask) === undefined) return NOT_AGREED;
-    const { setbacks } = replica.writer;
+    const { retryReasons } = replica.writer;
     const room = { bytes: ask.bytesMax };
     const reads = ask.keys.map((asked) => this.#read(asked, room));
     const copies = yield* all(reads, READS_AT_ONCE);
@@ -52,7 +52,7 @@ export class CopyService {
     if (copies.every(({ bytes }) => bytes === 0)) return said;
     // A read also shows writes that are not flushed yet, and no state may leave this site before it is on disk.
     const error = yield* wait<StorageError | undefined>((done) => storage.apply({}, done));
-    return error === undefined && replica.writer.setbacks === setbacks ? said : DISK_FULL;
+    return error === undefined && replica.writer.retryReasons === retryReasons ? said : DISK_FULL;
   }
 
   *store(ask: StoreCopies, from: string): Task<Message> {

@@ -121,7 +121,7 @@ export class FeedService {
 
   *#read({ feeds, limit }: AskFeed, askedMs: number): Task<Message> {
     const { environment, replica } = this.#options;
-    const [{ setbacks }, waitedMs] = [replica.writer, Math.floor(environment.clock.monotonicMs() - askedMs)];
+    const [{ retryReasons }, waitedMs] = [replica.writer, Math.floor(environment.clock.monotonicMs() - askedMs)];
     const pages: FeedPage[] = [];
     let left = limit;
     for (const { saved, after } of feeds) {
@@ -136,7 +136,7 @@ export class FeedService {
       left -= page.entries.length;
     }
     const said = { ...this.#said("fits"), pages, waitedMs };
-    if (replica.writer.setbacks !== setbacks) return DISK_FULL;
+    if (replica.writer.retryReasons !== retryReasons) return DISK_FULL;
     if (left === limit) return said;
 
     // Entries are shown only after a flush. A crash would bring back those that they have replaced, behind the reader's cursor (I645).

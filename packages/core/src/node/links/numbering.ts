@@ -76,10 +76,10 @@ export class Numbering {
   *#number({ id, terms }: SiteLink): Task<boolean> {
     const { environment, storage, replica, stats } = this.#options;
     const counted = new Set(terms.buckets.filter((bucket) => !this.isDone(bucket)).flatMap(allCountedAs));
-    const { setbacks } = replica.writer;
+    const { retryReasons } = replica.writer;
     for (let partition = 0; counted.size > 0 && partition < environment.identity.partitions; partition++) {
       if (stats.mayHave(partition, counted)) yield* this.#numberPartition(partition, counted);
-      if (replica.writer.setbacks !== setbacks) return false;
+      if (replica.writer.retryReasons !== retryReasons) return false;
     }
     return (yield* wait((done) => storage.apply({ meta: [{ name: PREFIX + id, value: YES }] }, done))) === undefined;
   }

@@ -36,7 +36,7 @@ type Change = (saved: SavedPosition) => SavedPosition | undefined;
 type Direction = "received" | "sent";
 
 const VERSION = 1;
-const BY_NODE = { door: "node", timeoutMs: limits.requestTimeoutMs } as const;
+const BY_NODE = { via: "node", timeoutMs: limits.requestTimeoutMs } as const;
 
 export class SavedPositions {
   constructor(

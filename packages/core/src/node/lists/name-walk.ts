@@ -3,7 +3,7 @@
  * each key. If that turns out to be dead, the rest of its key is unknown, so the walk goes on from there item by item.
  */
 import { behindKey, isUnder } from "../../ordering/item-positions.js";
-import type { Entry } from "../../ordering/owner-page.js";
+import type { PageEntry } from "../../ordering/owner-page.js";
 import { contains, restOf } from "../../ordering/span.js";
 import { Item } from "../ranges/item.js";
 import type { Asking } from "../ranges/page-calls.js";
@@ -36,17 +36,17 @@ export class NameWalk extends Walk {
     return { ask: { ...ask, kind: "names", limit, jumps } };
   }
 
-  override known(entry: Entry): Item | null | undefined {
+  override known(entry: PageEntry): Item | null | undefined {
     const id = this.idOf(entry);
     if (!isUnder(id, this.read.order.prefix)) return null;
     return entry.holding === "value" ? Item.named(this.parts.states, id) : undefined;
   }
 
-  isRepeat({ position }: Entry): boolean {
+  isRepeat({ position }: PageEntry): boolean {
     return this.isOfKeys && !contains(this.read.span, position);
   }
 
-  taken({ position }: Entry): void {
+  taken({ position }: PageEntry): void {
     if (this.isOfKeys) this.read.span = restOf(this.read.span, behindKey(position));
   }
 }

@@ -18,7 +18,7 @@ const LATE_MAX_MS = 10_000;
 /** The largest difference in speed between two clocks. */
 const DRIFT_MAX = 1 / 1_000;
 
-interface Reading {
+interface ClockSample {
   readonly offsetMs: number;
   readonly heardAtMs: number;
 }
@@ -37,7 +37,7 @@ export function isWide({ earliestMs, latestMs }: ClockDoubt): boolean {
 
 /** Clocks are stored as offsets: the wall-clock time minus this machine's monotonic time. */
 export class ClusterClock implements Clock {
-  readonly #readings = new Map<number, Reading>();
+  readonly #readings = new Map<number, ClockSample>();
   /** The other members that are alive. Only their clocks count. */
   #others: readonly number[] = [];
   /** The number of all members, with this one and those that are down. */
@@ -149,7 +149,7 @@ export class ClusterClock implements Clock {
   get disputed(): readonly number[] {
     const { doubt } = this;
     if (doubt === undefined || !isWide(doubt)) return [];
-    const offsetOf = (instance: number): number => (this.#readings.get(instance) as Reading).offsetMs;
+    const offsetOf = (instance: number): number => (this.#readings.get(instance) as ClockSample).offsetMs;
     const heard = this.#others.filter((instance) => this.#readings.has(instance));
     return heard.sort((a, b) => offsetOf(a) - offsetOf(b)).filter((_, at) => at === 0 || at === heard.length - 1);
   }

@@ -79,9 +79,9 @@ const ZONE_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
 
 export interface AddressFact {
   readonly name: string;
-  /** `host:port` of the peer door. */
+  /** `host:port` of the peer API. */
   readonly address: string;
-  /** `host:port` of the HTTP door. */
+  /** `host:port` of the HTTP API. */
   readonly http: string;
   /** The start that published this address, preceded by the earlier starts that no other member has confirmed. */
   readonly starts: readonly StartMark[];

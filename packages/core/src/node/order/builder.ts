@@ -219,7 +219,7 @@ export class Builder {
 
   /** Rises when a full disk undoes writes, and when the order is lost. */
   get #rollbacks(): number {
-    return this.#options.replica().writer.setbacks + this.#options.storage.orderLosses;
+    return this.#options.replica().writer.retryReasons + this.#options.storage.orderLosses;
   }
 
   #encoded(marks: readonly (BuildMark | undefined)[]): Uint8Array[] {

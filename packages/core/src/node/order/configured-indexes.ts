@@ -24,7 +24,7 @@ const NONE: readonly never[] = [];
 export class ConfiguredIndexes {
   readonly #derived = new WeakMap<BucketConfig, Derived>();
 
-  /** `ofTables`: a table's bucket has no such setting, and its door defines its indexes. */
+  /** `ofTables`: a table's bucket has no such setting, and its API defines its indexes. */
   constructor(
     readonly primitives: Primitives,
     readonly buckets: Pick<Buckets, "indexed">,

@@ -39,7 +39,7 @@ export interface Asking {
   readonly send?: Send;
 }
 
-interface Question {
+interface PageQuorum {
   readonly partition: number;
   readonly epoch: number;
   readonly needed: number;
@@ -59,9 +59,9 @@ const LESSONS_MAX = 4;
 const SORTING_PAUSE_MS = 100;
 
 export class PageCalls {
-  readonly #questions: readonly Question[];
+  readonly #questions: readonly PageQuorum[];
   /** What the next message to each member will ask. */
-  #queued = new Map<string, { readonly question: Question; readonly withStates: boolean }[]>();
+  #queued = new Map<string, { readonly question: PageQuorum; readonly withStates: boolean }[]>();
   readonly #requestIds: number[] = [];
   #timer: Deadline | undefined;
   #waiter: (() => void) | undefined;
@@ -95,7 +95,7 @@ export class PageCalls {
     const { environment, deadlines } = this.parts;
     const { clock } = environment;
     const patienceMs = this.read.patienceMs;
-    const after = (atMs: number, step: (question: Question) => void, then?: () => void): void => {
+    const after = (atMs: number, step: (question: PageQuorum) => void, then?: () => void): void => {
       this.#timer = deadlines.at(Math.min(atMs, this.read.deadlineAtMs), () => {
         for (const question of this.#questions) if (question.outcome === undefined) step(question);
         then?.();
@@ -111,7 +111,7 @@ export class PageCalls {
 
   /** Calls `done` when the partition with this index has its pages, or cannot get them. */
   take(index: number, done: (pages: Pages) => void): void {
-    const { outcome } = this.#questions[index] as Question;
+    const { outcome } = this.#questions[index] as PageQuorum;
     if (outcome === undefined) this.#waiter = () => this.take(index, done);
     else done(outcome);
   }
@@ -122,7 +122,7 @@ export class PageCalls {
     for (const requestId of this.#requestIds) this.parts.peers.abandon(requestId);
   }
 
-  #plan(question: Question): void {
+  #plan(question: PageQuorum): void {
     const { needed, pages, unasked } = question;
     if (pages.length >= needed) return void (question.outcome = ok(pages));
     while (pages.length + question.waiting < needed && unasked.length > 0)
@@ -130,12 +130,12 @@ export class PageCalls {
     if (question.waiting === 0) this.#settleShort(question);
   }
 
-  #askRest(question: Question): void {
+  #askRest(question: PageQuorum): void {
     for (const member of question.unasked.splice(0)) this.#queue(question, member);
   }
 
   /** Any quorum includes the first owner or one that was asked later, so these send their states. */
-  #queue(question: Question, member: string): void {
+  #queue(question: PageQuorum, member: string): void {
     const withStates = this.asking.ask.kind === "range" && (question.asked === 0 || question.asked >= question.needed);
     question.asked++;
     question.waiting++;
@@ -144,11 +144,11 @@ export class PageCalls {
     else queued.push({ question, withStates });
   }
 
-  #makeDo(question: Question): void {
+  #makeDo(question: PageQuorum): void {
     if (question.pages.length > 0 && this.read.makeDo()) question.outcome = ok(question.pages);
   }
 
-  #settleShort(question: Question): void {
+  #settleShort(question: PageQuorum): void {
     this.#makeDo(question);
     question.outcome ??= failureOf(question);
   }
@@ -172,7 +172,7 @@ export class PageCalls {
     waiter?.();
   }
 
-  #send(member: string, asked: readonly { readonly question: Question; readonly withStates: boolean }[]): void {
+  #send(member: string, asked: readonly { readonly question: PageQuorum; readonly withStates: boolean }[]): void {
     const { environment, peers, service } = this.parts;
     const { ask, send } = this.asking;
     const { from, to, reverse, limit, prefix, bytesMax } = ask;
@@ -182,7 +182,7 @@ export class PageCalls {
     const hear = (reply: Message | NoReply): void => {
       if (this.#isOver) return;
       const said = reply.kind === "range-said" ? reply.parts : [];
-      const sorting: Question[] = [];
+      const sorting: PageQuorum[] = [];
       asked.forEach(({ question }, at) => {
         if (question.outcome !== undefined) return;
         if (said[at]?.status === "sorting") sorting.push(question);
@@ -201,12 +201,12 @@ export class PageCalls {
   }
 
   /** The member's answer was full before this partition. */
-  #leftOut(member: string, { partition, pages }: Question): void {
+  #leftOut(member: string, { partition, pages }: PageQuorum): void {
     const cut = spanOfPart(partition, this.parts.environment.identity.partitions).from;
     pages.push({ member, packed: { entries: NOTHING, states: NOTHING, cut }, entries: [] });
   }
 
-  #hear(member: string, question: Question, said: PartSaid): void {
+  #hear(member: string, question: PageQuorum, said: PartSaid): void {
     if (said.status === "ok") return this.#takePage(member, question, said);
     if (said.status === "fenced") return this.#reconcile(member, question, said.records);
     if (said.status === "unknown") return;
@@ -214,7 +214,7 @@ export class PageCalls {
     this.#askRest(question);
   }
 
-  #askLater(member: string, questions: readonly Question[]): void {
+  #askLater(member: string, questions: readonly PageQuorum[]): void {
     this.parts.environment.clock.after(SORTING_PAUSE_MS, () => {
       for (const question of questions) {
         question.waiting--;
@@ -224,7 +224,7 @@ export class PageCalls {
     });
   }
 
-  #takePage(member: string, { partition, pages }: Question, packed: PackedPage): void {
+  #takePage(member: string, { partition, pages }: PageQuorum, packed: PackedPage): void {
     const { self, identity } = this.parts.environment;
     try {
       const page = unpack(packed, pages);
@@ -250,7 +250,7 @@ export class PageCalls {
     );
   }
 
-  #reconcile(member: string, question: Question, records: Uint8Array): void {
+  #reconcile(member: string, question: PageQuorum, records: Uint8Array): void {
     const { environment, fence, placements } = this.parts;
     const { partition, epoch } = question;
     const go = (isLevel: boolean): void => {
@@ -269,7 +269,7 @@ export class PageCalls {
   }
 }
 
-function failureOf({ partition, needed, pages, obstacle, waiting }: Question): Outcome<never> {
+function failureOf({ partition, needed, pages, obstacle, waiting }: PageQuorum): Outcome<never> {
   if (obstacle === "sorting" && waiting > 0) {
     const detail =
       "the replicas are still sorting their keys, as they do once after an upgrade, a restore or damage; try " +

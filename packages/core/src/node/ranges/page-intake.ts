@@ -22,7 +22,7 @@ export interface PagePlan extends Pick<PageOrder, "prefix" | "head" | "span"> {
   readonly after: Uint8Array | undefined;
 }
 
-interface Reading {
+interface PageReader {
   plan(kind: KeyKind): Outcome<PagePlan>;
   run(read: PageRead): void;
 }
@@ -41,7 +41,7 @@ export function takePage(
   query: Query,
   { timeoutMs, hangup }: RequestOptions,
   reply: Reply<ItemPage>,
-  reading: Reading,
+  reading: PageReader,
 ): void {
   const { environment, intake } = parts;
   const problem = problemOf(query, environment.identity.replicas);
@@ -58,7 +58,7 @@ export function beginPage(
   query: PageOrder["query"],
   { timeoutMs, hangup }: Pick<PageOrder, "timeoutMs" | "hangup">,
   answer: Reply<ItemPage>,
-  reading: Reading,
+  reading: PageReader,
 ): void {
   const { environment, buckets, held } = parts;
   const refuse = (detail: string): void => answer(fail("bad-parameter", detail));

@@ -8,6 +8,7 @@ import { behindKey, groupAt, keyAt, partitionOfGroup, spanOfPart } from "../../o
 import { PagePacker, type Holding, type PackedPage } from "../../ordering/owner-page.js";
 import { compareIn, cutBehind, isBeforeCut, isEmpty, restOf, within, type Span } from "../../ordering/span.js";
 import { bodyIn, digestIn, unlistedIn, votedIn } from "../../replication/record.js";
+import { STABLE } from "../../ring/assignment.js";
 import type { AskNames, AskRange } from "../../wire/messages.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
@@ -232,7 +233,7 @@ export class PageWriter {
 
   #counts({ partition }: KeyId, body: Uint8Array, isVote: boolean): boolean {
     const { phase, epoch } = this.parts.placements.of(partition);
-    if (isVote && phase === 3 && ballotIn(body).epoch === epoch) return true;
+    if (isVote && phase === STABLE && ballotIn(body).epoch === epoch) return true;
     return this.parts.environment.injectedBugs.has("range-takes-copy-for-vote");
   }
 

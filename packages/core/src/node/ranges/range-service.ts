@@ -3,7 +3,7 @@ import { BucketNames, isRegister, sortStartOf } from "../../base/key-id.js";
 import { groupOfHash, groupsOf, partOfHash } from "../../ordering/item-positions.js";
 import { EMPTY_PAGE, type PackedPage } from "../../ordering/owner-page.js";
 import type { AskNames, AskRange, PartSaid, RangeSaid } from "../../wire/messages.js";
-import type { Suffrage } from "../consensus/api.js";
+import type { VotingRights } from "../consensus/api.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
@@ -11,7 +11,7 @@ import { PageWriter, type PageWriterParts } from "./page-writer.js";
 
 export interface RangeServiceParts extends PageWriterParts {
   readonly fence: Fence;
-  readonly suffrage: Suffrage;
+  readonly votingRights: VotingRights;
   readonly buckets: Pick<Buckets, "isStray" | "isDropped">;
   readonly stats: Pick<PartitionStats, "mayHave">;
 }
@@ -72,13 +72,13 @@ export class RangeService {
   }
 
   #refusal({ kind, prefix }: Ask, part: Part): PartSaid | undefined {
-    const { environment, placements, fence, suffrage, buckets } = this.parts;
+    const { environment, placements, fence, votingRights, buckets } = this.parts;
     const { injectedBugs } = environment;
     const { partition } = part;
     if (!fence.serves(partition, part) && !(kind === "names" && injectedBugs.has("list-without-epoch")))
       return { status: "fenced", records: fence.refusal(partition).records };
     if (injectedBugs.has("range-while-filled")) return undefined;
-    const isWhole = isRegister(prefix) ? suffrage.mayPromise(partition) : !placements.isSyncing(partition);
+    const isWhole = isRegister(prefix) ? votingRights.mayPromise(partition) : !placements.isSyncing(partition);
     const isOutdated = buckets.isStray(prefix) || buckets.isDropped(prefix);
     return isWhole && placements.isOwner(partition) && !isOutdated ? undefined : UNKNOWN;
   }

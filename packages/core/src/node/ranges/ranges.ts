@@ -7,7 +7,7 @@ import { concat, spanOf } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { ItemPage, RangeQuery, RangeReads, ScanQuery } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
-import { denial } from "../requests/unconfirmed-refusals.js";
+import { unconfirmed } from "../requests/unconfirmed-refusals.js";
 import { withBoundCursors, type BoundCursorParts } from "./bound-cursors.js";
 import { boundsOf, takePage, type PageIntakeParts } from "./page-intake.js";
 import { Walk, type WalkParts } from "./walk.js";
@@ -41,7 +41,7 @@ export class Ranges implements RangeReads {
     takePage(parts, query, options, reply, {
       plan(kind) {
         if (!isOrderedKind(kind))
-          return denial(fail(options.door === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
+          return unconfirmed(fail(options.via === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
         const problem = keyProblem(key, true);
         if (problem !== undefined) return fail("bad-parameter", problem);
         const prefix = idOf(primitives, bucket, key, kind);

@@ -4,7 +4,7 @@ import { isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { repeat } from "../../base/repeat.js";
 import { groupsOf, idAt, keyAt, partitionOfGroup, spanOfPart, isUnder } from "../../ordering/item-positions.js";
-import { mergePages, type Entry } from "../../ordering/owner-page.js";
+import { mergePages, type PageEntry } from "../../ordering/owner-page.js";
 import type { Got } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
@@ -24,7 +24,7 @@ export interface WalkParts extends PageCallsParts {
 const PARTITIONS_AT_ONCE = { first: 4, max: 1_024 };
 const SPARE_MAX = 1_024;
 
-export class Walk implements Source<Entry> {
+export class Walk implements Source<PageEntry> {
   protected partitionsMax = PARTITIONS_AT_ONCE.max;
   #partitionsDone = 0;
   /** The number of owners that agree on the present candidates. */
@@ -110,11 +110,11 @@ export class Walk implements Source<Entry> {
     return Array.from({ length }, (_, at) => first + at);
   }
 
-  idOf({ position }: Entry): Uint8Array {
+  idOf({ position }: PageEntry): Uint8Array {
     return idAt(position);
   }
 
-  known({ position, state, digest }: Entry): Item | null | undefined {
+  known({ position, state, digest }: PageEntry): Item | null | undefined {
     const { environment, states, deleted, membership, coordinator } = this.parts;
     const { primitives, identity, clock } = environment;
     const id = idAt(position);

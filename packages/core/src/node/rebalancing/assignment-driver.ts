@@ -11,8 +11,8 @@ import { assert } from "../../base/assert.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, sleep, wait, type Cancel, type Task } from "../../base/task.js";
-import { stepAfter, type Step } from "../../ring/assignment-step.js";
-import { authorOf, isOpen, type PartitionAssignment } from "../../ring/assignment.js";
+import { stepAfter, type AssignmentStep } from "../../ring/assignment-step.js";
+import { STABLE, authorOf, isOpen, type PartitionAssignment } from "../../ring/assignment.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
 import { ParticipantCalls, type ParticipantCallsParts, type ToTell } from "./participant-calls.js";
@@ -126,7 +126,7 @@ export class AssignmentDriver {
    * Returns a function that computes the next step of a partition, or undefined if another member is its author. It is
    * valid only for the current ring.
    */
-  #steps(down: ReadonlySet<string>): (partition: number) => Step | undefined {
+  #steps(down: ReadonlySet<string>): (partition: number) => AssignmentStep | undefined {
     const { environment, memberTable, table, transfers } = this.#options;
     const { self, injectedBugs } = environment;
     const { ring } = memberTable;
@@ -141,7 +141,7 @@ export class AssignmentDriver {
       const target = ring.owners(partition);
       if (authorOf(record, target, isMember) !== self) return undefined;
       const { seen, confirmed, accepted, reported } = this.#calls.progressOf(partition, record.epoch);
-      if (injectedBugs.has("removed-owners-forgotten") && record.phase === 3 && !record.to.every(isMember))
+      if (injectedBugs.has("removed-owners-forgotten") && record.phase === STABLE && !record.to.every(isMember))
         return { kind: "go", next: { ...record, epoch: record.epoch + 1, to: record.to.filter(isMember) } };
       const isIgnored = injectedBugs.has("proposal-ignored") && accepted.size === 0;
       return stepAfter(record, {

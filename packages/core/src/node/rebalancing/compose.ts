@@ -5,7 +5,7 @@
  * over everything (departure.ts). This file creates those parts, and tells them of each change.
  */
 import type { Task } from "../../base/task.js";
-import { authorOf, isSameList } from "../../ring/assignment.js";
+import { STABLE, authorOf, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Jobs } from "../jobs.js";
@@ -87,7 +87,7 @@ export class Rebalancing {
     let count = 0;
     for (let partition = 0; partition < environment.identity.partitions; partition++) {
       const { phase, to } = table.record(partition);
-      if (phase !== 3 || !isSameList(to, ring.owners(partition))) count++;
+      if (phase !== STABLE || !isSameList(to, ring.owners(partition))) count++;
     }
     return count;
   }

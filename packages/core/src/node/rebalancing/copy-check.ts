@@ -6,6 +6,7 @@ import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { all, wait, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
+import { STABLE } from "../../ring/assignment.js";
 import type { Environment } from "../environment.js";
 import { sendToOwner, type HandOverParts } from "../handoff/hand-over.js";
 import type { Fence } from "../membership/fence.js";
@@ -42,7 +43,7 @@ export class CopyCheck {
   /** Whether a check can pass now. An old copy of a data folder must send nothing: its values may be deleted and reaped. */
   isPossible(partition: number): boolean {
     const { placements } = this.#options;
-    if (placements.isFolderInQuestion || placements.of(partition).phase !== 3) return false;
+    if (placements.isFolderInQuestion || placements.of(partition).phase !== STABLE) return false;
     return this.#alive(partition).length >= this.#needed(partition);
   }
 

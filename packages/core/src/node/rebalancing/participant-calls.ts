@@ -2,7 +2,7 @@
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, wait, type Task } from "../../base/task.js";
 import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
-import type { Step } from "../../ring/assignment-step.js";
+import type { AssignmentStep } from "../../ring/assignment-step.js";
 import { compareAssignments, type Assignment, type PartitionAssignment } from "../../ring/assignment.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
@@ -39,7 +39,7 @@ export interface Progress {
 export interface ToTell {
   readonly partition: number;
   readonly record: Assignment;
-  readonly step: Step;
+  readonly step: AssignmentStep;
 }
 
 export interface ParticipantCallsParts {

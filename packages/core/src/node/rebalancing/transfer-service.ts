@@ -99,7 +99,7 @@ export class TransferService {
   /** Reads the files, because the index and the cache still show a record that was damaged after its transfer (I615). */
   *#verify({ partition, records }: MessageOf<"verify">): Task<Message> {
     const { environment, storage, placements, replica } = this.#options;
-    const { setbacks } = replica.writer;
+    const { retryReasons } = replica.writer;
     const skipsCache = !environment.injectedBugs.has("copy-verified-in-cache");
     const isHeld = ({ id, digest }: (typeof records)[number]): Task<boolean> =>
       wait((done) => {
@@ -111,7 +111,7 @@ export class TransferService {
     const held = yield* all(records.map(isHeld), READS_AT_ONCE);
     // What was read may not be flushed yet, and a full disk may undo it. An empty batch becomes durable after it.
     const error = yield* wait((done) => storage.apply({}, done));
-    const isDurable = error === undefined && replica.writer.setbacks === setbacks;
+    const isDurable = error === undefined && replica.writer.retryReasons === retryReasons;
     return { kind: "verify-reply", held: isDurable ? held : [] };
   }
 }

@@ -9,6 +9,7 @@ import type { Scope } from "../../base/scope.js";
 import { noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import { sourcesOf } from "../../ring/assignment-step.js";
+import { COPYING } from "../../ring/assignment.js";
 import type { TransferView } from "../api/api.js";
 import type { Outbidden, Outbidding } from "../consensus/outbidding.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
@@ -134,7 +135,7 @@ export class Transfers {
     const { environment, memberTable, table, synced } = this.#options;
     const { self, injectedBugs } = environment;
     const record = table.record(partition);
-    if (record.epoch !== epoch || record.phase !== 1 || this.hasConfirmed(partition, epoch)) return;
+    if (record.epoch !== epoch || record.phase !== COPYING || this.hasConfirmed(partition, epoch)) return;
     if (this.#merges.get(partition)?.epoch === epoch) return;
     const isSyncing = record.from.includes(self) && !synced.has(partition);
     const sources = sourcesOf(record, self, (name) => memberTable.isMember(name));
@@ -147,7 +148,7 @@ export class Transfers {
   hasConfirmed(partition: number, epoch: number): boolean {
     const { environment, table, synced } = this.#options;
     const record = table.record(partition);
-    if (record.epoch !== epoch || record.phase !== 1) return false;
+    if (record.epoch !== epoch || record.phase !== COPYING) return false;
     // A new owner had not merged the partition before. So if it has now, it was for this assignment.
     const isNew = !record.from.includes(environment.self);
     return isNew ? synced.has(partition) : this.#confirmed.get(partition) === epoch;
@@ -220,7 +221,7 @@ export class Transfers {
     const { environment, memberTable, table, synced } = this.#options;
     const record = table.record(partition);
     const merge = this.#merges.get(partition);
-    if (record.phase === 1 && !record.from.includes(environment.self)) {
+    if (record.phase === COPYING && !record.from.includes(environment.self)) {
       // A new owner waits until the author tells it to start. If it has started, it no longer waits for sources that
       // were removed from the cluster.
       if (merge !== undefined && merge.epoch !== record.epoch) this.#dropMerge(partition);
@@ -241,13 +242,13 @@ export class Transfers {
   }
 
   /**
-   * The members from which an owner that may have lost data merges the partition. New owners don't count in phase 1: they
-   * may lack it themselves. From phase 2 on they have it, and the old owners may delete theirs soon.
+   * The members from which an owner that may have lost data merges the partition. New owners don't count while `COPYING`: they
+   * may lack it themselves. From `SWITCHING` on they have it, and the old owners may delete theirs soon.
    */
   #others(partition: number): readonly string[] {
     const { environment, placements } = this.#options;
     const { phase, reads, all } = placements.of(partition);
-    return (phase === 1 ? reads : all).filter((name) => name !== environment.self);
+    return (phase === COPYING ? reads : all).filter((name) => name !== environment.self);
   }
 
   #addMerge(partition: number, epoch: number, sources: readonly string[], isSyncing: boolean): void {

@@ -1,6 +1,6 @@
 /** Says for which members that seem down the changes of owners wait. */
 import { decidersOf } from "../../ring/assignment-step.js";
-import { isSameList } from "../../ring/assignment.js";
+import { STABLE, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 
@@ -27,7 +27,7 @@ export function awaitedMembers({ ring, table, needsAll, seemsDown }: WaitingView
   for (let partition = 0; partition < ring.partitions; partition++) {
     const record = table.record(partition);
     const target = ring.owners(partition);
-    if (record.phase === 3 && isSameList(record.to, target)) continue;
+    if (record.phase === STABLE && isSameList(record.to, target)) continue;
     const deciders = decidersOf(record, view);
     for (const [name, count] of counts)
       if (deciders.includes(name) || target.includes(name)) counts.set(name, count + 1);

@@ -20,7 +20,7 @@ export interface ReceiptServiceOptions {
   readonly placements: Pick<Placements, "keyOf" | "isOwner">;
   readonly replica: Pick<Replica, "readStored">;
   readonly states: States;
-  readonly suffrage: { mayPromise(partition: number): boolean };
+  readonly votingRights: { mayPromise(partition: number): boolean };
   readonly journal: Journal;
 }
 
@@ -38,14 +38,14 @@ export class ReceiptService {
 
   /** The state comes first, because a receipt may move from it to the journal meanwhile. That of a deleted bucket has them until it is swept. */
   find(question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
-    const { environment, placements, replica, suffrage, journal } = this.#options;
+    const { environment, placements, replica, votingRights, journal } = this.#options;
     const key = placements.keyOf(question.id);
     const volume = journal[question.of];
     replica.readStored(key, (held) => {
       const body = environment.injectedBugs.has("state-not-searched") ? undefined : recordOf(held)?.body;
       const receipts = body === undefined ? [] : this.#inState(question, body);
       const isWhole = held.kind !== "unknown" && placements.isOwner(key.partition);
-      const abstains = question.of === "ballot" && !(isWhole && suffrage.mayPromise(key.partition));
+      const abstains = question.of === "ballot" && !(isWhole && votingRights.mayPromise(key.partition));
       const search = (id: Uint8Array, next: () => void): void =>
         volume.find(key, id, (found) => {
           receipts.push(...found);

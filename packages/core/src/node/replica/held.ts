@@ -31,11 +31,11 @@ export interface Change extends Omit<LocalRecord, "digest"> {
   /** The record goes to the end of the feed, although its state stays. */
   readonly isOfferedAgain?: boolean;
   /** The writes in it that may have discarded candidates. */
-  readonly displacements?: readonly Displacement[] | undefined;
+  readonly discardings?: readonly Discarding[] | undefined;
   readonly meta?: readonly MetaWrite[];
 }
 
-export interface Displacement extends Replacing {
+export interface Discarding extends Replacing {
   readonly before: readonly Sibling[];
   /** The write's last version. */
   readonly by: Sibling;

@@ -24,7 +24,7 @@ const HASH_DIGITS = 16;
 const CHECK_DIGITS = 32;
 const SIZE = PREFIXES.overwritten.length + HASH_DIGITS + CHECK_DIGITS;
 
-export function pastQuestion(states: States, { hash, id }: KeyId, kind: PastKind): Uint8Array {
+export function historyRequest(states: States, { hash, id }: KeyId, kind: PastKind): Uint8Array {
   const name = PREFIXES[kind] + hash.toString(16).padStart(HASH_DIGITS, "0") + checkOf(states, id);
   const bytes = new Uint8Array(SIZE);
   states.primitives.text.encodeInto(name, bytes, 0);
@@ -32,7 +32,7 @@ export function pastQuestion(states: States, { hash, id }: KeyId, kind: PastKind
 }
 
 /** Undefined if the id is that of an ordinary key. */
-export function pastAskedBy({ primitives }: States, id: Uint8Array): PastOf | undefined {
+export function historyAskedBy({ primitives }: States, id: Uint8Array): PastOf | undefined {
   if (id.length !== SIZE || kindOfId(id) !== "plain") return undefined;
   const name = primitives.text.decode(id, 0, id.length);
   const kind = PAST_KINDS.find((each) => name.startsWith(PREFIXES[each]));

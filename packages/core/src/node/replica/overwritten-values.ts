@@ -25,7 +25,7 @@ import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
-import type { Displacement } from "./held.js";
+import type { Discarding } from "./held.js";
 import { Pacing } from "./pacing.js";
 import { checkOf, type PastKind, type PastOf } from "./history-request.js";
 import type { States } from "./states.js";
@@ -136,22 +136,22 @@ export class OverwrittenValues {
   }
 
   /** Like {@link keep}, for writes that may have discarded candidates. Those of large values are found later, and get a batch of their own. */
-  keepDiscarded(key: KeyId, displacements: readonly Displacement[]): readonly RecordWrite[] {
+  keepDiscarded(key: KeyId, discardings: readonly Discarding[]): readonly RecordWrite[] {
     if (!this.#isOpen) return NOTHING;
     const { primitives } = this.#options.environment;
     const found: Sibling[] = [];
-    for (const each of displacements) {
+    for (const each of discardings) {
       if (isOffloaded(primitives, FIND_DISCARDS.weightOf(each))) this.#keepLater(key, each);
       else this.#search(each, (discards) => found.push(...discards));
     }
     return this.#writeDiscards(key, found);
   }
 
-  #keepLater({ partition, hash, id }: KeyId, displacement: Displacement): void {
+  #keepLater({ partition, hash, id }: KeyId, discarding: Discarding): void {
     const key = { partition, hash, id: new Uint8Array(id) };
     const search = { hash, reads: [] as (() => void)[] };
     this.#searches.add(search);
-    this.#search(copied(displacement), (discards) => {
+    this.#search(copied(discarding), (discards) => {
       const records = this.#isOpen ? this.#writeDiscards(key, discards) : NOTHING;
       if (records.length > 0) this.#options.storage.apply({ records }, () => {});
       this.#searches.delete(search);
@@ -160,12 +160,12 @@ export class OverwrittenValues {
   }
 
   /** Gives the write's version with the discarded candidates as its value, unless there are none. They expire with their document. */
-  #search(displacement: Displacement, done: (discards: readonly Sibling[]) => void): void {
-    const { by, before } = displacement;
+  #search(discarding: Discarding, done: (discards: readonly Sibling[]) => void): void {
+    const { by, before } = discarding;
     const { dot, clock, stamp, origin } = by;
     const values = before.filter(({ deleted }) => !deleted);
     const expiresAtMs = lastExpiry(values.map((each) => ({ expires: each.expiresAtMs })));
-    compute(this.#options.environment.primitives, FIND_DISCARDS, displacement, (found) => {
+    compute(this.#options.environment.primitives, FIND_DISCARDS, discarding, (found) => {
       const value = found.ok ? found.value : undefined;
       done(value ? [{ dot, clock, stamp, origin, deleted: false, contentType: "", value, expiresAtMs }] : []);
     });
@@ -317,20 +317,20 @@ export class OverwrittenValues {
 }
 
 /** The bytes of versions may be parts of frames, which are used again after the write. */
-function copied(displacement: Displacement): Displacement {
+function copied(discarding: Discarding): Discarding {
   const copy = <Version extends MergeVersion>(version: Version): Version => ({
     ...version,
     value: new Uint8Array(version.value),
     changes: version.changes && new Uint8Array(version.changes),
   });
-  const before = displacement.before.map(copy);
-  const read = displacement.read === displacement.before ? before : displacement.read.map(copy);
+  const before = discarding.before.map(copy);
+  const read = discarding.read === discarding.before ? before : discarding.read.map(copy);
   return {
-    ...displacement,
-    by: { ...displacement.by, value: new Uint8Array() },
+    ...discarding,
+    by: { ...discarding.by, value: new Uint8Array() },
     before,
     read,
-    after: displacement.after.map(copy),
+    after: discarding.after.map(copy),
   };
 }
 

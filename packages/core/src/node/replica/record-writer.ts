@@ -82,7 +82,7 @@ export class RecordWriter {
   /** Called when a register's tombstone is stored that readers will meet. */
   onTombstone: () => void = () => {};
   /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
-  setbacks = 0;
+  retryReasons = 0;
 
   constructor(options: RecordWriterOptions, recent: RecentStates, damaged: DamagedKeys) {
     this.#options = options;
@@ -182,7 +182,7 @@ export class RecordWriter {
     const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
     if (isReplaced) this.#recent.replaced(key.hash, before.body, body);
     let kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
-    if (change.displacements !== undefined) kept = overwritten.keepDiscarded(key, change.displacements);
+    if (change.discardings !== undefined) kept = overwritten.keepDiscarded(key, change.discardings);
     const entries = this.#options.entries.changes(key, before, record);
     // Emptying changes nothing for watchers, and a full disk must take it, whether this node does it or learns of it.
     const isEmptying =
@@ -272,7 +272,7 @@ export class RecordWriter {
   #applied(key: KeyId, error: StorageError | undefined): void {
     const { actors, trees, onFull } = this.#options;
     if (error !== "full") return;
-    this.setbacks++;
+    this.retryReasons++;
     // The store went back to the earlier record. Other members may have a dot already that it does not know (I5).
     actors.retireAll();
     trees.doubt(key.partition);

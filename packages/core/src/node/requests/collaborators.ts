@@ -29,7 +29,7 @@ import type { Peers } from "../rpc/peers.js";
 import type { RepairWaits } from "../rpc/repair-waits.js";
 import type { FastReadsOptions } from "../fast-path/fast-reads.js";
 import type { FastWrites } from "../fast-path/fast-writes.js";
-import type { OwnersAtRest } from "../fast-path/stable-owners.js";
+import type { StableOwners } from "../fast-path/stable-owners.js";
 import type { SharedStores } from "../fast-path/shared-stores.js";
 import type { Notes } from "../tombstones/notes.js";
 import type { MergedUpdates } from "./functions/merged-updates.js";
@@ -76,7 +76,7 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
   readonly placements: Pick<Placements, "of" | "fallbacks">;
   readonly replica: Pick<Replica, "modify" | "writer">;
   readonly fence: Pick<Fence, "isVouchedFor" | "vouch">;
-  readonly ownersAtRest: OwnersAtRest;
+  readonly stableOwners: StableOwners;
   readonly stores: SharedStores;
   readonly notes: Pick<Notes, "before">;
   readonly hints: Hints;

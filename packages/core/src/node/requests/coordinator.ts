@@ -16,7 +16,7 @@ import type { Reply } from "../api/api.js";
 import type { VersionsRead } from "../api/functions.js";
 import type { Request } from "../api/request.js";
 import type { CoordinatorParts } from "./collaborators.js";
-import { denial } from "./unconfirmed-refusals.js";
+import { unconfirmed } from "./unconfirmed-refusals.js";
 import { DocumentTurns } from "./document-turns.js";
 import { Forwarding } from "./forwarding.js";
 import { FastReads } from "../fast-path/fast-reads.js";
@@ -157,9 +157,9 @@ export class Coordinator {
   }
 
   /** Whether a conditional write may be meant for a consistent bucket whose creation this node has missed (I1146). */
-  #mayBeConsistent({ door }: Request, { id, ifAbsent }: PutCommand): boolean {
+  #mayBeConsistent({ via }: Request, { id, ifAbsent }: PutCommand): boolean {
     const { knownBuckets, buckets } = this.node;
-    return ifAbsent && door !== "node" && !isRegister(id) && !knownBuckets.has(buckets.nameOf(id));
+    return ifAbsent && via !== "node" && !isRegister(id) && !knownBuckets.has(buckets.nameOf(id));
   }
 
   #put(request: Request, command: PutCommand, reply: Reply<PutDone>): void {
@@ -169,7 +169,7 @@ export class Coordinator {
     const done = this.#remembering(command, reply);
     if (done === undefined) return;
     const planned = this.#plan(command);
-    if (!planned.ok) return done(planned.failure.reason === "needs-versions" ? denial(planned) : planned);
+    if (!planned.ok) return done(planned.failure.reason === "needs-versions" ? unconfirmed(planned) : planned);
     const plan = planned.value;
     if (plan.kind === "register") return this.#registers.put(request, plan, done);
     const context = this.node.states.openContext(key, command.context);

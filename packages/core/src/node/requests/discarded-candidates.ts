@@ -7,7 +7,7 @@ import { valued, versionsOf, type KeyState } from "../../versions/key-state.js";
 import { isHiddenByDelete, racedDeletes } from "../../versions/reading/conflict.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Sibling } from "../../versions/sibling.js";
-import type { Displacement } from "../replica/held.js";
+import type { Discarding } from "../replica/held.js";
 import type { WriteParts } from "./collaborators.js";
 
 interface Write {
@@ -20,7 +20,7 @@ interface Write {
 }
 
 /** Undefined unless the key may have had a question, and its bucket may keep earlier values. */
-export function displacementOf(node: WriteParts, id: Uint8Array, write: Write): Displacement | undefined {
+export function discardingOf(node: WriteParts, id: Uint8Array, write: Write): Discarding | undefined {
   if (write.before.siblings.length < 2) return undefined;
   const { merge: rules = {}, changes, conflicts } = node.buckets.configOf(id);
   const { bucket } = namesOf(node.states.primitives, id);

@@ -18,7 +18,7 @@ import type { Placements } from "../membership/placements.js";
 import { HAS_LEFT } from "../membership/refusals.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage.js";
 import type { Budget } from "../rpc/budget.js";
-import { isDenial } from "./unconfirmed-refusals.js";
+import { isUnconfirmed } from "./unconfirmed-refusals.js";
 import { InFlight } from "./in-flight.js";
 import type { RequestLog } from "./request-log.js";
 
@@ -77,14 +77,14 @@ export class Intake {
     return this.#inFlight.count;
   }
 
-  request(id: Uint8Array, { door, timeoutMs, explain = false, requestId, caller, hangup }: RequestOptions): Request {
+  request(id: Uint8Array, { via, timeoutMs, explain = false, requestId, caller, hangup }: RequestOptions): Request {
     const { clock, settings, placements } = this.#options;
     const key = placements.keyOf(id);
     const startedAtMs = clock.monotonicMs();
     const deadlineAtMs = startedAtMs + bounded(timeoutMs);
     const slowAtMs = startedAtMs + settings.slowRequestMs;
     const placement = placements.of(key.partition);
-    const request = new Request(key, placement, door, startedAtMs, deadlineAtMs, slowAtMs, explain, this.#onOver);
+    const request = new Request(key, placement, via, startedAtMs, deadlineAtMs, slowAtMs, explain, this.#onOver);
     request.requestId = requestId;
     request.caller = caller;
     request.hangup = hangup;
@@ -108,7 +108,7 @@ export class Intake {
     reply: Reply<T>,
     begin: (answer: Reply<T>) => void,
   ): void {
-    const held = isInFrame(request.door) ? bytes : 0;
+    const held = isInFrame(request.via) ? bytes : 0;
     const refusal = this.#writeRefusal(held);
     if (refusal === undefined) this.take(request, this.#holding(held, reply), begin);
     else this.#answering(request, reply)(refusal);
@@ -128,11 +128,11 @@ export class Intake {
   /** The same for a transaction. */
   takeTransaction<T>(
     { operations }: Transact,
-    { door, timeoutMs }: RequestOptions,
+    { via, timeoutMs }: RequestOptions,
     reply: Reply<T>,
     begin: (leftMs: number, answer: Reply<T>) => void,
   ): void {
-    const held = isInFrame(door) ? valueBytesOf(operations) : 0;
+    const held = isInFrame(via) ? valueBytesOf(operations) : 0;
     if (operations.some(isWrite)) this.takeWrites(held, timeoutMs, reply, begin);
     else this.takeTimed(timeoutMs, reply, begin);
   }
@@ -221,7 +221,7 @@ export class Intake {
 
   #confirming<T>(deadlineAtMs: number, answer: Reply<T>, begin: (answer: Reply<T>) => void): void {
     begin((outcome) => {
-      if (!isDenial(outcome)) return answer(outcome);
+      if (!isUnconfirmed(outcome)) return answer(outcome);
       const leftMs = Math.max(0, deadlineAtMs - this.#options.clock.monotonicMs());
       this.confirm(leftMs / 2, (heard) => {
         const refusal = heard.ok ? this.#options.refusal() : heard;
@@ -269,8 +269,8 @@ export class Intake {
   #reported<T>(request: Request, outcome: { readonly ok: false; readonly failure: Failure }): Outcome<T> {
     const { code, detail } = outcome.failure;
     if (code !== "storage-full" && code !== "storage-failed") return outcome;
-    const { operation, door, key } = request;
-    const about = { operation, door, partition: key.partition, code, why: detail };
+    const { operation, via, key } = request;
+    const about = { operation, door: via, partition: key.partition, code, why: detail };
     const id = this.#options.faults.report("request-failed", "a request failed", about);
     const advice = code === "storage-full" ? `; ${WAYS_OUT}, then try again` : "";
     return { ok: false, failure: { ...outcome.failure, detail: `${detail}${advice} (${id} in the log)` } };

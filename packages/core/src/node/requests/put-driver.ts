@@ -122,9 +122,9 @@ export class PutDriver<T> implements StoreListener {
         this.#body = change.body;
         const refusal = this.#keepAsFallback();
         if (refusal !== undefined) return this.#answer(refusal);
-        const { body, state, merged, incomplete, lifetime, reaped, displacements } = change;
+        const { body, state, merged, incomplete, lifetime, reaped, discardings } = change;
         const meta = this.#spread(this.node.clock.monotonicMs());
-        return { body, state, merged, incomplete, lifetime, reaped, displacements, meta };
+        return { body, state, merged, incomplete, lifetime, reaped, discardings, meta };
       },
       (status) => this.#stored(call, status),
     );
@@ -177,9 +177,9 @@ export class PutDriver<T> implements StoreListener {
    * together with its own copy.
    */
   #spread(nowMs: number): TakenHints["meta"] {
-    const { self, membership, ownersAtRest, settings } = this.node;
+    const { self, membership, stableOwners, settings } = this.node;
     const { request } = this.order;
-    const atRest = request.placement.all === this.#owners ? ownersAtRest.othersOf(request, nowMs) : undefined;
+    const atRest = request.placement.all === this.#owners ? stableOwners.othersOf(request, nowMs) : undefined;
     let missed = NONE;
     let at = 0;
     this.#started = true;

@@ -64,8 +64,8 @@ export class RegisterRequests {
     const operation = this.#operationOf(plan, expiry.value);
     const { operation: tag, change } = plan;
     const ageMs = tag?.maybeRetry === true ? Math.min(tag.ageMs ?? Infinity, limits.operationMemoryMs) : undefined;
-    const errand = this.node.registers.errand(request.key, operation, ageMs, request.deadlineAtMs);
-    errand.calls = callsOf(request);
+    const pending = this.node.registers.pending(request.key, operation, ageMs, request.deadlineAtMs);
+    pending.calls = callsOf(request);
     const end: Reply<Done> = (outcome) => {
       if (!outcome.ok) reply(outcome);
       else if (typeof change === "string")
@@ -77,15 +77,17 @@ export class RegisterRequests {
       }
       this.#lines.written(request.key.hash, (got) => isMadeFrom(plan, got));
     };
-    if (typeof change === "string") return runPastIntents(this.node.registers, errand, end);
+    if (typeof change === "string") return runPastIntents(this.node.registers, pending, end);
     // A proposer of release 0.2 takes an invalid patch for a damaged message.
     const { patch } = change;
     let cancelTimer: (() => void) | undefined;
     const giveUp = compute(this.node.primitives, CHECK_PATCH, { patch }, (checked) => {
       cancelTimer?.();
-      if (checked.ok) runPastIntents(this.node.registers, errand, end);
+      if (checked.ok) runPastIntents(this.node.registers, pending, end);
       else
-        reply(checked.failure.code === "overloaded" ? { ok: false, failure: errand.failed(checked.failure) } : checked);
+        reply(
+          checked.failure.code === "overloaded" ? { ok: false, failure: pending.failed(checked.failure) } : checked,
+        );
     });
     const { clock } = this.node;
     if (giveUp !== undefined)

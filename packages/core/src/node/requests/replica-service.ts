@@ -11,7 +11,7 @@ import { ConflictVerdicts } from "./conflict-verdicts.js";
 import type { ServiceParts } from "./collaborators.js";
 import type { TakenHints } from "../handoff/hints.js";
 import { recordOf, type Held } from "../replica/held.js";
-import { pastAskedBy } from "../replica/history-request.js";
+import { historyAskedBy } from "../replica/history-request.js";
 
 type Answer = (message: Message) => void;
 
@@ -84,7 +84,7 @@ export class ReplicaService {
 
   #peek(id: Uint8Array, answer: Answer): void {
     const { overwritten, replica, states } = this.node;
-    const past = pastAskedBy(states, id);
+    const past = historyAskedBy(states, id);
     if (past === undefined) {
       return replica.read(this.node.placements.keyOf(id), (held) => answer(this.#fetched(id, held)));
     }

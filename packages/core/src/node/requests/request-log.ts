@@ -98,9 +98,9 @@ export class RequestLog {
     }
     const omitted = this.#slowOmitted;
     this.#slowOmitted = 0;
-    const { operation, door, failure, requestId, caller = "" } = request;
+    const { operation, via, failure, requestId, caller = "" } = request;
     this.node.log("warn", SLOW_REQUEST, {
-      ...{ operation, ...namesOf(this.node.primitives, request.key.id), door, result: failure ?? "ok" },
+      ...{ operation, ...namesOf(this.node.primitives, request.key.id), door: via, result: failure ?? "ok" },
       ...(requestId !== undefined && { requestId }),
       ...(caller !== "" && { caller }),
       ...(omitted > 0 && { omittedBefore: omitted }),

@@ -2,12 +2,13 @@
 import type { Failure, Outcome } from "../../base/failure.js";
 
 /** Not a field, because failures are sent to clients as they are. */
-const denials = new WeakSet<Failure>();
+const unconfirmedFailures = new WeakSet<Failure>();
 
 /** The request must have had no effect yet, because it is begun again. */
-export function denial(refusal: Outcome<never>): Outcome<never> {
-  if (!refusal.ok) denials.add(refusal.failure);
+export function unconfirmed(refusal: Outcome<never>): Outcome<never> {
+  if (!refusal.ok) unconfirmedFailures.add(refusal.failure);
   return refusal;
 }
 
-export const isDenial = (outcome: Outcome<unknown>): boolean => !outcome.ok && denials.has(outcome.failure);
+export const isUnconfirmed = (outcome: Outcome<unknown>): boolean =>
+  !outcome.ok && unconfirmedFailures.has(outcome.failure);

@@ -27,7 +27,7 @@ import { NOT_SEARCHED, type Searched } from "../receipts/dot-search.js";
 import { refusalIn } from "../receipts/no-effect.js";
 import { timedReadRefusal, timedWriteRefusal, wrongClockRefusal } from "./clock-check.js";
 import type { WriteParts } from "./collaborators.js";
-import { displacementOf } from "./discarded-candidates.js";
+import { discardingOf } from "./discarded-candidates.js";
 import { comparisonOf, extensionOf, hasExtension, isLongWork, touchOf } from "./version-metadata.js";
 import type { ReadDone, ReadOrder, ReadResult } from "./get-driver.js";
 import type { PutPlan, VersionPlan } from "./plans.js";
@@ -304,13 +304,13 @@ export class Writes {
     { change, value, state, dot }: Decided & Pick<WriteResult, "state" | "dot">,
   ): Decided {
     const withRead = (each: KeyState): KeyState => (read === undefined ? each : merge(each, read, plan.mode));
-    const displacement = displacementOf(this.node, request.key.id, {
+    const discarding = discardingOf(this.node, request.key.id, {
       before: withRead(own),
       after: withRead(state),
       dot,
       read: plan.isBlindDelete ? [] : (version) => context.vector.covers(version.dot),
     });
-    return { change: displacement ? { ...change, displacements: [displacement] } : change, value };
+    return { change: discarding ? { ...change, discardings: [discarding] } : change, value };
   }
 
   /** Merges a state that was written before with this node's copy. */

@@ -5,7 +5,7 @@ import { limits } from "../../base/limits.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import { assignmentProblem } from "../../ring/assignment-check.js";
 import { decodeAssignments } from "../../ring/assignment-codec.js";
-import type { Assignment, PartitionAssignment } from "../../ring/assignment.js";
+import { STABLE, type Assignment, type PartitionAssignment } from "../../ring/assignment.js";
 import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
 import { isRingConfig, PARTITIONS_DEFAULT, REPLICAS_DEFAULT } from "../../ring/ring.js";
 import type { Welcome } from "../../wire/messages.js";
@@ -51,7 +51,7 @@ export function asFounder(
     ...[upgradedKey, allProtocol3Key].map((name) => FactStore.ownMeta(primitives, name, YES)),
   ];
   const all = new Set(Array.from({ length: partitions }, (_, partition) => partition));
-  const assignment: Assignment = { epoch: 1, from: [], to: [name], phase: 3 };
+  const assignment: Assignment = { epoch: 1, from: [], to: [name], phase: STABLE };
   const owners = AssignmentTable.firstMeta(
     primitives,
     [...all].map((partition) => ({ partition, assignment })),

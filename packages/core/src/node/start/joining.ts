@@ -37,7 +37,7 @@ export interface JoiningOptions {
 /** A seed has admitted this node, or it must found the cluster, or no member would admit it. */
 export type JoinOutcome = Welcome | "elected" | StartFailure;
 
-interface Question {
+interface JoinAttempt {
   readonly seed: Address;
   readonly atMs: number;
 }
@@ -46,7 +46,7 @@ export class Joining {
   readonly instance: number;
   readonly #options: JoiningOptions;
   readonly #election: FounderElection;
-  readonly #questions = new Map<number, Question>();
+  readonly #questions = new Map<number, JoinAttempt>();
   /** The number of questions so far. The number of a question is its request id. */
   #asked = 0;
   #toldAtMs = Number.NEGATIVE_INFINITY;

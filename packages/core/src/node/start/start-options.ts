@@ -33,7 +33,7 @@ export interface AccessOptions {
 
 export interface StartOptions {
   readonly primitives: Primitives;
-  /** The doors' own functions on registers. Any member may have to run them, so all must have the same. */
+  /** The APIs' own functions on registers. Any member may have to run them, so all must have the same. */
   readonly functions?: readonly KeyFunction[];
   /** Says which buckets have a stream. */
   readonly recorderOf?: RecorderOf;

@@ -4,7 +4,7 @@
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
-import { countFitting, nameOf, type Entry } from "../../consensus/streams/shard.js";
+import { countFitting, nameOf, type StreamChange } from "../../consensus/streams/shard.js";
 import type { Appended } from "../../wire/stream-messages.js";
 import type { Reply } from "../api/api.js";
 import type { ShardPages } from "./shard-pages.js";
@@ -12,7 +12,7 @@ import type { ShardPages } from "./shard-pages.js";
 /** Changes that fit into one page, in their order. None of them is in a page up to `floor`. */
 export interface Batch {
   readonly floor: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly StreamChange[];
 }
 
 interface Job extends Batch {
@@ -62,9 +62,9 @@ export class Appender {
   }
 
   /** Answers the jobs that need no page, and returns what the others still lack. */
-  #nextPage(): Entry[] {
+  #nextPage(): StreamChange[] {
     const forgotten = this.#length - this.#pages.length;
-    const lacking = new Map<string, Entry>();
+    const lacking = new Map<string, StreamChange>();
     for (const job of this.#jobs.splice(0)) {
       const entries = job.entries.filter((entry) => !this.#names.has(nameOf(entry)));
       if (entries.length === 0) job.done(ok({ kind: "appended", isDone: true, length: this.#length }));
@@ -80,7 +80,7 @@ export class Appender {
   /** Finds the shard's end, and writes that into the anchor. */
   #renew(): void {
     const atMs = this.#nowMs;
-    const visit = ({ entries }: { readonly entries: readonly Entry[] }): boolean => (this.#note(entries), true);
+    const visit = ({ entries }: { readonly entries: readonly StreamChange[] }): boolean => (this.#note(entries), true);
     const renew: Reply<unknown> = (found) => {
       if (!found.ok) return this.#fail(found);
       this.pages.renew(this.#length, (renewed) => {
@@ -105,7 +105,7 @@ export class Appender {
   }
 
   /** Takes note of the next page. */
-  #note(entries: readonly Entry[]): void {
+  #note(entries: readonly StreamChange[]): void {
     const names = entries.map(nameOf);
     this.#length++;
     this.#pages.push(names);

@@ -10,7 +10,7 @@ import type { Scope } from "../../base/scope.js";
 import { noteFailure, waitFor, type Cancel, type Task } from "../../base/task.js";
 import { compareBallots, NO_BALLOT, type Ballot } from "../../consensus/ballot.js";
 import type { Change } from "../../consensus/streams/outbox.js";
-import { countFitting, EMPTY_OUTBOX, nameOf, writeEntries, type Entry } from "../../consensus/streams/shard.js";
+import { countFitting, EMPTY_OUTBOX, nameOf, writeEntries, type StreamChange } from "../../consensus/streams/shard.js";
 import type { Message } from "../../wire/messages.js";
 import type { Append } from "../../wire/stream-messages.js";
 import type { NoReply } from "../rpc/calls.js";
@@ -26,7 +26,7 @@ export interface PublisherOptions {
   readonly ask: (member: string, message: Append, done: (reply: Message | NoReply) => void) => Cancel | void;
 }
 
-interface Queued extends Entry {
+interface Queued extends StreamChange {
   readonly name: string;
   readonly id: Uint8Array;
   floor: number;
@@ -139,7 +139,7 @@ export class Publisher {
     // Those that are queued later may be in a page that was passed already.
     const sought = new Map([...this.#queue].filter(([, each]) => each.floor >= floor));
     const found: Queued[] = [];
-    const visit = ({ entries }: { readonly entries: readonly Entry[] }, number: number): boolean => {
+    const visit = ({ entries }: { readonly entries: readonly StreamChange[] }, number: number): boolean => {
       found.push(...entries.flatMap((entry) => sought.get(nameOf(entry)) ?? []));
       return number > floor + 1;
     };

@@ -6,7 +6,7 @@ import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { TextCodec } from "../../base/bytes.js";
 import type { RegisterFunction, Seen } from "../../consensus/operation.js";
 import { CREATE_PAGE, decodeAnchor, decodePage, RENEW_ANCHOR } from "../../consensus/streams/shard.js";
-import type { Anchor, Entry, Page } from "../../consensus/streams/shard.js";
+import type { Anchor, StreamChange, Page } from "../../consensus/streams/shard.js";
 import type { Reply } from "../api/api.js";
 import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
@@ -45,7 +45,7 @@ export class ShardPages {
   }
 
   /** `done` gets the page that was there already, if any. A page between the snapshots of a backup could follow a hole (I487). */
-  create(number: number, entries: readonly Entry[], done: Reply<Page | undefined>): void {
+  create(number: number, entries: readonly StreamChange[], done: Reply<Page | undefined>): void {
     this.parts.backupPauses.run((ended) =>
       this.#run(this.#idOf(number), CREATE_PAGE, entries, (seen) => {
         ended();

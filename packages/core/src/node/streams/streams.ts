@@ -1,4 +1,4 @@
-/** Streams, as the rest of the node sees them (decision 77): proposers hand over outboxes, and doors read shards. */
+/** Streams, as the rest of the node sees them (decision 77): proposers hand over outboxes, and APIs read shards. */
 import { Reader } from "../../base/bytes.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";

@@ -85,13 +85,14 @@ export class BucketSweeper {
     this.#due = new Set();
     this.#hasFailed = this.#hasDoubts = false;
     const marks = buckets.map((bucket) => sweptMark(deleted, bucket));
-    const { setbacks } = replica.writer;
+    const { retryReasons } = replica.writer;
     for (const bucket of buckets) for (const kind of keyKinds) yield* this.#sweep(bucket, kind);
     yield* this.#sweep(SYSTEM_BUCKET, "plain");
     const isHistoryGone = yield* wait<boolean>((done) => overwritten.removeDeleted(done));
     const error = yield* wait((done) => storage.apply({}, done));
     // A write that was undone may have put an old record back behind the walk.
-    const isDone = isHistoryGone && error === undefined && !this.#hasFailed && setbacks === replica.writer.setbacks;
+    const isDone =
+      isHistoryGone && error === undefined && !this.#hasFailed && retryReasons === replica.writer.retryReasons;
     if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
     for (const bucket of buckets) {
       if (!isDone) this.#due.add(bucket);

@@ -5,6 +5,7 @@
 import { noteFailure, sleep, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
+import { STABLE } from "../../ring/assignment.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placements.js";
 import type { Notes } from "./notes.js";
@@ -63,7 +64,7 @@ export class NoteReview {
     // Hints for an owner that is away, and for a partition that is changing owners, would let no check pass.
     return [...due].filter((partition) => {
       const { phase, all } = placements.of(partition);
-      return phase === 3 && all.every((owner) => quiescence.isUp(owner));
+      return phase === STABLE && all.every((owner) => quiescence.isUp(owner));
     });
   }
 }

@@ -3,6 +3,7 @@ import { isRegister } from "../../base/key-id.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
 import type { Storage } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
+import { STABLE } from "../../ring/assignment.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reap, ReapRequest } from "../../wire/reap-messages.js";
 import type { Environment } from "../environment.js";
@@ -118,6 +119,6 @@ export class ReapService {
     const { environment, placements } = this.#options;
     if (partition >= environment.identity.partitions) return false;
     const placement = placements.of(partition);
-    return placement.phase === 3 && placement.epoch === epoch && placement.all.includes(environment.self);
+    return placement.phase === STABLE && placement.epoch === epoch && placement.all.includes(environment.self);
   }
 }

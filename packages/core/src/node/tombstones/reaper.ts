@@ -13,6 +13,7 @@ import { noteFailure, sleep, wait, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import type { QuiescenceCheck } from "../../replication/quiescence-check.js";
 import { awayHolders, ReapBatch, type DeadRecord } from "../../replication/reaping.js";
+import { STABLE } from "../../ring/assignment.js";
 import type { TombstonesView } from "../api/api.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
@@ -142,7 +143,7 @@ export class Reaper {
     const { all, phase } = placements.of(partition);
     const place = all.indexOf(environment.self);
     if (place < 0 || !this.#isMine(all, place)) return 0;
-    const isBlocked = phase !== 3 || all.some((owner, at) => at !== place && !membership.seemsAlive(owner));
+    const isBlocked = phase !== STABLE || all.some((owner, at) => at !== place && !membership.seemsAlive(owner));
     return isBlocked ? BLOCKED_READS : Infinity;
   }
 
@@ -163,7 +164,7 @@ export class Reaper {
       const some = records.splice(0, limits.reapBatchMax);
       const batch = new ReapBatch(partition, epoch, all, new Set(all.slice(0, place)), some);
       this.#withoutAwaited(batch, notes.copies.of(partition));
-      if (phase !== 3) this.#postponeAll(batch, reasons.changing);
+      if (phase !== STABLE) this.#postponeAll(batch, reasons.changing);
       if (batch.records.length > 0) batches.push(batch);
     }
     return batches;

@@ -1,4 +1,4 @@
-/** Runs the doors' own functions: on one key of either kind, or on registers as a transaction. Each call passes the intake like any request. */
+/** Runs the APIs' own functions: on one key of either kind, or on registers as a transaction. Each call passes the intake like any request. */
 import { ANY_ATTEMPT } from "../../base/call-check.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_BALLOT } from "../../consensus/ballot.js";
@@ -131,9 +131,9 @@ export class FunctionCalls implements Functions {
         answer(outcome.ok ? ok({ ...outcome.value, ballot: NO_BALLOT }) : outcome),
       );
     }
-    const errand = registers.errand(key, operation, ageMs, deadlineAtMs);
-    errand.calls = callsOf(request);
-    runPastIntents(registers, errand, (outcome) => {
+    const pending = registers.pending(key, operation, ageMs, deadlineAtMs);
+    pending.calls = callsOf(request);
+    runPastIntents(registers, pending, (outcome) => {
       if (!outcome.ok || outcome.value.result.length > 0) return answer(outcome);
       registers.answers.recall(key, outcome.value.ballot, (result) => answer(ok({ ...outcome.value, result })));
     });

@@ -27,7 +27,7 @@ import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import { agreedExpiry } from "../requests/clock-check.js";
-import { denial } from "../requests/unconfirmed-refusals.js";
+import { unconfirmed } from "../requests/unconfirmed-refusals.js";
 import { tableText } from "../requests/kind-check.js";
 import { MetIntents } from "./met-intents.js";
 import { recordNameBeside, recordNameOf } from "./record-name.js";
@@ -134,14 +134,16 @@ export class Transactions {
       return operationFailure(index, `${bucket} belongs to the cluster itself`, "forbidden");
     const hasSort = operations.some((each) => each.bucket === bucket && each.sort !== undefined);
     const advice = `${consistentCommand(bucket, hasSort)} converts an empty bucket`;
-    return denial(operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed"));
+    return unconfirmed(operationFailure(index, `the bucket ${bucket} is not consistent; ${advice}`, "kind-fixed"));
   }
 
   #sortRefusal(operations: Transact["operations"]): Outcome<never> | undefined {
     const { buckets } = this.#options;
     const index = operations.findIndex(({ bucket, sort }) => sort !== undefined && !buckets.config(bucket).ordered);
     const bucket = operations[index]?.bucket;
-    return bucket === undefined ? undefined : denial(operationFailure(index, notOrderedText(bucket), "kind-fixed"));
+    return bucket === undefined
+      ? undefined
+      : unconfirmed(operationFailure(index, notOrderedText(bucket), "kind-fixed"));
   }
 
   #stepsOf({ operations, writer }: Transact): Outcome<KeyStep<KeyOperation>[]> {

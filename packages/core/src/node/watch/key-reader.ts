@@ -134,7 +134,7 @@ export class KeyReader {
   }
 
   #request(id: Uint8Array): Request {
-    return this.options.intake.request(id, { door: "node", timeoutMs: limits.requestTimeoutMs });
+    return this.options.intake.request(id, { via: "node", timeoutMs: limits.requestTimeoutMs });
   }
 
   #seemsAlive(member: string): boolean {

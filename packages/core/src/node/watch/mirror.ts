@@ -4,7 +4,7 @@ import type { Message } from "../../wire/messages.js";
 import type { AskChanges, Changed } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
 import type { NoReply } from "../rpc/calls.js";
-import { nameOf, NoticeLog, type Entry, type LogMemory } from "./notice-log.js";
+import { nameOf, NoticeLog, type NamedNotice, type LogMemory } from "./notice-log.js";
 
 /** Counts events on the serving node, to tell which came first. The clock's milliseconds are too coarse for that. */
 export class Moments {
@@ -15,7 +15,7 @@ export class Moments {
   }
 }
 
-export interface Heard extends Entry {
+export interface Heard extends NamedNotice {
   readonly names: KeyNames;
   readonly mirror: Mirror;
   /** The moment at which it reached this node. */

@@ -1,7 +1,7 @@
 /** The newest notices of one member about one bucket, in the order of their numbers, and the memory that such logs share. */
 import type { Notice } from "../../wire/watch-messages.js";
 
-export interface Entry {
+export interface NamedNotice {
   readonly notice: Notice;
   /** See {@link nameOf}. */
   readonly name: string;
@@ -18,7 +18,7 @@ export function nameOf(id: Uint8Array): string {
 }
 
 /** Only the newest notice of each key counts, so a hot key takes one entry and pushes no other out. */
-export class NoticeLog<T extends Entry = Entry> {
+export class NoticeLog<T extends NamedNotice = NamedNotice> {
   /** With entries that a later one has replaced. */
   #entries: T[] = [];
   readonly #newest = new Map<string, T>();
@@ -105,6 +105,6 @@ export class LogMemory {
   }
 }
 
-function bytesOf({ name }: Entry): number {
+function bytesOf({ name }: NamedNotice): number {
   return ENTRY_BYTES + 3 * name.length;
 }

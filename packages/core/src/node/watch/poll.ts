@@ -3,7 +3,7 @@ import { ok, type Outcome } from "../../base/failure.js";
 import type { KeyChange, WatchScope } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
 import type { Feed, Sleeper } from "./feed.js";
-import { Watcher, type Step, type WatcherOptions } from "./watcher.js";
+import { Watcher, type WatchStep, type WatcherOptions } from "./watcher.js";
 
 export interface Page {
   /** It stands after the page. */
@@ -65,7 +65,7 @@ export class Poll implements Sleeper {
     done?.(outcome);
   }
 
-  #stepped(watcher: Watcher, step: Step): void {
+  #stepped(watcher: Watcher, step: WatchStep): void {
     const { clock } = this.options.environment;
     if (this.#done === undefined) return;
     if (step === "reset") return void clock.after(RESET_PAUSE_MS, () => this.#done && this.begin(true));

@@ -23,7 +23,7 @@ export interface WatcherOptions {
 }
 
 /** `reset`: changes may be lost. `level`: the watcher has had all notices of its keys. Otherwise its next changes, which may be none. */
-export type Step = "reset" | "level" | readonly KeyChange[];
+export type WatchStep = "reset" | "level" | readonly KeyChange[];
 
 const PAGE = { noticesMax: 384, bytesMax: 1024 * 1024 };
 /** How many notices of a member one step looks at. */
@@ -68,7 +68,7 @@ export class Watcher {
   }
 
   /** After a failure, the watcher must be made anew from its last position. */
-  step(done: Reply<Step>): void {
+  step(done: Reply<WatchStep>): void {
     if (this.#mayHaveLost() && !this.options.environment.injectedBugs.has("watch-without-reset"))
       return done(ok("reset"));
     const found: Heard[] = [];

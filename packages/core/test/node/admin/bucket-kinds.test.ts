@@ -110,7 +110,7 @@ test("a member that was down, and a new one, know the kind before they serve a r
     cluster.timeline.until(() => cluster.member(name).node !== undefined, 10_000, "its start");
     // HTTP builds the id when a request arrives, which is before the member has caught up.
     const command = cluster.putCommand("k", "plain");
-    const request = cluster.node(name).request(command.id, { door: "http", timeoutMs: 2_000 });
+    const request = cluster.node(name).request(command.id, { via: "http", timeoutMs: 2_000 });
     expect(codeOf(cluster.wait((done) => cluster.node(name).put(request, command, done)))).toBe("overloaded");
     expect(bucket.get(name, "k")).toBe("v");
   }

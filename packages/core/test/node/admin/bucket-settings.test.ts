@@ -74,7 +74,7 @@ describe("a change of settings", () => {
     expect(cluster.timeline.nowMs - startMs).toBeLessThanOrEqual(350);
   });
 
-  test.each(["client", "embedded"] as const)("I445: to ordered, missed in a pause, has the %s door repeat", (door) => {
+  test.each(["client", "embedded"] as const)("I445: to ordered, missed in a pause, has the %s API repeat", (via) => {
     const cluster = TestCluster.of(3);
     const command = cluster.putCommand("k", "v");
     for (const other of ["n1", "n2"]) cluster.cut("n3", other);
@@ -82,7 +82,7 @@ describe("a change of settings", () => {
     for (const other of ["n1", "n2"]) cluster.heal("n3", other);
     cluster.timeline.nowMs += 2 * limits.clockWaitMs;
     const node = cluster.node("n3");
-    const put = cluster.wait((done) => node.put(node.request(command.id, { door, timeoutMs: 2_000 }), command, done));
+    const put = cluster.wait((done) => node.put(node.request(command.id, { via, timeoutMs: 2_000 }), command, done));
     expect(put).toMatchObject({ failure: { code: "overloaded", effect: "none" } });
   });
 

@@ -51,6 +51,6 @@ test.each([
   ["a report of another form", '[{"name":"scrub"}]'],
 ])("a member that answers with %s is named as unsupported", (_, json) => {
   const cluster = TestCluster.of(2);
-  vi.spyOn(cluster.node("n2").doorReports, "own").mockReturnValue({ kind: "report-said", json });
+  vi.spyOn(cluster.node("n2").apiReports, "own").mockReturnValue({ kind: "report-said", json });
   expect(membersOf(cluster).map(({ state }) => state)).toEqual(["reported", "unsupported"]);
 });

@@ -163,7 +163,7 @@ describe("transactions", () => {
     const outcome = cluster.wait<Outcome<unknown>>((done) =>
       cluster
         .node("n1")
-        .transact({ kind: "transact", operations: [put("x", 1)] }, { door: "http", timeoutMs: 500 }, done),
+        .transact({ kind: "transact", operations: [put("x", 1)] }, { via: "http", timeoutMs: 500 }, done),
     );
     expect(codeOf(outcome)).toBe("overloaded");
     expect(outcome).toMatchObject({ failure: { effect: "none", detail: expect.stringContaining("a backup") } });

@@ -10,7 +10,7 @@ const REFUSED = { ok: false, failure: { code: "kind-fixed" } };
 /** Holds the key `x` for a second. */
 function reserve({ cluster }: Bank): void {
   const command = { kind: "transact", operations: [get("x")], idempotencyKey: "r", reservation: "make" } as const;
-  committed(cluster.wait((done) => cluster.node("n1").transact(command, { door: "http", timeoutMs: 5_000 }, done)));
+  committed(cluster.wait((done) => cluster.node("n1").transact(command, { via: "http", timeoutMs: 5_000 }, done)));
 }
 
 function replace({ cluster }: Bank, bucket: string, by = "n1"): void {

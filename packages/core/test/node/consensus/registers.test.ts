@@ -144,7 +144,7 @@ it("the deletion of a bucket ends its registers, and none of the cluster's own",
   const write = (): Outcome<PutDone> =>
     r.cluster.wait((done) =>
       node.put(
-        node.request(id, { door: "node", timeoutMs: 2_000 }),
+        node.request(id, { via: "node", timeoutMs: 2_000 }),
         r.cluster.putCommand("", "v", { id, ifAbsent: true }),
         done,
       ),

@@ -91,7 +91,7 @@ describe("after a majority's time was a year behind", () => {
       cluster.wait<Outcome<Transacted>>((done) =>
         cluster
           .node(at)
-          .transact({ kind: "transact", operations, idempotencyKey: "once" }, { door: "http", timeoutMs: 5_000 }, done),
+          .transact({ kind: "transact", operations, idempotencyKey: "once" }, { via: "http", timeoutMs: 5_000 }, done),
       );
     const first = r.whileBehind((behind) => committed(create(behind)));
     expect(committed(create(right))).toEqual(first);

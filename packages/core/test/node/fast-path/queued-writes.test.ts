@@ -25,7 +25,7 @@ function write(value: string, { isBusy = true, flushMs = 400 } = {}) {
   const command = cluster.putCommand("k", value);
   const begunMs = cluster.timeline.nowMs;
   const outcome = cluster.wait((done) =>
-    node.put(node.request(command.id, { door: "client", timeoutMs: 5_000 }), command, done),
+    node.put(node.request(command.id, { via: "client", timeoutMs: 5_000 }), command, done),
   );
   return { outcome, tookMs: cluster.timeline.nowMs - begunMs };
 }
@@ -52,7 +52,7 @@ it("a large value does not wait for silent owners", () => {
 
 it("a large value keeps half of its time for the fallbacks", () => {
   const cluster = TestCluster.of(3);
-  const request = cluster.node("n1").request(cluster.id("b", "k"), { door: "client", timeoutMs: 1_000 });
+  const request = cluster.node("n1").request(cluster.id("b", "k"), { via: "client", timeoutMs: 1_000 });
   const owner = Object.assign(new OtherOwner("n2"), { confirmedAtMs: 400 });
   const isQueuedAt = (nowMs: number): boolean =>
     new SharedStore(undefined, { monotonicMs: () => nowMs } as Clock, request, owner, cluster.bytes(LARGE), 0).isQueued(

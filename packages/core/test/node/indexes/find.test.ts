@@ -279,7 +279,7 @@ test("a transaction is found as soon as it is acknowledged", () => {
   const operations = ["1", "2"].map((key) => ({ ...put, key }));
   valueOf(
     cluster.wait<Outcome<Transacted>>((done) =>
-      cluster.node("n1").transact({ kind: "transact", operations }, { door: "client", timeoutMs: 2_000 }, done),
+      cluster.node("n1").transact({ kind: "transact", operations }, { via: "client", timeoutMs: 2_000 }, done),
     ),
   );
   expect(withN(library, 1, "n2")).toEqual(["1", "2"]);

@@ -43,7 +43,7 @@ export class Library extends Shelf {
 
   findPage(asked: Asked, by = "n1", timeoutMs = 5_000): Outcome<FoundPage> {
     const query = { bucket: "b", limit: 100, ...asked };
-    return this.cluster.wait((done) => this.cluster.node(by).find(query, { door: "client", timeoutMs }, done));
+    return this.cluster.wait((done) => this.cluster.node(by).find(query, { via: "client", timeoutMs }, done));
   }
 
   /** All pages, each through the next of these members. */

@@ -185,7 +185,7 @@ test("a site that drags out a huge state holds up no other link, and the reaping
   const isKept = (key: string) => hq.stateOf(hq.get("n1", key, { id: hq.id("c", key) })).siblings.length > 0;
   const keys = Array.from({ length: 1_000 }, (_, at) => `k${at}`);
   const isBeside = (key: string) =>
-    hq.node("n1").request(hq.id("c", key), { door: "client", timeoutMs: 1 }).key.partition ===
+    hq.node("n1").request(hq.id("c", key), { via: "client", timeoutMs: 1 }).key.partition ===
     hq.place("huge").partition;
   const dead = [keys.find(isBeside)!, keys.find((key) => !isBeside(key))!];
   for (let left = 16; left > 0; left--) mock.offer("b/huge", 60_000_000);

@@ -45,7 +45,7 @@ test("a member that stops ends its connections before its other jobs", () => {
   sites.wait("shop", "hq");
   const [shop, node] = [sites.site("shop"), sites.node("shop")];
   const id = shop.id("b", "k");
-  node.put(node.request(id, { door: "node", timeoutMs: 1_000 }), shop.putCommand("k", "v"), () => {});
+  node.put(node.request(id, { via: "node", timeoutMs: 1_000 }), shop.putCommand("k", "v"), () => {});
   node.stop(() => {});
   expect(atShop("link hq")).toBeUndefined();
   expect(atShop("numbering for links").waitsFor).toBe("a new link");

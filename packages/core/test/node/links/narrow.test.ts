@@ -173,7 +173,7 @@ test.each(["deleted", "expired"])(
     hq.put("n1", "k", "new");
     sites.wait("till", "hq");
     expect(till.stateOf(till.get("n1", "k")).siblings.map(({ value }) => till.text(value))).toEqual(["new"]);
-    const request = till.node("n1").request(till.id("b", "k"), { door: "node", timeoutMs: 1_000 });
+    const request = till.node("n1").request(till.id("b", "k"), { via: "node", timeoutMs: 1_000 });
     expect(till.wait((done) => till.node("n1").getExpired(request, done)).value).toEqual([]);
   },
 );

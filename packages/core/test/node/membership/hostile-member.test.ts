@@ -7,7 +7,7 @@ import { Reader, Writer } from "../../../src/base/bytes.js";
 import { factStampMax, STAMP_MAX, stampMs, type Stamp } from "../../../src/base/hlc.js";
 import { seal } from "../../../src/base/sealed.js";
 import { decodeOrigin, encodeGossip, encodeOrigin } from "../../../src/gossip/codec.js";
-import type { Entry, GossipMessage, OriginSnapshot } from "../../../src/gossip/messages.js";
+import type { GossipEntry, GossipMessage, OriginSnapshot } from "../../../src/gossip/messages.js";
 import { START_KEY } from "../../../src/gossip/state.js";
 import {
   addressKey,
@@ -67,7 +67,7 @@ class Hostile {
   }
 
   /** Gossips entries under its own instance, or another one. */
-  publish(to: string, entries: readonly Entry[], instance = EVIL, boot = 1): boolean {
+  publish(to: string, entries: readonly GossipEntry[], instance = EVIL, boot = 1): boolean {
     const delta = { instance, boot, heartbeat: 1, base: 0, after: 0, entries };
     return this.gossip(to, { kind: "ack2", deltas: [delta] });
   }
@@ -81,7 +81,7 @@ function unreadable(bytes: Uint8Array): Uint8Array {
   return bytes;
 }
 
-function memberEntry(event: Partial<MembershipEvent>, version = 1): Entry {
+function memberEntry(event: Partial<MembershipEvent>, version = 1): GossipEntry {
   const joined: MembershipEvent = {
     ...{ kind: "joined", stamp: 1 as Stamp, by: EVIL, name: "n9", instance: 9, zone: "default", weight: 1 },
     ...(event as object),
@@ -109,7 +109,7 @@ function instanceOf(cluster: TestCluster, name: string): number {
 const bucketFact = { stamp: 1 as Stamp, conflicts: "lww", r: 1, w: 1 } as const;
 const address = { name: "evil", address: "evil:1", http: "evil:2", starts: [] };
 
-function settingsAt(stamp: Stamp): Entry {
+function settingsAt(stamp: Stamp): GossipEntry {
   return { key: `${bucketPrefix}b`, value: encodeBucketFact(testPrimitives, { ...bucketFact, stamp }), version: 1 };
 }
 
@@ -125,7 +125,7 @@ it("settings of a bucket with the highest stamp that is accepted can be replaced
 });
 
 describe("an invalid fact in gossip", () => {
-  const invalid: readonly [string, Entry][] = [
+  const invalid: readonly [string, GossipEntry][] = [
     ["a member's name that is not UTF-8", memberEntry({ name: PLACEHOLDER })],
     ["a member's name that can't be one", memberEntry({ name: "a b" })],
     ["a zone that can't be one", memberEntry({ zone: "../.." })],
@@ -172,7 +172,11 @@ describe("an invalid fact in gossip", () => {
   it("does not prevent that the valid facts before it in the same message are stored", () => {
     const cluster = TestCluster.of(2);
     const hostile = new Hostile(cluster);
-    const fine: Entry = { key: `${bucketPrefix}b`, value: encodeBucketFact(testPrimitives, bucketFact), version: 1 };
+    const fine: GossipEntry = {
+      key: `${bucketPrefix}b`,
+      value: encodeBucketFact(testPrimitives, bucketFact),
+      version: 1,
+    };
     expect(hostile.publish("n1", [fine, memberEntry({ name: "a b" }, 2)])).toBe(true);
     cluster.timeline.run(2_000);
     for (const name of ["n1", "n2"]) expect(cluster.node(name).bucketConfig("b").conflicts).toBe("lww");

@@ -97,7 +97,7 @@ test("I1106: a consistent query of a local index takes no candidates from an own
   shelf.without("n3", () => writeAll(shelf, items("q", 100)));
   const query = { bucket: "b", key: "q", limit: 10, ...INDEX };
   const found = shelf.cluster.wait((done) =>
-    shelf.cluster.node("n3").indexes.candidates(query, { door: "client", timeoutMs: 5_000 }, done),
+    shelf.cluster.node("n3").indexes.candidates(query, { via: "client", timeoutMs: 5_000 }, done),
   );
   expect(found).toMatchObject({ value: { names: [{ sort: "00100" }] } });
 });

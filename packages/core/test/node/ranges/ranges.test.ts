@@ -126,7 +126,7 @@ test("I416: a transaction is in ranges and indexes as soon as it is acknowledged
     for (const query of [{ key: "k" }, { index: "parts", equal: ["red"] }])
       shelf.begin("n2", query, (page) => pages.push(page));
   };
-  cluster.node("n1").transact({ kind: "transact", operations }, { door: "client", timeoutMs: 2_000 }, read);
+  cluster.node("n1").transact({ kind: "transact", operations }, { via: "client", timeoutMs: 2_000 }, read);
   cluster.timeline.until(() => pages.length === 2, 2_000, "the pages");
   expect(pages.map((page) => valueOf(page).items.length)).toEqual([2, 2]);
 });

@@ -90,7 +90,7 @@ export class Shelf {
     const context = isBlind || isConsistentKind(this.kind) ? new Uint8Array() : CURRENT_CONTEXT;
     const command = this.cluster.putCommand(key, value, { id: this.keyOf(key, sort).id, context, sloppy: false });
     const node = this.cluster.node(by);
-    const request = node.request(command.id, { door: "client", timeoutMs: 9_000 });
+    const request = node.request(command.id, { via: "client", timeoutMs: 9_000 });
     valueOf(this.cluster.wait<Outcome<PutDone>>((done) => node.put(request, command, done)));
     const name = JSON.stringify([key, sort]);
     const kept = isBlind ? (this.#rows.get(name)?.values ?? []) : [];
@@ -113,7 +113,7 @@ export class Shelf {
   begin(by: string, asked: Query, done: (page: Outcome<ItemPage>) => void, timeoutMs = 5_000): void {
     const { ranges, indexes } = this.cluster.node(by);
     const query = { bucket: "b", limit: 100, ...asked };
-    const options = { door: "client", timeoutMs } as const;
+    const options = { via: "client", timeoutMs } as const;
     if ("index" in query) indexes.query(query, options, done);
     else if ("key" in query) ranges.range(query, options, done);
     else ranges.scan(query, options, done);

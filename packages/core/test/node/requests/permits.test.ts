@@ -1,7 +1,7 @@
 /** One member at a time writes a partition's documents, however the messages overtake each other (I912). */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Permits, type Entry } from "../../../src/node/requests/functions/permits.js";
+import { Permits, type RoundPermit } from "../../../src/node/requests/functions/permits.js";
 import { count } from "../../counts.js";
 
 const NAMES = ["a", "b", "c"];
@@ -11,7 +11,7 @@ function members(owners: (name: string) => readonly string[] = () => NAMES) {
   const steps: (() => void)[] = [];
   const timers = new Set<{ atMs: number; run: () => void }>();
   const state = { running: [] as string[], done: 0, asked: 0, overlaps: 0, down: new Set<string>() };
-  const entries: Entry[] = [];
+  const entries: RoundPermit[] = [];
   const abandoned = new Set<number>();
   const permitsOf = (self: string): Permits => {
     const placement = { epoch: 1, all: owners(self) };

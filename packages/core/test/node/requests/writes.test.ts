@@ -34,7 +34,7 @@ describe("a retry of a write (I13)", () => {
     const node = cluster.node("n1");
     const command = cluster.putCommand("k", "v", tagged(cluster, "id", "k", "v", 2));
     const timeoutMs = 0.8 * limits.fallbackAfterMs;
-    const request = node.request(command.id, { door: "client", timeoutMs });
+    const request = node.request(command.id, { via: "client", timeoutMs });
     expect(cluster.wait((done) => node.put(request, command, done))).toMatchObject({ ok: true });
     expect(request.deadlineAtMs - cluster.timeline.nowMs).toBeGreaterThan(0.4 * timeoutMs);
     expect(request.deadlineAtMs - cluster.timeline.nowMs).toBeLessThan(0.6 * timeoutMs);
@@ -307,7 +307,7 @@ describe("a write", () => {
     for (const name of ["n2", "n3"]) cluster.member(name).alive = false;
     let answered = false;
     const command = cluster.putCommand("k", "v");
-    const request = cluster.node("n1").request(command.id, { door: "client", timeoutMs: 2 ** 32 });
+    const request = cluster.node("n1").request(command.id, { via: "client", timeoutMs: 2 ** 32 });
     cluster.node("n1").put(request, command, () => (answered = true));
     cluster.timeline.run(121_000);
     expect(answered).toBe(true);

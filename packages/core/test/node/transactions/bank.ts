@@ -45,7 +45,7 @@ export class Bank {
   ): void {
     this.cluster
       .node(name)
-      .transact({ kind: "transact", operations, idempotencyKey }, { door: "http", timeoutMs: 5_000 }, done);
+      .transact({ kind: "transact", operations, idempotencyKey }, { via: "http", timeoutMs: 5_000 }, done);
   }
 
   run(name: string, operations: Operation[], idempotencyKey?: string): Outcome<Transacted> {

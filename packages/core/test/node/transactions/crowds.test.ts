@@ -14,7 +14,7 @@ const codeOf = (outcome: Outcome<unknown>) => (outcome.ok ? "ok" : outcome.failu
 
 class Crowd extends Bank {
   send(name: string, command: Omit<Transact, "kind">, done: Done, timeoutMs = 5_000): void {
-    this.cluster.node(name).transact({ kind: "transact", ...command }, { door: "client", timeoutMs }, done);
+    this.cluster.node(name).transact({ kind: "transact", ...command }, { via: "client", timeoutMs }, done);
   }
 
   reserve(name: string, idempotencyKey: string, done: Done): void {

@@ -105,7 +105,7 @@ describe("on a healthy cluster", () => {
     cluster.timeline.run(1_800);
     const operations = keys(2).map(get);
     const reserve = { kind: "transact", operations, idempotencyKey: "gone", reservation: "make" } as const;
-    committed(cluster.wait((done) => cluster.node("n1").transact(reserve, { door: "client", timeoutMs: 1_000 }, done)));
+    committed(cluster.wait((done) => cluster.node("n1").transact(reserve, { via: "client", timeoutMs: 1_000 }, done)));
     expect(bank.run("n2", [put("k0", 2, { ifAbsent: true })])).toMatchObject({ value: { failed: [0] } });
     cluster.timeline.run(400);
     committed(bank.run("n2", [put("k0", 2, { ifAbsent: true })]));
@@ -324,7 +324,7 @@ test("a retry that cannot reach its record is not told that nothing was written"
     cluster.wait((done) =>
       cluster
         .node("n3")
-        .transact({ kind: "transact", operations, idempotencyKey }, { door: "http", timeoutMs: 500, maybeRetry }, done),
+        .transact({ kind: "transact", operations, idempotencyKey }, { via: "http", timeoutMs: 500, maybeRetry }, done),
     );
   committed(bank.run("n1", [put("x", 1)], "paid"));
   for (const name of ["n1", "n2"]) cluster.cut("n3", name);

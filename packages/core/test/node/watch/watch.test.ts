@@ -45,7 +45,7 @@ test("I425: a value that expires while a transaction holds its key is reported w
   cluster.timeline.run(2_400);
   const operations = [{ op: "get", bucket: "b", key: "k" }] as const;
   const reserve = { kind: "transact", operations, idempotencyKey: "gone", reservation: "make" } as const;
-  const options = { door: "client", timeoutMs: 1_000 } as const;
+  const options = { via: "client", timeoutMs: 1_000 } as const;
   const held = cluster.wait<Outcome<Transacted>>((done) => cluster.node("n1").transact(reserve, options, done));
   expect(valueOf(held).results[0]?.value).toBeDefined();
   cluster.timeline.run(12_000);
@@ -119,7 +119,7 @@ test("a transaction shows as the changes of the keys that it has written, and a 
     const check = { op: "check", bucket: "b", key: checked, ifAbsent: true } as const;
     const operations = [{ ...write, key: "x" }, { ...write, key: "y" }, check];
     cluster.wait<Outcome<Transacted>>((done) =>
-      cluster.node("n1").transact({ kind: "transact", operations }, { door: "client", timeoutMs: 2_000 }, done),
+      cluster.node("n1").transact({ kind: "transact", operations }, { via: "client", timeoutMs: 2_000 }, done),
     );
   };
   transact("taken");

@@ -2,30 +2,32 @@
 import { KvorumError, reasonOf, untilAnswered, warn } from "@kvorum/client/internal";
 import type { LinkChange, LinkView, StandingOrder } from "@kvorum/core";
 import { linkError } from "./link-options.js";
-import type { LinkDoor } from "./link-access.js";
+import type { LinkAccess } from "./link-access.js";
 
 /** `isAlone`: the node is its cluster's only member. @throws ConfigError, or KvorumError if the cluster can't make a new link now. */
 export async function declareLinks(
-  door: LinkDoor,
+  access: LinkAccess,
   orders: ReadonlyMap<string, StandingOrder>,
   isAlone: boolean,
 ): Promise<void> {
   // All are checked before the first is changed.
   const due = [];
   for (const [name, order] of orders) {
-    const change = await door.ask<LinkChange>((admin, reply) => admin.preview(name, order, reply)).catch(refuse(name));
+    const change = await access
+      .ask<LinkChange>((admin, reply) => admin.preview(name, order, reply))
+      .catch(refuse(name));
     if (change === "none") continue;
-    door.require("administer", order.buckets);
+    access.require("administer", order.buckets);
     due.push({ name, order, change });
   }
   for (const { name, order, change } of due) {
     const add = (): Promise<LinkView> =>
-      door.ask((admin, reply) => admin.add(name, { ...order, merge: change === "merging" && "first" }, reply));
+      access.ask((admin, reply) => admin.add(name, { ...order, merge: change === "merging" && "first" }, reply));
     // Members that start one after another have no majority at first. Only a new link must precede the program's writes.
     if (isAlone || change !== "renewal") await add().catch(refuse(name));
     else
-      untilAnswered(add, door).catch((error: unknown) => {
-        if (!door.closed.aborted) warn("KVORUM_LINK", `the link ${name} was not renewed: ${reasonOf(error)}`);
+      untilAnswered(add, access).catch((error: unknown) => {
+        if (!access.closed.aborted) warn("KVORUM_LINK", `the link ${name} was not renewed: ${reasonOf(error)}`);
       });
   }
 }

@@ -6,7 +6,7 @@ import { keptAlive, Kvorum, msOf, NodeTransport, stackOver, type EmbeddedApi } f
 import type { ClientDefaults } from "@kvorum/client";
 import { limits, type Primitives } from "@kvorum/core";
 import { Ending } from "./ending.js";
-import { LinkDoor, type LinkedNode } from "./link-access.js";
+import { LinkAccess, type LinkedNode } from "./link-access.js";
 import { EmbeddedLinks } from "./links.js";
 
 /** What this module needs from the node. */
@@ -33,7 +33,7 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   readonly dynamodb: string | undefined;
   /** The links of this node's cluster to other sites. */
   readonly links: EmbeddedLinks;
-  readonly #linkDoor: LinkDoor;
+  readonly #linkAccess: LinkAccess;
   readonly #failed: Promise<Error | undefined>;
   readonly #departed: Promise<"departed" | undefined>;
 
@@ -50,8 +50,8 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
     ]);
     const transport = new NodeTransport({ api, primitives, valueBytesMax, timeoutMs, ended, close });
     super(stackOver(transport, timeoutMs), defaults);
-    this.#linkDoor = new LinkDoor(node, transport.closed, ended);
-    this.links = new EmbeddedLinks(this.#linkDoor);
+    this.#linkAccess = new LinkAccess(node, transport.closed, ended);
+    this.links = new EmbeddedLinks(this.#linkAccess);
     this.#failed = Promise.race([node.failed, node.departed.then(() => undefined), closed]);
     this.#departed = Promise.race([node.departed, node.failed.then(() => undefined), closed]);
     this.address = node.peerAddress === "" ? undefined : node.peerAddress;
@@ -60,8 +60,8 @@ export class EmbeddedKvorum<Resolving extends boolean = false> extends Kvorum<Re
   }
 
   /** @internal */
-  static linkDoorOf(kv: EmbeddedKvorum<boolean>): LinkDoor {
-    return kv.#linkDoor;
+  static linkAccessOf(kv: EmbeddedKvorum<boolean>): LinkAccess {
+    return kv.#linkAccess;
   }
 
   /**

@@ -21,7 +21,7 @@ export interface LinkedNode extends Pick<NodeApi, "links" | "linkAdmin"> {
 
 type LinkRight = "observe" | "administer";
 
-export class LinkDoor {
+export class LinkAccess {
   readonly #ended = new AbortController();
   readonly #warned = new Set<string>();
 

@@ -2,7 +2,7 @@
 import type { Duration } from "@kvorum/client";
 import { checkOptions, KvorumError, msOf, TimeoutError, ValidationError, warnOfUnknown } from "@kvorum/client/internal";
 import { quote, type LinkStatus, type LinkView } from "@kvorum/core";
-import type { LinkDoor } from "./link-access.js";
+import type { LinkAccess } from "./link-access.js";
 
 export interface LinkWaitOptions {
   /** Milliseconds, a text such as `"30s"`, or `Infinity` (default: ten minutes). */
@@ -22,16 +22,16 @@ const DIVERGED_MS = 5_000;
 
 /** With a token, `list` and `wait` need the right `observe`, and the others `administer`. An unknown name gives `not-found`. */
 export class EmbeddedLinks {
-  readonly #door: LinkDoor;
+  readonly #access: LinkAccess;
 
   /** @internal */
-  constructor(door: LinkDoor) {
-    this.#door = door;
+  constructor(access: LinkAccess) {
+    this.#access = access;
   }
 
   /** All links of this node's cluster by name, also those that `open` was not given. It needs no network. */
   async list(): Promise<LinkStatus[]> {
-    return this.#door.views("observe").map((view) => this.#door.statusOf(view));
+    return this.#access.views("observe").map((view) => this.#access.statusOf(view));
   }
 
   /**
@@ -45,18 +45,18 @@ export class EmbeddedLinks {
     const timeout = msOf(given);
     checkOptions({ signal });
     if (typeof timeout !== "number" || !(timeout > 0)) throw badCall("wait", "a timeout in milliseconds, above 0");
-    const [door, startMs] = [this.#door, performance.now()];
+    const [access, startMs] = [this.#access, performance.now()];
     for (;;) {
       signal?.throwIfAborted();
-      const view = door.views("observe").find((each) => each.name === name);
+      const view = access.views("observe").find((each) => each.name === name);
       if (view === undefined) throw new KvorumError("not-found", `there is no link named ${quote(name)}`);
       // The start is worked out anew each time, because a machine often sets its clock when the network returns.
-      const [status, waitedMs] = [door.statusOf(view), performance.now() - startMs];
-      if (view.syncedAtMs > door.node.links.nowMs() - waitedMs + 1) return status;
+      const [status, waitedMs] = [access.statusOf(view), performance.now() - startMs];
+      if (view.syncedAtMs > access.node.links.nowMs() - waitedMs + 1) return status;
       if (view.state === "diverged" && waitedMs >= Math.min(timeout, DIVERGED_MS))
         throw new KvorumError("link-refused", stateText(status));
       if (waitedMs >= timeout) throw new TimeoutError(`after ${timeout} ms, ${stateText(status)}`, timeout);
-      await door.pause(Math.min(LOOK_MS, timeout - waitedMs), signal);
+      await access.pause(Math.min(LOOK_MS, timeout - waitedMs), signal);
     }
   }
 
@@ -69,20 +69,20 @@ export class EmbeddedLinks {
     const { merge = false } = options;
     if (typeof merge !== "boolean") throw badCall("resync", "merge as true or false");
     this.#requireRights(name);
-    return this.#door.statusOf(await this.#door.ask<LinkView>((admin, reply) => admin.resync(name, merge, reply)));
+    return this.#access.statusOf(await this.#access.ask<LinkView>((admin, reply) => admin.resync(name, merge, reply)));
   }
 
   /** Ends the link on this side; the keys stay. Take it out of the options of `open` too, and remove it at the other site. */
   async remove(name: string): Promise<void> {
     checkCall("remove", name, {}, []);
     this.#requireRights(name);
-    await this.#door.ask<true>((admin, reply) => admin.remove(name, reply));
+    await this.#access.ask<true>((admin, reply) => admin.remove(name, reply));
   }
 
   #requireRights(name: string): void {
-    const named = this.#door.views("administer").filter((view) => view.name === name);
+    const named = this.#access.views("administer").filter((view) => view.name === name);
     if (named.length === 0) throw new KvorumError("not-found", `there is no link named ${quote(name)}`);
-    for (const { buckets } of named) this.#door.require("administer", buckets);
+    for (const { buckets } of named) this.#access.require("administer", buckets);
   }
 }
 

@@ -9,15 +9,15 @@ import { begin } from "../../network/http/exchange.js";
 import type { CorsRules } from "../../network/http/origins.js";
 import { mustWait, whenCaughtUp, whenHeard } from "./caught-up.js";
 import { credentialOf } from "./credentials.js";
-import { Exchange, type DoorContext } from "./exchange.js";
+import { Exchange, type RestContext } from "./exchange.js";
 import { refuseChangedPath } from "./mangled-paths.js";
 import { bucketOf, keyOf } from "./parameters.js";
-import { ProblemError, Denial } from "./problem.js";
+import { ProblemError, UnconfirmedRefusal } from "./problem.js";
 import type { Reach, Route } from "./routes.js";
 import { parseTarget } from "./target.js";
 
 /** What is known of a request before it is carried out. */
-export type Entry = Pick<Route, "operation" | "needs" | "path" | "reach">;
+export type RouteFacts = Pick<Route, "operation" | "needs" | "path" | "reach">;
 
 /** Rights whose use is written to the log. */
 const AUDITED: readonly unknown[] = ["configure", "operate", "administer", "backup"];
@@ -32,30 +32,30 @@ const CORS: CorsRules = {
 
 /** Runs `step` like {@link begin}, if the request is allowed. */
 export function enter(
-  door: DoorContext,
-  entry: Entry,
+  api: RestContext,
+  entry: RouteFacts,
   request: IncomingMessage,
   response: ServerResponse,
   step: (exchange: Exchange) => void,
 ): void {
   const { operation } = entry;
   const isGrouped = operation === "get" || operation === "put" || operation === "patch" || operation === "delete";
-  begin(Exchange, door, { request, response, operation, isGrouped }, (exchange) => {
+  begin(Exchange, api, { request, response, operation, isGrouped }, (exchange) => {
     if (!exchange.admitsPage(entry.path, CORS)) return;
     const goOn = (): void => admit(exchange, entry, isGrouped, step);
     const next =
-      request.method === "GET" || request.method === "HEAD" ? goOn : () => exchange.unlessLate(door.node, goOn);
+      request.method === "GET" || request.method === "HEAD" ? goOn : () => exchange.unlessLate(api.node, goOn);
     if (mustWait(exchange, entry.needs)) whenCaughtUp(exchange, next);
     else next();
   });
 }
 
-function admit(exchange: Exchange, entry: Entry, isOfKey: boolean, step: (exchange: Exchange) => void): void {
+function admit(exchange: Exchange, entry: RouteFacts, isOfKey: boolean, step: (exchange: Exchange) => void): void {
   try {
     check(exchange, entry, isOfKey, false);
     step(exchange);
   } catch (error) {
-    if (!(error instanceof Denial)) throw error;
+    if (!(error instanceof UnconfirmedRefusal)) throw error;
     whenHeard(exchange, (heard) => {
       if (!heard.ok) return exchange.fail(heard.failure);
       check(exchange, entry, isOfKey, true);
@@ -64,7 +64,7 @@ function admit(exchange: Exchange, entry: Entry, isOfKey: boolean, step: (exchan
   }
 }
 
-function check(exchange: Exchange, entry: Entry, isOfKey: boolean, isConfirmed: boolean): void {
+function check(exchange: Exchange, entry: RouteFacts, isOfKey: boolean, isConfirmed: boolean): void {
   const { request, operation } = exchange;
   authorize(exchange, entry, isConfirmed);
   refuseChangedPath(request);
@@ -88,11 +88,11 @@ function refuseConditions({ method, headers }: IncomingMessage): void {
 }
 
 /** A client without a valid token learns nothing: all paths, buckets and keys have the same answer. */
-function authorize(exchange: Exchange, entry: Entry, isConfirmed: boolean): void {
-  const { door, request } = exchange;
+function authorize(exchange: Exchange, entry: RouteFacts, isConfirmed: boolean): void {
+  const { api, request } = exchange;
   const { needs, path } = entry;
   if (needs === "nothing") return;
-  const caller = door.access.identify(credentialOf(request));
+  const caller = api.access.identify(credentialOf(request));
   const reach = caller === everyone || caller === undefined ? undefined : reachOf(caller, entry, request);
   const refusal = refusalOf(caller, needs, reach?.bucket, reach?.keys);
   const isAudited = typeof needs === "string" ? AUDITED.includes(needs) : needs.some((each) => AUDITED.includes(each));
@@ -101,20 +101,20 @@ function authorize(exchange: Exchange, entry: Entry, isConfirmed: boolean): void
   if (caller === undefined || refusal !== undefined) {
     const code = refusal ?? "unauthorized";
     // It was written to the log before the majority was asked.
-    if (!isConfirmed || caller !== undefined) door.access.denied({ ...about, path, why: code });
-    const Refused = door.access.isUnheardOf(credentialOf(request)) ? Denial : ProblemError;
+    if (!isConfirmed || caller !== undefined) api.access.denied({ ...about, path, why: code });
+    const Refused = api.access.isUnheardOf(credentialOf(request)) ? UnconfirmedRefusal : ProblemError;
     const distrust = code === "unauthorized" ? distrustOf(request.socket) : undefined;
     const cause = distrust === undefined ? "" : `${DISTRUSTED} of this client: ${distrust}; `;
     throw new Refused(
       code,
-      cause + (door.access.grantProblem(credentialOf(request)) ?? refusalText(code, needs, caller)),
+      cause + (api.access.grantProblem(credentialOf(request)) ?? refusalText(code, needs, caller)),
     );
   }
   exchange.caller = caller;
-  if (isAudited) door.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });
+  if (isAudited) api.log("info", "audit", { ...about, target: request.url?.slice(0, TARGET_SHOWN) });
 }
 
-function reachOf(caller: Caller, { path, reach }: Entry, { url }: IncomingMessage): Reach {
+function reachOf(caller: Caller, { path, reach }: RouteFacts, { url }: IncomingMessage): Reach {
   const target = parseTarget(url as string);
   const bucket = path.includes("/:bucket") ? bucketOf(target) : undefined;
   if (caller.isGrant !== true) return { bucket };

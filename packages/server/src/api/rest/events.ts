@@ -57,7 +57,7 @@ export class Events {
       );
     }
     exchange.received(WAITING_BYTES_MAX);
-    const { access } = exchange.door;
+    const { access } = exchange.api;
     // The page stays open for days, and its token may expire or be revoked meanwhile.
     const isAllowed = (): boolean =>
       refusalOf(access.identify(credentialOf(exchange.request)), "observe") === undefined;

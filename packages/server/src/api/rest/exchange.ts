@@ -22,7 +22,7 @@ import { NodeFailure } from "../../base/node-failure.js";
 import { withPauses } from "../../base/pacing.js";
 import type { OwnResources } from "../../observability/memory-report.js";
 import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
-import type { Catalogue } from "../../dynamodb/catalog/catalog.js";
+import type { Catalog } from "../../dynamodb/catalog/catalog.js";
 import type { Stated } from "../../dynamodb/catalog/unprovided.js";
 import type { Snapshots } from "./backups/snapshots.js";
 import { problemAnswer, ProblemError, type Problem } from "./problem.js";
@@ -32,7 +32,7 @@ import { withWeakTagNamed } from "./keys/conditions.js";
 
 /** The tables of DynamoDB's API. All calls throw its errors. */
 export interface Tables {
-  readonly catalogue: Pick<Catalogue, "ofBucket" | "find" | "all">;
+  readonly catalog: Pick<Catalog, "ofBucket" | "find" | "all">;
   readonly stated: Stated;
   /** Checks that the table exists, and that the request's caller has the operation's rights on it. */
   open(exchange: Exchange, name: string, operation: "Scan" | "PutItem"): TableItems;
@@ -56,7 +56,7 @@ export interface TableItems {
 }
 
 /** What all handlers use. */
-export interface DoorContext extends HttpContext {
+export interface RestContext extends HttpContext {
   readonly node: NodeApi;
   readonly metrics: NodeMetrics;
   readonly primitives: Primitives;
@@ -79,7 +79,7 @@ const WITH_IDEMPOTENCY_KEY: readonly Exchange["operation"][] = ["put", "patch", 
 const PAUSING_ANSWERS_MAX = 2;
 let pausingAnswers = 0;
 
-export class Exchange extends HttpExchange<DoorContext> {
+export class Exchange extends HttpExchange<RestContext> {
   /** Who sent the request. Handlers ask it which buckets an answer may show. */
   caller: Caller = everyone;
   /** `bucket/key`, if the request is about one: its errors begin with it. */
@@ -93,7 +93,7 @@ export class Exchange extends HttpExchange<DoorContext> {
   }
 
   override afterBody(step: () => void): void {
-    this.unlessLate(this.door.node, step);
+    this.unlessLate(this.api.node, step);
   }
 
   /** Calls the node. If that fails, the failure is the answer; otherwise `answer` receives the result. */
@@ -119,7 +119,7 @@ export class Exchange extends HttpExchange<DoorContext> {
     const why = refusalOf(this.caller, needs, bucket, keys);
     if (why === undefined) return;
     const { method, socket } = this.request;
-    this.door.access.denied({ door: "http", by: this.caller.name, from: socket.remoteAddress, method, path, why });
+    this.api.access.denied({ door: "http", by: this.caller.name, from: socket.remoteAddress, method, path, why });
     throw new ProblemError(why, refusalText(why, needs, this.caller));
   }
 
@@ -133,7 +133,7 @@ export class Exchange extends HttpExchange<DoorContext> {
     pieces: Pieces,
     headers: OutgoingHttpHeaders = { "Content-Type": "application/json", "Cache-Control": "no-store" },
   ): void {
-    const bytesMax = Math.max(this.door.limits.httpBytesMax, this.door.limits.httpOverdraftBytesMax);
+    const bytesMax = Math.max(this.api.limits.httpBytesMax, this.api.limits.httpOverdraftBytesMax);
     const end = (body: Uint8Array | undefined): void => {
       if (body !== undefined) return this.send(status, headers, body);
       const detail = `the response is above ${bytesMax} bytes as JSON; read a key with siblings=newest, or with the client`;
@@ -155,7 +155,7 @@ export class Exchange extends HttpExchange<DoorContext> {
     const { subject } = this;
     const isNamed = subject === undefined || problem.detail.startsWith(subject);
     const named = isNamed ? problem : { ...problem, detail: `${subject}: ${problem.detail}` };
-    this.door.webClients?.noteRefusal(this.request, problem.detail);
+    this.api.webClients?.noteRefusal(this.request, problem.detail);
     const takesKey = WITH_IDEMPOTENCY_KEY.includes(this.operation);
     const { status, headers: own, body } = problemAnswer(named, this.request.method, takesKey);
     this.send(status, { ...own, "X-Request-Id": this.id, ...headers }, body, problem.code);

@@ -8,8 +8,8 @@ import {
   parseQuorumArg,
 } from "@kvorum/core";
 import type { KeyNames, QuorumArg } from "@kvorum/core";
-import type { DoorContext, Exchange } from "./exchange.js";
-import { ProblemError, Denial } from "./problem.js";
+import type { RestContext, Exchange } from "./exchange.js";
+import { ProblemError, UnconfirmedRefusal } from "./problem.js";
 import { decodeSegment, parameterOf, parseQuery } from "./target.js";
 import type { Query, Target } from "./target.js";
 
@@ -60,18 +60,18 @@ export function checkedBucket(bucket: string): string {
 }
 
 /** Of a path `/v1/…/:bucket/:key…` with its parameter `sort`. */
-export function keyNamesOf(door: DoorContext, target: Target): KeyNames {
-  return checkedNames(door, { bucket: bucketOf(target), key: keyOf(target), sort: parameterOf(target.query, "sort") });
+export function keyNamesOf(api: RestContext, target: Target): KeyNames {
+  return checkedNames(api, { bucket: bucketOf(target), key: keyOf(target), sort: parameterOf(target.query, "sort") });
 }
 
 /** The result has a sort key exactly if the bucket is ordered. */
 export function checkedNames(
-  { node }: DoorContext,
+  { node }: RestContext,
   names: { readonly bucket: string; readonly key: string; readonly sort?: string | undefined },
 ): KeyNames {
   const { bucket, key, sort } = names;
   const isOrdered = node.bucketConfig(checkedBucket(bucket)).ordered === true;
-  if (sort !== undefined && !isOrdered) throw new Denial("bad-parameter", notOrderedText(bucket));
+  if (sort !== undefined && !isOrdered) throw new UnconfirmedRefusal("bad-parameter", notOrderedText(bucket));
   const problem = keyNamesProblem(names, isOrdered);
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   return isOrdered ? { bucket, key, sort: sort ?? "" } : { bucket, key };
@@ -101,7 +101,7 @@ export function quorumParametersOf(
 ): QuorumParameters {
   const known = isRead ? READ_PARAMETERS : exchange.operation === "put" ? PUT_PARAMETERS : WRITE_PARAMETERS;
   const query = parseQuery(target.query, known);
-  checkSloppy(exchange.door, query, bucket);
+  checkSloppy(exchange.api, query, bucket);
   const quorum = quorumsOf(exchange, query, bucket);
   if (quorum.explain) exchange.needs("token", bucket, "/v1/kv/:bucket/:key");
   if (isRead || quorum.siblings === "document") return quorum;
@@ -114,17 +114,17 @@ export function quorumParametersOf(
 }
 
 /** The node cannot check this: it does not learn whether the request has asked for fallbacks, or has them by default. */
-export function checkSloppy(door: DoorContext, query: Query, bucket: string): void {
-  if (query.get("sloppy") === "true" && door.node.bucketConfig(bucket).consistency === "consistent")
+export function checkSloppy(api: RestContext, query: Query, bucket: string): void {
+  if (query.get("sloppy") === "true" && api.node.bucketConfig(bucket).consistency === "consistent")
     throw new ProblemError("bad-parameter", "a consistent bucket has no fallbacks: leave out sloppy=true");
 }
 
 /** `bucket` is empty if the request is about several. */
 export function quorumsOf(exchange: Exchange, query: Query, bucket: string): QuorumParameters {
-  const { door } = exchange;
+  const { api } = exchange;
   return {
-    r: quorumParameter(door, bucket, query, "r"),
-    w: quorumParameter(door, bucket, query, "w"),
+    r: quorumParameter(api, bucket, query, "r"),
+    w: quorumParameter(api, bucket, query, "w"),
     sloppy: flag(query, "sloppy", true),
     local: flag(query, "local", false),
     explain: flag(query, "explain", false),
@@ -135,8 +135,8 @@ export function quorumsOf(exchange: Exchange, query: Query, bucket: string): Quo
 }
 
 /** What is left of the request's timeout. */
-export function timeoutOf({ door, waitedMs }: Exchange, query: Query): number {
-  const bounds = { least: 1, most: door.limits.requestTimeoutMaxMs, unless: defaultTimeoutMs(door) };
+export function timeoutOf({ api, waitedMs }: Exchange, query: Query): number {
+  const bounds = { least: 1, most: api.limits.requestTimeoutMaxMs, unless: defaultTimeoutMs(api) };
   return Math.max(1, durationOf(query, "timeout", bounds) - waitedMs);
 }
 
@@ -172,11 +172,11 @@ export function checkedQuorum(name: string, quorum: QuorumArg, n: number): Quoru
   throw new ProblemError("bad-parameter", `${name}=${quorum} can never be met: a key has n=${n} replicas`);
 }
 
-function defaultTimeoutMs({ limits }: DoorContext): number {
+function defaultTimeoutMs({ limits }: RestContext): number {
   return Math.min(limits.requestTimeoutMs, limits.requestTimeoutMaxMs);
 }
 
-function quorumParameter(door: DoorContext, bucket: string, query: Query, name: "r" | "w"): QuorumArg | undefined {
+function quorumParameter(api: RestContext, bucket: string, query: Query, name: "r" | "w"): QuorumArg | undefined {
   const text = query.get(name);
   if (text === undefined) return undefined;
   const quorum = parseQuorumArg(text);
@@ -186,11 +186,11 @@ function quorumParameter(door: DoorContext, bucket: string, query: Query, name: 
       `${name} is a number from 1 to n, one, quorum or all, not ${JSON.stringify(text)}`,
     );
   }
-  return typeof quorum === "number" ? checkedQuorum(name, quorum, door.node.bucketConfig(bucket).n) : quorum;
+  return typeof quorum === "number" ? checkedQuorum(name, quorum, api.node.bucketConfig(bucket).n) : quorum;
 }
 
 /** An empty cursor asks for the first page, so that a client can always send one. */
-export function pageOf({ limits }: DoorContext, query: Query): { readonly limit: number; readonly cursor?: string } {
+export function pageOf({ limits }: RestContext, query: Query): { readonly limit: number; readonly cursor?: string } {
   const limit = wholeNumber(query, "limit", { least: 1, most: limits.listLimitMax, unless: limits.listLimitDefault });
   const cursor = query.get("cursor") ?? "";
   return cursor === "" ? { limit } : { limit, cursor };

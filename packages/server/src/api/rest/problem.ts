@@ -93,7 +93,7 @@ export class ProblemError extends Error {
 }
 
 /** Rests only on what this member has not heard of. The request begins again when a majority was heard, so it must have done nothing yet (I520). */
-export class Denial extends ProblemError {}
+export class UnconfirmedRefusal extends ProblemError {}
 
 export const PROBLEM_TYPE = "application/problem+json";
 

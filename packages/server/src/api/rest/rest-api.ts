@@ -3,11 +3,11 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { CERTIFICATE_TOPIC, openAccess } from "@kvorum/core";
 import type { AccessControl, CertificateReport, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
 import type { HttpContext } from "../../network/http/context.js";
-import type { HttpDoor } from "../../network/http/server.js";
+import type { HttpApi } from "../../network/http/server.js";
 import { refuseWrongPort } from "../../network/http/wrong-port.js";
 import { forgetBucket } from "../../conflicts/deleted-bucket.js";
 import { NodeKeys } from "../../conflicts/node-keys.js";
-import { addDoorMetrics } from "../../observability/metrics/api-metrics.js";
+import { addApiMetrics } from "../../observability/metrics/api-metrics.js";
 import { STATED_TOPIC } from "../../dynamodb/catalog/unprovided.js";
 import { backupRoutes } from "./backups/routes.js";
 import { batchRoutes } from "./batches/routes.js";
@@ -16,9 +16,9 @@ import { clientUpgradeRoutes } from "./client-upgrade/routes.js";
 import { clusterRoutes } from "./cluster/routes.js";
 import { conflictRoutes } from "./conflicts/routes.js";
 import { consoleRoutes } from "./console/routes.js";
-import { enter, type Entry } from "./enter.js";
+import { enter, type RouteFacts } from "./enter.js";
 import { Events } from "./events.js";
-import type { DoorContext, Exchange } from "./exchange.js";
+import type { RestContext, Exchange } from "./exchange.js";
 import { indexRoutes } from "./indexes/routes.js";
 import { historyRoutes } from "./keys/history-routes.js";
 import { kvRoutes } from "./keys/routes.js";
@@ -42,14 +42,14 @@ import { transactionRoutes } from "./transactions/routes.js";
 import { trafficRoutes } from "./traffic/routes.js";
 import { watchRoutes } from "./watch/routes.js";
 
-export interface RestDoorOptions {
+export interface RestApiOptions {
   readonly node: NodeApi;
   readonly primitives: Primitives;
-  readonly metrics: DoorContext["metrics"];
+  readonly metrics: RestContext["metrics"];
   readonly snapshots?: Snapshots | undefined;
-  readonly tables?: DoorContext["tables"];
-  readonly linkTransport?: DoorContext["linkTransport"];
-  readonly webClients?: DoorContext["webClients"];
+  readonly tables?: RestContext["tables"];
+  readonly linkTransport?: RestContext["linkTransport"];
+  readonly webClients?: RestContext["webClients"];
   readonly slowRequests?: SlowRequests;
   /** Who may send requests; everybody if undefined. */
   readonly access?: AccessControl & TokenAdmin;
@@ -57,10 +57,10 @@ export interface RestDoorOptions {
   readonly certificate?: (() => CertificateReport) | undefined;
   /** What this node takes of its machine. */
   readonly usage?: () => Usage;
-  readonly resources?: DoorContext["resources"];
+  readonly resources?: RestContext["resources"];
 }
 
-export interface RestDoor extends HttpDoor {
+export interface RestApi extends HttpApi {
   /** Ends the streams of events. Call it before the server closes, which would wait for them. */
   close(): void;
 }
@@ -93,13 +93,13 @@ const router = new Router(routes);
 /** How long the deletion of a bucket waits until its notes and decisions are removed. */
 const FORGET_MS = 1_000;
 
-export function createRestDoor(http: HttpContext, options: RestDoorOptions): RestDoor {
+export function createRestApi(http: HttpContext, options: RestApiOptions): RestApi {
   const { clock, limits, log } = http;
   const { node, primitives, metrics, snapshots, access = openAccess } = options;
-  addDoorMetrics(metrics.registry, "http", http.connections, limits.httpBytesMax);
+  addApiMetrics(metrics.registry, "http", http.connections, limits.httpBytesMax);
   const events = new Events(liveDocuments({ node, primitives, clock, log }), clock, limits.httpEventStreamsMax);
   const traffic = new Traffic(metrics, options.slowRequests, clock, isServerProblem);
-  node.doorReports.source = (topic) => {
+  node.apiReports.source = (topic) => {
     const { certificate, usage, tables } = options;
     if (topic === STATED_TOPIC) return tables && JSON.stringify(tables.stated);
     if (topic === CERTIFICATE_TOPIC) return certificate && JSON.stringify(certificate());
@@ -115,7 +115,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
       .catch((error: unknown) => log("warn", "the resolution history still names a deleted bucket", about(error)))
       .finally(done);
   };
-  const door: DoorContext = {
+  const api: RestContext = {
     ...http,
     metrics,
     node,
@@ -130,7 +130,7 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
     resources: options.resources,
   };
   return {
-    serve: (request, response) => serve(door, request, response),
+    serve: (request, response) => serve(api, request, response),
     answerTo: problemAnswer,
     close() {
       events.close();
@@ -140,13 +140,13 @@ export function createRestDoor(http: HttpContext, options: RestDoorOptions): Res
 }
 
 /** What a request for an unknown path needs: a client without a valid token must not learn which paths exist. */
-const NO_ROUTE: Entry = { operation: "other", needs: "credential", path: "" };
+const NO_ROUTE: RouteFacts = { operation: "other", needs: "credential", path: "" };
 
-function serve(door: DoorContext, request: IncomingMessage, response: ServerResponse): void {
+function serve(api: RestContext, request: IncomingMessage, response: ServerResponse): void {
   const url = request.url as string;
   const target = parseTarget(url);
   const route = router.find(request.method, target.path);
-  enter(door, route ?? NO_ROUTE, request, response, (exchange) => {
+  enter(api, route ?? NO_ROUTE, request, response, (exchange) => {
     if (url.includes("#")) throw new ProblemError("bad-parameter", "a # in the request's target must be sent as %23");
     if (route === undefined) return refuseRoute(exchange, target);
     exchange.refuseIfStopping();

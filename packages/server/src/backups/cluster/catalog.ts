@@ -8,8 +8,8 @@ import { z } from "zod";
 import { BACKUP_FILE_NAME, wholeOf } from "../node/read-backup.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
-export const CATALOGUE_FORMAT = 3;
-export const CATALOGUES_FOLDER = "backups/";
+export const CATALOG_FORMAT = 3;
+export const CATALOGS_FOLDER = "backups/";
 export const FILES_FOLDER = "files/";
 
 const storedName = z.string().regex(/^files\/(?:[A-Za-z0-9_-][A-Za-z0-9._-]*\/){2}[A-Za-z0-9][A-Za-z0-9._-]*$/);
@@ -49,7 +49,7 @@ const partitionGroup = z.strictObject({
   needed: z.int().positive(),
 });
 const backup = z.strictObject({
-  format: z.literal([1, 2, CATALOGUE_FORMAT]),
+  format: z.literal([1, 2, CATALOG_FORMAT]),
   createdBy: z.string(),
   /** When it began, in ms since the epoch. It contains everything that was acknowledged before. */
   at: z.int().positive(),
@@ -75,8 +75,8 @@ export type StoredFile = z.infer<typeof file>;
 export type PartitionGroup = z.infer<typeof partitionGroup>;
 export type Backup = z.infer<typeof backup>;
 
-/** A catalogue is damaged, or of another version. */
-export class CatalogueError extends Error {
+/** A catalog is damaged, or of another version. */
+export class CatalogError extends Error {
   override readonly name = "CatalogueError";
 }
 
@@ -109,43 +109,43 @@ export function bytesOf(contents: Backup): number {
   return filesOf(contents).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** The catalogues of all backups, in the order of their times. `name` is that of the backup. */
-export async function listCatalogues(store: BackupStore): Promise<readonly ListedFile[]> {
-  return (await store.list(CATALOGUES_FOLDER))
+/** The catalogs of all backups, in the order of their times. `name` is that of the backup. */
+export async function listCatalogs(store: BackupStore): Promise<readonly ListedFile[]> {
+  return (await store.list(CATALOGS_FOLDER))
     .filter(({ name }) => name.endsWith(".json"))
-    .map((listed) => ({ ...listed, name: listed.name.slice(CATALOGUES_FOLDER.length, -".json".length) }))
+    .map((listed) => ({ ...listed, name: listed.name.slice(CATALOGS_FOLDER.length, -".json".length) }))
     .filter(({ name }) => timeOf(name) !== undefined)
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** The names of all backups, in the order of their times. */
 export async function listBackups(store: BackupStore): Promise<readonly string[]> {
-  return (await listCatalogues(store)).map(({ name }) => name);
+  return (await listCatalogs(store)).map(({ name }) => name);
 }
 
 export async function readBackupOf(store: BackupStore, name: string): Promise<Backup> {
-  const path = `${CATALOGUES_FOLDER}${name}.json`;
+  const path = `${CATALOGS_FOLDER}${name}.json`;
   const { check, ...document } = z
     .record(z.string(), z.unknown())
     .catch({})
     .parse(parseJson((await wholeOf(await store.get(path))).toString()));
   const { format } = document;
-  if (typeof format === "number" && format > CATALOGUE_FORMAT) {
-    throw new CatalogueError(`${path} has format ${format}, this reads up to ${CATALOGUE_FORMAT}: use a newer Kvorum`);
+  if (typeof format === "number" && format > CATALOG_FORMAT) {
+    throw new CatalogError(`${path} has format ${format}, this reads up to ${CATALOG_FORMAT}: use a newer Kvorum`);
   }
   const read =
-    format === CATALOGUE_FORMAT
+    format === CATALOG_FORMAT
       ? backup.safeParse({ ...document, members: unpacked(document["members"]) })
       : earlierBackup.safeParse(document);
   const isUnchanged = check === (format === 1 ? undefined : checkOf(document));
-  if (!read.success || !isUnchanged || read.data.at !== timeOf(name)) throw new CatalogueError(`${path} is damaged`);
+  if (!read.success || !isUnchanged || read.data.at !== timeOf(name)) throw new CatalogError(`${path} is damaged`);
   return read.data;
 }
 
 export async function writeBackup(store: BackupStore, contents: Backup): Promise<void> {
   // Compressed, because this list is all that the backup of an idle cluster stores.
   const document = { ...contents, members: gzipSync(JSON.stringify(contents.members)).toString("base64") };
-  await putJson(store, `${CATALOGUES_FOLDER}${backupName(contents.at)}.json`, {
+  await putJson(store, `${CATALOGS_FOLDER}${backupName(contents.at)}.json`, {
     ...document,
     check: checkOf(document),
   });
@@ -168,7 +168,7 @@ function checkOf(document: object): string {
 }
 
 export async function removeBackup(store: BackupStore, name: string): Promise<void> {
-  await store.remove(`${CATALOGUES_FOLDER}${name}.json`);
+  await store.remove(`${CATALOGS_FOLDER}${name}.json`);
 }
 
 async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

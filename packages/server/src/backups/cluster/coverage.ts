@@ -14,7 +14,7 @@ export type State = (typeof states)[number];
 
 export interface Coverage {
   readonly state: State;
-  /** How many partitions have too few owners, and how many of those have none. Unknown for catalogues of format 1. */
+  /** How many partitions have too few owners, and how many of those have none. Unknown for catalogs of format 1. */
   readonly partitions?: { readonly all: number; readonly short: number; readonly absent: number };
 }
 

@@ -6,7 +6,7 @@ import { keepOwner, makePrivateFolder, otherOwnerOf, type Owner } from "../../st
 import { PRIVATE_FILE } from "../../storage/data-folder/private.js";
 import { syncFolder } from "../../storage/data-folder/sync-folder.js";
 import { unwritable } from "../../storage/data-folder/unwritable.js";
-import { CATALOGUES_FOLDER } from "./catalog.js";
+import { CATALOGS_FOLDER } from "./catalog.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
 /** The end of the name of a file that is being written. A process that was killed may leave one behind. */
@@ -28,7 +28,7 @@ export class FolderStore implements BackupStore {
     const folder = dirname(path);
     const unfinished = `${path}${UNFINISHED}`;
     // The place itself may belong to root, as the top of a volume does.
-    const owner = otherOwnerOf(join(this.place, CATALOGUES_FOLDER));
+    const owner = otherOwnerOf(join(this.place, CATALOGS_FOLDER));
     const file = await created(unfinished, owner);
     try {
       keepOwner(unfinished, owner);

@@ -3,7 +3,7 @@ import type { Held } from "../../api/rest/backups/snapshots.js";
 import { BrokenBackupError, type StreamedFile } from "../node/read-backup.js";
 import type { Piece, StoredFile } from "./catalog.js";
 import { piecesToKeep } from "./pieces.js";
-import type { Catalogued, Place } from "./place.js";
+import type { Cataloged, Place } from "./place.js";
 
 /** How many files a member is told that we have. A request with more would be too large for it. */
 const HAVE_MAX = 50_000;
@@ -13,7 +13,7 @@ export class HeldFiles {
   static readonly none = new HeldFiles("", []);
   readonly #files: ReadonlyMap<string, StoredFile>;
 
-  /** `from`: the backup whose catalogue names the pieces. */
+  /** `from`: the backup whose catalog names the pieces. */
   private constructor(
     readonly from: string,
     files: readonly StoredFile[],
@@ -22,7 +22,7 @@ export class HeldFiles {
   }
 
   /** Looks in the newest of `backups` that has the member, and adds to `faults` why a piece can't be used. */
-  static async of(place: Place, backups: readonly Catalogued[], member: string, faults: string[]): Promise<HeldFiles> {
+  static async of(place: Place, backups: readonly Cataloged[], member: string, faults: string[]): Promise<HeldFiles> {
     const newest = backups.findLast(({ backup }) => backup.members.some(({ name }) => name === member));
     if (newest === undefined) return HeldFiles.none;
     const files = newest.backup.members.find(({ name }) => name === member)?.files ?? [];

@@ -1,6 +1,6 @@
 /**
  * Bounds the number of pieces in a backup (I961). Each backup adds a piece to a file that has grown, and each piece costs
- * a request at a restore, and an entry in each catalogue and listing. So from time to time a backup does not count on
+ * a request at a restore, and an entry in each catalog and listing. So from time to time a backup does not count on
  * some pieces: the member sends their bytes again, and they are stored as one piece.
  */
 

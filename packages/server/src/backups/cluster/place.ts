@@ -1,5 +1,5 @@
 /**
- * What a place really holds. A catalogue only says what was stored once: since then a lifecycle rule, a disk or a person
+ * What a place really holds. A catalog only says what was stored once: since then a lifecycle rule, a disk or a person
  * may have removed, archived or changed its files. Listing, pruning, restoring and the next backup all ask this class.
  */
 import { encryptedBytes } from "./age/age-file.js";
@@ -7,7 +7,7 @@ import {
   FILES_FOLDER,
   filesOf,
   listBackups,
-  listCatalogues,
+  listCatalogs,
   readBackupOf,
   type Backup,
   type Piece,
@@ -18,10 +18,10 @@ import { Meter } from "./meter.js";
 import { UNARCHIVE } from "./place-errors.js";
 import type { BackupStore, ListedFile } from "./store.js";
 
-export interface Catalogued {
+export interface Cataloged {
   readonly name: string;
   readonly backup: Backup;
-  /** Of its catalogue. */
+  /** Of its catalog. */
   readonly stamp?: string | undefined;
 }
 
@@ -31,7 +31,7 @@ export interface Trouble {
 }
 
 /** A backup as it is now. */
-export interface Judged extends Catalogued, Coverage {
+export interface Judged extends Cataloged, Coverage {
   /** The members whose files are all there. */
   readonly members: readonly string[];
   /** The members that were not backed up, and those whose files are no longer all there. */
@@ -40,10 +40,10 @@ export interface Judged extends Catalogued, Coverage {
   readonly isDamaged: boolean;
 }
 
-export interface Catalogues {
+export interface Catalogs {
   /** Oldest first. */
-  readonly backups: readonly Catalogued[];
-  /** The backups whose catalogues are damaged, of a later format, or can't be fetched. */
+  readonly backups: readonly Cataloged[];
+  /** The backups whose catalogs are damaged, of a later format, or can't be fetched. */
   readonly unreadable: readonly Trouble[];
 }
 
@@ -51,16 +51,16 @@ export function orderOf({ order, at }: Backup): number {
   return order ?? at;
 }
 
-/** So many catalogues are fetched at once. */
+/** So many catalogs are fetched at once. */
 const READS_MAX = 8;
 
-/** Fetches the catalogues that are not among `known`, or have changed since. The others are returned as they are. */
-export async function readCatalogues(store: BackupStore, known: readonly Catalogued[] = []): Promise<Catalogues> {
-  const backups: Catalogued[] = [];
+/** Fetches the catalogs that are not among `known`, or have changed since. The others are returned as they are. */
+export async function readCatalogs(store: BackupStore, known: readonly Cataloged[] = []): Promise<Catalogs> {
+  const backups: Cataloged[] = [];
   const unreadable: Trouble[] = [];
   const byName = new Map(known.map((each) => [each.name, each]));
   let last = known.at(-1)?.backup;
-  const listed = (await listCatalogues(store)).values();
+  const listed = (await listCatalogs(store)).values();
   const reader = async (): Promise<void> => {
     for (const { name, stamp, isArchived } of listed) {
       const earlier = byName.get(name);
@@ -84,7 +84,7 @@ export async function readCatalogues(store: BackupStore, known: readonly Catalog
   };
 }
 
-/** Lets `backup` use the equal entries of `other`, so that a hundred catalogues take little more memory than one. */
+/** Lets `backup` use the equal entries of `other`, so that a hundred catalogs take little more memory than one. */
 function sharing(backup: Backup, other: Backup | undefined): Backup {
   const entries = new Map((other === undefined ? [] : filesOf(other)).map((file) => [JSON.stringify(file), file]));
   const shared = (file: StoredFile): StoredFile => entries.get(JSON.stringify(file)) ?? file;
@@ -98,7 +98,7 @@ export interface ReadOptions {
   readonly earlier?: Place | undefined;
 }
 
-export class Place implements Catalogues {
+export class Place implements Catalogs {
   /** The checksums of the files that need not be read, or were read already. */
   readonly #checksums = new Map<string, Promise<string>>();
   /** The files that could not be read. */
@@ -108,15 +108,15 @@ export class Place implements Catalogues {
 
   private constructor(
     readonly store: BackupStore,
-    readonly backups: Catalogues["backups"],
-    readonly unreadable: Catalogues["unreadable"],
+    readonly backups: Catalogs["backups"],
+    readonly unreadable: Catalogs["unreadable"],
     readonly files: ReadonlyMap<string, ListedFile>,
   ) {}
 
-  /** A file is only read if no catalogue has its present stamp, which means that it was written again or copied. */
+  /** A file is only read if no catalog has its present stamp, which means that it was written again or copied. */
   static async read(store: BackupStore, { verify = false, earlier }: ReadOptions = {}): Promise<Place> {
-    const { backups, unreadable } = await readCatalogues(store, verify ? [] : earlier?.backups);
-    // After the catalogues, because their files were stored before them.
+    const { backups, unreadable } = await readCatalogs(store, verify ? [] : earlier?.backups);
+    // After the catalogs, because their files were stored before them.
     const files = new Map((await store.list(FILES_FOLDER)).map((file) => [file.name, file]));
     // A backup that another process has pruned meanwhile would seem damaged.
     const still = new Set(await listBackups(store));
@@ -154,7 +154,7 @@ export class Place implements Catalogues {
     }
   }
 
-  async judge({ name, backup }: Catalogued): Promise<Judged> {
+  async judge({ name, backup }: Cataloged): Promise<Judged> {
     const members: string[] = [];
     const damaged: Trouble[] = [];
     for (const member of backup.members) {

@@ -1,11 +1,11 @@
 /** Removes the old backups of a cluster, and the pieces that only they needed. */
 import { piecesOf, removeBackup, storedBy, timeOf } from "./catalog.js";
 import { coverageOf, isAtLeast, type State } from "./coverage.js";
-import { readCatalogues, type Catalogued, type Place } from "./place.js";
+import { readCatalogs, type Cataloged, type Place } from "./place.js";
 import { listNotes, needsOf, removeNote } from "./running.js";
 
 const HOUR_MS = 3_600_000;
-/** After this time, the note and the files of a backup without a catalogue count as left by a killed process. */
+/** After this time, the note and the files of a backup without a catalog count as left by a killed process. */
 const ABANDONED_MS = 24 * HOUR_MS;
 
 /** How many backups stay: the newest ones, and the last one of each of the newest hours and days that have one. */
@@ -38,13 +38,13 @@ function isKept(at: number, newer: readonly number[], retention: Retention): boo
 
 /**
  * Removes each backup of `cluster` that no rule keeps. Only a newer backup that is at least as good takes the place of
- * another (I962). Backups of other clusters stay, and so do those whose catalogues can't be read. Returns how many were
+ * another (I962). Backups of other clusters stay, and so do those whose catalogs can't be read. Returns how many were
  * removed.
  */
 export async function pruneBackups(place: Place, cluster: string, retention: Retention): Promise<number> {
   if (!prunes(retention)) return 0;
   const kept: { readonly at: number; readonly state: State }[] = [];
-  const removed: Catalogued[] = [];
+  const removed: Cataloged[] = [];
   for (const each of place.backups.filter(({ backup }) => backup.cluster === cluster).toReversed()) {
     // As it was taken: its files may only be archived, or out of reach for the moment.
     const names = each.backup.members.map(({ name }) => name);
@@ -54,13 +54,13 @@ export async function pruneBackups(place: Place, cluster: string, retention: Ret
     if (isKept(at, newer, retention)) kept.push({ at, state: (await place.judge(each)).state });
     else removed.push(each);
   }
-  // First the catalogues, so that no backup names files that are gone.
+  // First the catalogs, so that no backup names files that are gone.
   for (const { name } of removed) await removeBackup(place.store, name);
   await removeFiles(place, removed);
   return removed.length;
 }
 
-async function removeFiles(place: Place, removed: readonly Catalogued[]): Promise<void> {
+async function removeFiles(place: Place, removed: readonly Cataloged[]): Promise<void> {
   const { store } = place;
   const needed = new Set<string>();
   /** The backups of which we can't tell which files they need. */
@@ -74,8 +74,8 @@ async function removeFiles(place: Place, removed: readonly Catalogued[]): Promis
     if (needs === undefined) unknown.push(note.name);
     for (const stored of needs ?? []) needed.add(stored);
   }
-  // After the notes: a backup that has removed its note has written its catalogue.
-  const { backups, unreadable } = await readCatalogues(store, place.backups);
+  // After the notes: a backup that has removed its note has written its catalog.
+  const { backups, unreadable } = await readCatalogs(store, place.backups);
   unknown.push(...unreadable.map(({ name }) => name));
   // A backup that another process has just pruned still counts: one that began after we read the notes may count on it.
   const kept = new Set([...place.backups.filter((each) => !removed.includes(each)), ...backups]);

@@ -1,6 +1,6 @@
 /**
  * Makes data folders from a backup in a {@link BackupStore}: of one member or of all. Every piece is compared with the
- * checksum in the catalogue before a folder is made.
+ * checksum in the catalog before a folder is made.
  */
 import { randomBytes, type KeyObject } from "node:crypto";
 import { basename, join } from "node:path";

@@ -2,7 +2,7 @@
  * Lets several processes use one place without a lock, which a killed process would leave closed. A backup that is being
  * taken has a note in `running/`, with the files of earlier backups that it counts on. So has a restore.
  *
- * A backup writes its note and then looks which catalogues are there. Pruning removes catalogues and then looks which
+ * A backup writes its note and then looks which catalogs are there. Pruning removes catalogs and then looks which
  * notes are there. So one of the two sees what the other did.
  */
 import { randomBytes } from "node:crypto";

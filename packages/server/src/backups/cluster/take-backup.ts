@@ -1,6 +1,6 @@
 /**
  * One backup of a running cluster. All members take their snapshots at one moment, and send only the bytes that the place
- * does not hold. The catalogue is written last, so an interrupted backup does not count as a backup.
+ * does not hold. The catalog is written last, so an interrupted backup does not count as a backup.
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,7 +12,7 @@ import { readBackup } from "../node/read-backup.js";
 import { encrypted } from "./age/age-file.js";
 import {
   backupName,
-  CATALOGUE_FORMAT,
+  CATALOG_FORMAT,
   FILES_FOLDER,
   listBackups,
   storedBy,
@@ -51,7 +51,7 @@ export interface BackupOptions {
   readonly partitions: readonly PartitionGroup[];
   /** Read all files of earlier backups before counting on them. */
   readonly verify?: boolean;
-  /** The place after this process's last backup, whose catalogues need not be fetched again. */
+  /** The place after this process's last backup, whose catalogs need not be fetched again. */
   readonly earlier?: Place | undefined;
   /** Keep nothing, and throw {@link MissedMomentError}, if another attempt may give snapshots that fit better. */
   readonly canRepeat?: boolean;
@@ -101,7 +101,7 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
     }
     const order = before.backups.reduce((most, { backup }) => Math.max(most, orderOf(backup) + 1), at);
     await writeBackup(store, {
-      ...{ format: CATALOGUE_FORMAT, createdBy: `kvorum ${version}`, at, order, cluster, via },
+      ...{ format: CATALOG_FORMAT, createdBy: `kvorum ${version}`, at, order, cluster, via },
       ...{ recipients: [...recipients], members, missing, partitions: [...partitions], paused },
     });
   } finally {

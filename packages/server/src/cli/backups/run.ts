@@ -25,7 +25,7 @@ export interface ClusterBackupOptions extends ClientOptions, Retention {
 
 interface Destination {
   readonly store: BackupStore;
-  /** As this process last saw it, so that each backup fetches only the catalogues that are new. */
+  /** As this process last saw it, so that each backup fetches only the catalogs that are new. */
   earlier?: Place;
 }
 

@@ -1,7 +1,7 @@
 /** `entries` and `range`: the lists that have values. With `--json` they wait for the last page, because the output is one document. */
 import { bareCursor, boundCursor, KEY_CURSOR_MARK, limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
-import type { Entry } from "../http/envelope.js";
+import type { ListedItem } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, addTimeoutOption, wholeNumber, type Cli } from "../cli.js";
 import {
@@ -29,7 +29,7 @@ interface RangeOptions extends ListOptions {
   readonly r?: string;
 }
 
-type Row = Omit<Entry, "key"> & { readonly key?: string };
+type Row = Omit<ListedItem, "key"> & { readonly key?: string };
 export type AskPage = (
   limit: number,
   cursor: string | undefined,

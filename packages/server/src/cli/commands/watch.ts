@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { bucketProblem, withDigits } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import { expect } from "../http/replies.js";
-import type { Entry } from "../http/envelope.js";
+import type { ListedItem } from "../http/envelope.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, wholeNumber, type Cli } from "../cli.js";
 import { LIST_HELP, printItems, withDocuments, type DocumentOptions } from "../documents.js";
@@ -134,7 +134,7 @@ async function show(
   id: string | undefined,
   data: string,
 ): Promise<void> {
-  const change = withDigits(data) as unknown as Entry & { readonly deleted: boolean };
+  const change = withDigits(data) as unknown as ListedItem & { readonly deleted: boolean };
   if (options.json === true) return await printItems(cli, options, { event, id, ...change });
   if (event === "ready") return cli.say("watching; Ctrl-C ends it");
   if (event === "reset") return await cli.print("reset\n");

@@ -23,7 +23,7 @@ export interface Chosen {
 }
 
 /** Each method returns undefined if the person turns back. */
-export class Deciding {
+export class Resolving {
   readonly #picks = new Map<string, PartPick>();
 
   constructor(

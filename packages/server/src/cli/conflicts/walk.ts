@@ -13,7 +13,7 @@ import { readableName } from "../table-names.js";
 import { tellLeftOut } from "../waiting-list.js";
 import { Answers } from "./answers.js";
 import { dialogView, wholeVersions, writersOf } from "./compare.js";
-import { Deciding, numbersOf, type Chosen } from "./resolving.js";
+import { Resolving, numbersOf, type Chosen } from "./resolving.js";
 import { viewHere } from "./earlier-node.js";
 import { InboxApi, type Conflict, type Name, type PastDecision } from "./inbox-api.js";
 import { versionNamed } from "./letters.js";
@@ -33,7 +33,7 @@ export async function walkInbox(cli: Cli, api: KvorumApi, what: Name | string | 
 }
 
 /** What follows an answer: the next key, the same one again, or the end. */
-type Step = "next" | "again" | "quit";
+type NextKey = "next" | "again" | "quit";
 
 class Walk {
   readonly #colours: Colours;
@@ -70,7 +70,7 @@ class Walk {
       return this.cli.say(`no ${page.unchecked ? "other " : ""}key waits for conflict resolution`);
     const wait = `${page.total === 1 ? "waits" : "wait"} for conflict resolution`;
     this.cli.say(`${plural(page.total, "key")} ${all ? "with several versions" : wait}.`);
-    let step: Step = "next";
+    let step: NextKey = "next";
     const listed = [...page.conflicts];
     while (step !== "quit") {
       if (listed.length === 0 && page.cursor !== null) {
@@ -85,14 +85,14 @@ class Walk {
   }
 
   /** After the last key, the last decision can still be undone. */
-  async #end(): Promise<Step> {
+  async #end(): Promise<NextKey> {
     if (this.#decided.length === 0) return "quit";
     const answer = await this.answers.ask("\nThat was the last one. Enter quits, u undoes the last resolution > ");
     return answer === "u" ? await this.#undo(undefined) : "quit";
   }
 
   /** The list also has keys of which too few owners answer. The others can still be decided. */
-  async #visitOrSkip(name: Name): Promise<Step> {
+  async #visitOrSkip(name: Name): Promise<NextKey> {
     try {
       return await this.#visit(name);
     } catch (error) {
@@ -102,8 +102,8 @@ class Walk {
     }
   }
 
-  async #visit(name: Name): Promise<Step> {
-    let step: Step = "again";
+  async #visit(name: Name): Promise<NextKey> {
+    let step: NextKey = "again";
     while (step === "again") {
       const conflict = await this.inbox.show(name);
       if (conflict.siblings.length < 2) {
@@ -138,9 +138,9 @@ class Walk {
     return display;
   }
 
-  async #ask(conflict: Conflict, display: MergeDisplay | undefined): Promise<Step> {
+  async #ask(conflict: Conflict, display: MergeDisplay | undefined): Promise<NextKey> {
     const { siblings } = conflict;
-    const deciding = display && new Deciding(display, this.answers, conflict.table !== undefined);
+    const deciding = display && new Resolving(display, this.answers, conflict.table !== undefined);
     const carried = conflict.carried === true || display?.merge.woven === true ? display?.merge : undefined;
     const kept = choiceOfDocument(conflict.reading);
     const ways = [
@@ -174,7 +174,7 @@ class Walk {
     }
   }
 
-  async #decide(conflict: Conflict, { choice, how: other }: Chosen): Promise<Step> {
+  async #decide(conflict: Conflict, { choice, how: other }: Chosen): Promise<NextKey> {
     const { bucket, key, sort, table, siblings: shown, context, state } = conflict;
     const name = { bucket, key, sort, table };
     const how = choice.kind === "take" ? `took version ${letterOf(choice.from)}` : other;
@@ -196,14 +196,14 @@ class Walk {
     return "again";
   }
 
-  async #postpone(conflict: Conflict): Promise<Step> {
+  async #postpone(conflict: Conflict): Promise<NextKey> {
     await this.inbox.postpone(conflict, Date.now() + DAY_MS);
     this.cli.say(`${titleOf(conflict)} is postponed until tomorrow.`);
     return "next";
   }
 
   /** Undoes the last decision, and shows its key again before `current`. */
-  async #undo(current: Name | undefined): Promise<Step> {
+  async #undo(current: Name | undefined): Promise<NextKey> {
     const last = this.#decided.pop();
     if (last === undefined) return "again";
     try {

@@ -23,13 +23,13 @@ export interface Envelope {
   readonly version?: string;
   readonly siblings: readonly SiblingView[];
   /** If a merge was asked for: what it could not decide. */
-  readonly paths?: readonly Question[];
+  readonly paths?: readonly OpenConflict[];
   readonly merged?: Json;
   /** Why `merged` is not the value. */
   readonly unmerged?: string;
 }
 
-export interface Question {
+export interface OpenConflict {
   readonly path: string;
   readonly kind: "conflict" | "unknown";
   readonly ancestor?: { readonly value?: Json };
@@ -43,7 +43,7 @@ export interface Question {
 }
 
 /** A key, or an item of an ordered bucket, in a list with values. */
-export type Entry = Pick<Envelope, "key" | "sort" | "siblings" | "merged" | "paths" | "unmerged">;
+export type ListedItem = Pick<Envelope, "key" | "sort" | "siblings" | "merged" | "paths" | "unmerged">;
 
 /** As {@link jsonOf}, but merged numbers keep their digits. */
 export function itemsOf(reply: HttpReply): Record<string, unknown> {

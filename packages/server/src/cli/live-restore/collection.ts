@@ -6,7 +6,7 @@ import type { KvorumApi } from "../api.js";
 import type { Rejected } from "../import-export/entry.js";
 import { persisting } from "../import-export/http-store.js";
 import { eachAtOnce } from "../import-export/pool.js";
-import type { Entry } from "../http/envelope.js";
+import type { ListedItem } from "../http/envelope.js";
 
 export type Settings = Readonly<Record<string, unknown>>;
 
@@ -74,7 +74,7 @@ export async function* pagesOf(api: KvorumApi, of: Described, r: "quorum" | "all
     next = cursor === null ? undefined : ask(cursor);
     // In an available table, an item whose newest version is a delete has values, but clients don't see them.
     const live = entries.filter(({ merged, siblings }) => merged !== null && siblings.length > 0);
-    const histories = new Map<Entry, readonly ExportedVersion[] | undefined>();
+    const histories = new Map<ListedItem, readonly ExportedVersion[] | undefined>();
     const withSiblings = live.filter(({ siblings }) => siblings.length > 1);
     await eachAtOnce(withSiblings, SIBLINGS_AT_ONCE, async (entry) => {
       histories.set(entry, await persistently(() => api.exportSiblings(of.bucket, entry)));

@@ -1,7 +1,7 @@
 /** The {@link Context} of one request. */
 import { fail, refusalOf, type Failure, type RequestOptions, type Right } from "@kvorum/core";
 import { parseArn, tableArn } from "../model/arn.js";
-import { DynamoError, echo, invalid, noSuchTable, Denial } from "../model/errors.js";
+import { DynamoError, echo, invalid, noSuchTable, UnconfirmedRefusal } from "../model/errors.js";
 import type { Table } from "../model/table.js";
 import type { HttpExchange } from "../../network/http/exchange.js";
 import type { Sender } from "./callers.js";
@@ -19,13 +19,13 @@ export function contextOf(
   { caller, accessKeyId, region }: Sender,
   { operation, body }: Pick<Context, "operation" | "body">,
 ): Context {
-  const { node, primitives, catalogue, registry, sizes, access, account, accounts, provided } = served;
-  const { clock, log, limits, metrics } = exchange.door;
+  const { node, primitives, catalog, registry, sizes, access, account, accounts, provided } = served;
+  const { clock, log, limits, metrics } = exchange.api;
   const { headers, socket } = exchange.request;
   const deadlineAtMs = clock.monotonicMs() + TIMEOUTS_HELD * limits.requestTimeoutMs;
 
   const options = (kind?: "read" | "write"): RequestOptions => ({
-    door: "dynamodb",
+    via: "dynamodb",
     timeoutMs: Math.max(1, Math.min(limits.requestTimeoutMs, context.deadlineAtMs - clock.monotonicMs())),
     requestId: exchange.id,
     caller: caller.name === "" ? undefined : caller.name,
@@ -59,15 +59,15 @@ export function contextOf(
   };
 
   const table = (nameOrArn: string, needs: Right | readonly Right[]): Table => {
-    const found = catalogue.find(allowed(nameOrArn, needs));
-    if (found === undefined) throw new Denial(noSuchTable());
+    const found = catalog.find(allowed(nameOrArn, needs));
+    if (found === undefined) throw new UnconfirmedRefusal(noSuchTable());
     return found;
   };
 
   // One literal without spreads: every request builds it.
   // prettier-ignore
   const context: Context = {
-    node, primitives, clock, log, catalogue, registry, sizes, account, region, caller, accessKeyId, operation, body,
+    node, primitives, clock, log, catalog, registry, sizes, account, region, caller, accessKeyId, operation, body,
     accounts, provided, deadlineAtMs, obstacle, options, allowed, table,
     reading: (plan) => exchange.reading(plan),
     hotKeys: metrics.hotKeys,

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { everyone, type AccessControl, type Caller } from "@kvorum/core";
 import { accessKeyOf, tokenIdOfKey } from "../model/access-keys.js";
-import { DynamoError, Denial } from "../model/errors.js";
+import { DynamoError, UnconfirmedRefusal } from "../model/errors.js";
 import { checkScope, checkSignature, readSignature, signerOf } from "./signature.js";
 
 export interface Sender {
@@ -30,7 +30,7 @@ export function authenticate(
     try {
       return check();
     } catch (error) {
-      if (error instanceof DynamoError && !(error instanceof Denial))
+      if (error instanceof DynamoError && !(error instanceof UnconfirmedRefusal))
         access.denied({ door: "dynamodb", from: request.socket.remoteAddress, why: error.type });
       throw error;
     }
@@ -40,7 +40,7 @@ export function authenticate(
     const { accessKeyId, region } = signature;
     const id = tokenIdOfKey(accessKeyId);
     const holder = access.holderOf(id ?? "");
-    if (holder === undefined && id !== undefined && !isConfirmed) throw new Denial(unrecognized());
+    if (holder === undefined && id !== undefined && !isConfirmed) throw new UnconfirmedRefusal(unrecognized());
     if (holder === undefined || memberKey === undefined) throw unrecognized();
     const time = checkScope(signature, request, access.nowMs());
     return (body) =>

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createGunzip } from "node:zlib";
 import { JSON_PIECE_BYTES, type Clock } from "@kvorum/core";
 import { accountOf } from "../model/arn.js";
-import { Denial, DynamoError, echo } from "../model/errors.js";
+import { UnconfirmedRefusal, DynamoError, echo } from "../model/errors.js";
 import { withPauses } from "../../base/pacing.js";
 import { parseBody, parsingBody } from "../model/body.js";
 import { unreadable } from "../model/json.js";
@@ -12,7 +12,7 @@ import type { HttpContext } from "../../network/http/context.js";
 import { begin } from "../../network/http/exchange.js";
 import type { CorsRules } from "../../network/http/origins.js";
 import { Refusal } from "../../network/http/refusal.js";
-import type { HttpDoor } from "../../network/http/server.js";
+import type { HttpApi } from "../../network/http/server.js";
 import { refuseWrongPort } from "../../network/http/wrong-port.js";
 import { TableSizes } from "../catalog/sizes.js";
 import { contextOf } from "./call.js";
@@ -58,7 +58,7 @@ export function servedOf(
   return { ...options, account, accounts: [account, own], sizes: new TableSizes(node, clock, primitives) };
 }
 
-export function createDynamoDoor(http: HttpContext, served: Served): HttpDoor {
+export function createDynamoApi(http: HttpContext, served: Served): HttpApi {
   return { answerTo, serve: (request, response) => serve(http, served, request, response) };
 }
 
@@ -91,8 +91,8 @@ function take(served: Served, exchange: Exchange, target: Target, isConfirmed = 
   try {
     carryOut(served, exchange, target, authenticate(served.access, exchange.request, isConfirmed));
   } catch (error) {
-    if (!(error instanceof Denial)) throw error;
-    served.node.confirm(exchange.door.limits.requestTimeoutMs, (heard) =>
+    if (!(error instanceof UnconfirmedRefusal)) throw error;
+    served.node.confirm(exchange.api.limits.requestTimeoutMs, (heard) =>
       heard.ok ? exchange.run(() => take(served, exchange, target, true)) : exchange.fail(heard.failure),
     );
   }
@@ -120,7 +120,7 @@ function carryOut(served: Served, exchange: Exchange, target: Target, senderOf: 
 
 /** Load balancers ask this way, as they do at Amazon. */
 function answerProbe({ node }: Served, exchange: Exchange): void {
-  if (!node.ready() || exchange.door.connections.isLeaving)
+  if (!node.ready() || exchange.api.connections.isLeaving)
     throw new Refusal("stopping", "this node takes no requests now; ask another one");
   exchange.send(200, { "Content-Type": "text/plain" }, Buffer.from("healthy: kvorum "));
 }

@@ -43,7 +43,7 @@ export class Exchange extends HttpExchange {
     });
   }
 
-  /** In the metrics the request has the same result as at the other doors, so the same alerts apply. */
+  /** In the metrics the request has the same result as at the other APIs, so the same alerts apply. */
   fail(problem: Problem): void {
     this.#send(answerTo(problem), problem.code);
   }

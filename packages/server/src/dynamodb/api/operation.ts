@@ -12,19 +12,19 @@ import type {
   Right,
 } from "@kvorum/core";
 import type { Home } from "../model/arn.js";
-import { Denial } from "../model/errors.js";
+import { UnconfirmedRefusal } from "../model/errors.js";
 import type { Table } from "../model/table.js";
 import type { Provision } from "../model/tables/provisions.js";
-import type { Reading, ReadPlan } from "../../network/http/reading.js";
+import type { RequestReads, ReadPlan } from "../../network/http/reading.js";
 import { asked } from "../../base/node-failure.js";
 import type { HotKeys } from "../../observability/traffic/hot-keys.js";
-import type { Catalogue } from "../catalog/catalog.js";
+import type { Catalog } from "../catalog/catalog.js";
 import type { TableSizes } from "../catalog/sizes.js";
 import type { Registry } from "../catalog/registry.js";
 
 /**
  * Gets the request's JSON, unchecked. Returns the answer's members, or its finished JSON as bytes.
- * @throws DynamoError, or NodeFailure, which the door translates
+ * @throws DynamoError, or NodeFailure, which the API translates
  */
 export type Operation = (request: unknown, context: Context) => Promise<object | Uint8Array>;
 
@@ -38,13 +38,13 @@ export async function perform(operation: Operation, request: unknown, context: C
   try {
     return await operation(request, context);
   } catch (error) {
-    if (!(error instanceof Denial) || context.isConfirmed === true) throw error;
+    if (!(error instanceof UnconfirmedRefusal) || context.isConfirmed === true) throw error;
     await confirm(context);
     return await operation(request, context);
   }
 }
 
-/** Afterwards the catalogue has each change that was acknowledged before the request. @throws NodeFailure, which SDKs retry */
+/** Afterwards the catalog has each change that was acknowledged before the request. @throws NodeFailure, which SDKs retry */
 export async function confirm(context: Context): Promise<void> {
   await asked((reply) => context.node.confirm(context.options().timeoutMs, reply));
   context.isConfirmed = true;
@@ -62,7 +62,7 @@ export interface Served extends Pick<Home, "account"> {
   readonly provided: readonly Provision[];
   readonly node: Node;
   readonly primitives: Primitives;
-  readonly catalogue: Catalogue;
+  readonly catalog: Catalog;
   readonly registry: Registry;
   readonly sizes: TableSizes;
   readonly access: AccessControl;
@@ -101,7 +101,7 @@ export interface Context extends Home, Omit<Served, "access"> {
   /** For one call of the node, with the node's timeout or the time that is left. A read ends when its client is gone. */
   options(kind?: "read" | "write"): RequestOptions;
   /** The memory for a request that reads many items. It calls this once at most. */
-  reading(plan: ReadPlan): Reading;
+  reading(plan: ReadPlan): RequestReads;
   /** The name in a `TableName`, which may be an ARN. @throws DynamoError if the caller lacks a right on that table */
   allowed(nameOrArn: string, needs: Right | readonly Right[]): string;
   /** The table, from memory. @throws DynamoError as {@link allowed}, and if there is no such table */

@@ -1,7 +1,7 @@
-/** What `kvorum restore --table` does with a table. Its requests come through the REST door, which has checked the token. */
+/** What `kvorum restore --table` does with a table. Its requests come through the REST API, which has checked the token. */
 import { randomUUID } from "node:crypto";
 import { WRITE_SIBLINGS, type Caller } from "@kvorum/core";
-import { Denial, DynamoError, invalid, noSuchTable } from "../model/errors.js";
+import { UnconfirmedRefusal, DynamoError, invalid, noSuchTable } from "../model/errors.js";
 import { namesOfKey } from "../model/items/keys.js";
 import { ITEM_TYPE } from "../model/items/stored.js";
 import { planWrite, type PlannedWrite } from "../model/items/write.js";
@@ -38,7 +38,7 @@ export class RestoredTable {
   describe(): Promise<object> {
     return this.#perform("DescribeTable", async (context) => {
       const { table, tags } = await context.registry.read(context.allowed(this.name, "read"), context);
-      if (table === undefined) throw new Denial(noSuchTable());
+      if (table === undefined) throw new UnconfirmedRefusal(noSuchTable());
       const building = table.globalIndexes.filter(({ status }) => status === "CREATING").map(({ name }) => name);
       return { bucket: table.bucket, definition: definitionOf(table, tags), building };
     });

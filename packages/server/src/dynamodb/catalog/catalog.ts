@@ -12,7 +12,7 @@ export type TableWatcher = (now: Table | undefined, before: Table | undefined) =
 /** Far more than a fact of 4 KiB holds of real names. */
 const DEFINITION_BYTES_MAX = 256 * 1024;
 
-export class Catalogue {
+export class Catalog {
   readonly #byBucket = new Map<string, Table>();
   /** The newest first. There are several only until this node has heard of a deletion. */
   readonly #byName = new Map<string, readonly Table[]>();

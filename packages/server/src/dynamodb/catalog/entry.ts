@@ -9,7 +9,7 @@ export interface Named {
   readonly tags: Tags;
 }
 
-export interface Entry extends Named {
+export interface CatalogEntry extends Named {
   /** The last table of this name that was deleted, with the revision of its deletion. */
   readonly dropped: Table | undefined;
   /** The id of the cluster that has written it. A restored cluster has another one. */
@@ -50,7 +50,7 @@ export const CHANGE_TABLE: RegisterFunction<TableChange> = {
 };
 
 /** `version` is undefined for a register without an entry. */
-export function replacing(version: Ballot | undefined, entry: Entry | undefined): Write {
+export function replacing(version: Ballot | undefined, entry: CatalogEntry | undefined): Write {
   const bytes = entry && Buffer.from(JSON.stringify(entry));
   return {
     condition: { match: version && [version], noneMatch: version === undefined ? "any" : undefined },

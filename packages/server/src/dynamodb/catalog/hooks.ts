@@ -4,22 +4,22 @@ import { indexDefinitionsOf } from "../model/items/index-keys.js";
 import { MERGE_ITEM, STORE_MERGE } from "../model/items/merge-function.js";
 import { WRITE_ITEM } from "../model/items/write-function.js";
 import { recorderOf } from "../model/streams/records.js";
-import type { Catalogue } from "./catalog.js";
+import type { Catalog } from "./catalog.js";
 import { CHANGE_TABLE } from "./entry.js";
 
-/** What every member must be able to run, whether it opens the door or not. */
+/** What every member must be able to run, whether it opens the API or not. */
 const tableFunctions: readonly KeyFunction[] = [WRITE_ITEM, MERGE_ITEM, STORE_MERGE, CHANGE_TABLE];
 
 export function tableHooks(
-  catalogue: Pick<Catalogue, "ofBucket" | "find">,
+  catalog: Pick<Catalog, "ofBucket" | "find">,
 ): Pick<StartOptions, "functions" | "indexesOf" | "recorderOf" | "tables"> {
   return {
     functions: tableFunctions,
-    indexesOf: (bucket) => indexDefinitionsOf(catalogue.ofBucket(bucket)),
-    recorderOf: (bucket) => recorderOf(catalogue.ofBucket(bucket)),
+    indexesOf: (bucket) => indexDefinitionsOf(catalog.ofBucket(bucket)),
+    recorderOf: (bucket) => recorderOf(catalog.ofBucket(bucket)),
     tables: {
-      tableOf: (bucket) => catalogue.ofBucket(bucket)?.name,
-      bucketOf: (table) => catalogue.find(table)?.bucket,
+      tableOf: (bucket) => catalog.ofBucket(bucket)?.name,
+      bucketOf: (table) => catalog.find(table)?.bucket,
     },
   };
 }

@@ -2,14 +2,14 @@
 import type { Clock, Log, Node } from "@kvorum/core";
 import type { GlobalIndex, Table } from "../model/table.js";
 import { asked, NodeFailure } from "../../base/node-failure.js";
-import type { Catalogue } from "./catalog.js";
+import type { Catalog } from "./catalog.js";
 import type { Registry } from "./registry.js";
 
 export interface IndexActivationOptions {
   readonly node: Node;
   readonly clock: Clock;
   readonly log: Log;
-  readonly catalogue: Catalogue;
+  readonly catalog: Catalog;
   readonly registry: Registry;
 }
 
@@ -20,13 +20,13 @@ const ASK_MS = 2_000;
 
 const isBuilding = ({ status }: GlobalIndex): boolean => status === "CREATING";
 
-/** Runs on every node, also without the door. Returns the function that ends it. */
+/** Runs on every node, also without the API. Returns the function that ends it. */
 export function activateIndexes(options: IndexActivationOptions): () => void {
-  const { node, clock, log, catalogue } = options;
+  const { node, clock, log, catalog } = options;
   let cancel: (() => void) | undefined;
   let isStopped = false;
   let looks = 0;
-  const building = (): Table[] => catalogue.all().filter(({ globalIndexes }) => globalIndexes.some(isBuilding));
+  const building = (): Table[] => catalog.all().filter(({ globalIndexes }) => globalIndexes.some(isBuilding));
   const look = async (): Promise<void> => {
     const isDue = ++looks % LOOKS_OF_OTHERS === 0 || isFirstAlive(node);
     for (const table of isDue ? building() : [])
@@ -41,7 +41,7 @@ export function activateIndexes(options: IndexActivationOptions): () => void {
   const lookSoon = (): void => {
     if (!isStopped) cancel ??= clock.after(LOOK_MS, () => void look());
   };
-  const unwatch = catalogue.watch((table) => table?.globalIndexes.some(isBuilding) && lookSoon());
+  const unwatch = catalog.watch((table) => table?.globalIndexes.some(isBuilding) && lookSoon());
   if (building().length > 0) lookSoon();
   return () => {
     isStopped = true;

@@ -1,6 +1,6 @@
 /**
  * Orders the changes of tables. Each name has a register with the table of that name and its tags, so of two
- * simultaneous creations one wins (I446). What the register has decided is then published for all catalogues.
+ * simultaneous creations one wins (I446). What the register has decided is then published for all catalogs.
  */
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import { fail, SYSTEM_BUCKET, TABLE_KEY_PREFIX, UNMARK } from "@kvorum/core";
@@ -22,11 +22,11 @@ import { DynamoError } from "../model/errors.js";
 import { ITEM_RULES } from "../model/items/merging.js";
 import type { Table } from "../model/table.js";
 import { asked, NodeFailure } from "../../base/node-failure.js";
-import { encodeTable, type Catalogue } from "./catalog.js";
-import { CHANGE_TABLE, replacing, type Answer, type Entry, type Named, type TableChange } from "./entry.js";
+import { encodeTable, type Catalog } from "./catalog.js";
+import { CHANGE_TABLE, replacing, type Answer, type CatalogEntry, type Named, type TableChange } from "./entry.js";
 import { listedAnswer, withoutOldLists } from "./release-0.2/listed-changes.js";
 
-export interface Errand {
+export interface PendingOperation {
   /** The same for each attempt of one change. */
   readonly name?: OperationName;
   /** Its name in the lists that release 0.2 has stored. */
@@ -44,13 +44,13 @@ export interface Errand {
 export interface RegistryOptions {
   readonly node: Node;
   readonly clock: Clock;
-  readonly catalogue: Catalogue;
+  readonly catalog: Catalog;
   /** For each request to the node. */
   readonly timeoutMs: number;
 }
 
 interface Stored {
-  readonly entry: Entry;
+  readonly entry: CatalogEntry;
   readonly version: Ballot | undefined;
 }
 
@@ -67,7 +67,7 @@ interface Change {
   mayBeDecided: boolean;
 }
 
-const NO_ENTRY: Entry = { table: undefined, tags: [], dropped: undefined };
+const NO_ENTRY: CatalogEntry = { table: undefined, tags: [], dropped: undefined };
 const ONLY_ASKING: TableChange = { ...replacing(undefined, undefined), answer: new Uint8Array() };
 const OVERTAKEN = fail("condition-failed", "another attempt of this change has come first").failure;
 const FORGOTTEN = "An earlier attempt of this call was answered, but that answer is not remembered: describe the table";
@@ -106,16 +106,20 @@ export class Registry {
     options.node.functions.watchMarks((key) => this.#finishSoon(key.slice(TABLE_KEY_PREFIX.length)));
   }
 
-  read(name: string, errand: Errand): Promise<Entry> {
-    return this.#held(errand, async () => (await this.#read(name)).entry);
+  read(name: string, pending: PendingOperation): Promise<CatalogEntry> {
+    return this.#held(pending, async () => (await this.#read(name)).entry);
   }
 
   /**
    * Applies `edit` to the newest state of the name, and resolves when all members that are up know the result. `edit`
    * may run several times. It may throw to refuse, or return its argument to change nothing.
    */
-  async change(name: string, errand: Errand, edit: (before: Named) => Named): Promise<Omit<Answer, "refusal">> {
-    const { name: operation = newName(), listedId = randomUUID(), ageMs, requester } = errand;
+  async change(
+    name: string,
+    pending: PendingOperation,
+    edit: (before: Named) => Named,
+  ): Promise<Omit<Answer, "refusal">> {
+    const { name: operation = newName(), listedId = randomUUID(), ageMs, requester } = pending;
     const beganAtMs = this.#options.clock.monotonicMs() - (ageMs ?? 0);
     const change: Change = {
       name,
@@ -127,7 +131,7 @@ export class Registry {
       mayBeDecided: false,
     };
     try {
-      const answer = await this.#held(errand, () => this.#unpaused(errand, () => this.#try(change, edit)));
+      const answer = await this.#held(pending, () => this.#unpaused(pending, () => this.#try(change, edit)));
       if (answer.refusal !== undefined) throw new DynamoError(answer.refusal.type, answer.refusal.message);
       return answer;
     } catch (error) {
@@ -165,7 +169,7 @@ export class Registry {
     return edited === entry ? entry : this.#apply(change, stored, this.#following(entry, edited));
   }
 
-  async #apply(change: Change, stored: Stored, next: Entry): Promise<Answer> {
+  async #apply(change: Change, stored: Stored, next: CatalogEntry): Promise<Answer> {
     const { entry } = stored;
     const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
     const table = next.table ?? next.dropped;
@@ -189,7 +193,7 @@ export class Registry {
   }
 
   /** Undefined if no attempt was decided so far, and so none is part of `entry`. */
-  async #firstAnswer(change: Change, entry: Entry): Promise<Answer | undefined> {
+  async #firstAnswer(change: Change, entry: CatalogEntry): Promise<Answer | undefined> {
     const listed = listedAnswer(entry, change.listedId);
     if (listed !== undefined) return listed;
     try {
@@ -205,7 +209,12 @@ export class Registry {
   }
 
   /** Makes `answer` that of all attempts, if the register is still as it was read. Without `next`, the entry stays. */
-  async #decide(change: Change, { entry, version }: Stored, next: Entry | undefined, answer: Answer): Promise<Ran> {
+  async #decide(
+    change: Change,
+    { entry, version }: Stored,
+    next: CatalogEntry | undefined,
+    answer: Answer,
+  ): Promise<Ran> {
     const written = { ...(next ?? entry), cluster: this.#cluster };
     const bytes = Buffer.from(JSON.stringify(answer));
     const write = replacing(version, next && withoutOldLists(written, this.#options.clock.wallMs()));
@@ -215,11 +224,11 @@ export class Registry {
   }
 
   /** A change between the snapshots of a backup could be restored in the facts and not in the register, which has the tags (I408). */
-  #unpaused(errand: Errand, attempt: () => Promise<Answer>): Promise<Answer> {
+  #unpaused(pending: PendingOperation, attempt: () => Promise<Answer>): Promise<Answer> {
     return new Promise((resolve, reject) => {
       const giveUp = (failure: Failure): void => reject(new NodeFailure(failure));
       const step = (ended: () => void): void => resolve(attempt().finally(ended));
-      this.#options.node.backupPauses.run(step, { untilMs: errand.deadlineAtMs, giveUp });
+      this.#options.node.backupPauses.run(step, { untilMs: pending.deadlineAtMs, giveUp });
     });
   }
 
@@ -240,14 +249,14 @@ export class Registry {
     });
   }
 
-  async #unmark(name: string, entry: Entry, version: Ballot): Promise<void> {
+  async #unmark(name: string, entry: CatalogEntry, version: Ballot): Promise<void> {
     await this.#finish(name, entry);
     const lifeMs = entry.table === undefined ? DROPPED_MS : 0;
     await this.#run(name, { function: UNMARK, argument: { version, lifeMs } });
   }
 
   /** @throws NodeFailure if no member could publish it */
-  #following(before: Entry, { table, tags }: Named): Entry {
+  #following(before: CatalogEntry, { table, tags }: Named): CatalogEntry {
     const { tableBuckets } = this.#options.node;
     const next = { ...before, tags };
     if (table === before.table) return next;
@@ -261,9 +270,9 @@ export class Registry {
   }
 
   /** Publishes what another node has decided, if this one has not heard of it: that node may have died in between. */
-  async #finish(name: string, entry: Entry): Promise<void> {
+  async #finish(name: string, entry: CatalogEntry): Promise<void> {
     const { table } = entry;
-    const known = this.#options.catalogue.allNamed(name);
+    const known = this.#options.catalog.allNamed(name);
     const isUnknown = table !== undefined && !known.some(({ revision }) => revision >= table.revision);
     if (isUnknown) await this.#publish(entry, table, undefined);
     for (const each of known)
@@ -271,21 +280,21 @@ export class Registry {
         await this.#publish(entry, undefined, each);
   }
 
-  async #publish(entry: Entry, defined: Table | undefined, dropped: Table | undefined): Promise<void> {
+  async #publish(entry: CatalogEntry, defined: Table | undefined, dropped: Table | undefined): Promise<void> {
     const { tableBuckets } = this.#options.node;
     if (defined !== undefined) await asked((reply) => tableBuckets.define(bucketOf(defined), reply));
     if (dropped !== undefined) await asked((reply) => tableBuckets.drop(dropped.bucket, revisionOf(entry), reply));
   }
 
   async #read(name: string): Promise<Stored> {
-    const { node, catalogue } = this.#options;
-    const known = catalogue.find(name);
+    const { node, catalog } = this.#options;
+    const known = catalog.find(name);
     const { content } = await this.#ask<{ readonly content: Content }>(name, (request, reply) =>
       node.functions.read(request, reply),
     );
     const { value } = content;
     const version = value && content.version;
-    const entry = { ...NO_ENTRY, ...(value && (JSON.parse(Buffer.from(value.bytes).toString()) as Entry)) };
+    const entry = { ...NO_ENTRY, ...(value && (JSON.parse(Buffer.from(value.bytes).toString()) as CatalogEntry)) };
     const isLost = known !== undefined && known.revision > revisionOf(entry);
     // Members may be backed up at different moments, so a restored register may be behind the facts or ahead of them.
     const isRestoredApart = entry.cluster !== this.#cluster && known?.revision !== entry.table?.revision;
@@ -294,7 +303,7 @@ export class Registry {
     if (!isLost && (!isRestoredApart || isDeleting)) return { entry, version };
     // Then the facts count, because clients have been using the table that these define (I408).
     await asked((reply) => node.tableBuckets.learn(reply));
-    const table = catalogue.find(name);
+    const table = catalog.find(name);
     return { entry: { ...NO_ENTRY, table, tags: table?.bucket === entry.table?.bucket ? entry.tags : [] }, version };
   }
 
@@ -310,10 +319,10 @@ export class Registry {
   #ask<T>(name: string, question: (request: ReturnType<Node["request"]>, reply: Reply<T>) => void): Promise<T> {
     const { node, timeoutMs } = this.#options;
     const { id } = node.keyOf(SYSTEM_BUCKET, TABLE_KEY_PREFIX + name, "consistent");
-    return asked<T>((reply) => question(node.request(id, { door: "node", timeoutMs }), reply));
+    return asked<T>((reply) => question(node.request(id, { via: "node", timeoutMs }), reply));
   }
 
-  async #held<T>({ deadlineAtMs, obstacle }: Errand, attempt: () => Promise<T>): Promise<T> {
+  async #held<T>({ deadlineAtMs, obstacle }: PendingOperation, attempt: () => Promise<T>): Promise<T> {
     const { clock } = this.#options;
     for (;;) {
       try {
@@ -341,7 +350,7 @@ function isOfDisk(error: unknown): boolean {
   return error instanceof NodeFailure && ["storage-full", "storage-failed"].includes(error.problem.code);
 }
 
-function revisionOf({ table, dropped }: Entry): number {
+function revisionOf({ table, dropped }: CatalogEntry): number {
   return Math.max(table?.revision ?? 0, dropped?.revision ?? 0);
 }
 

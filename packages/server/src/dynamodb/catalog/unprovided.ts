@@ -2,7 +2,7 @@
 import type { Log } from "@kvorum/core";
 import { z } from "zod";
 import { asksFor, provisions, type Provision } from "../model/tables/provisions.js";
-import type { Catalogue } from "./catalog.js";
+import type { Catalog } from "./catalog.js";
 
 /** The topic under which a member reports its {@link Stated}. */
 export const STATED_TOPIC = "dynamodb";
@@ -17,9 +17,9 @@ const WORDS = {
   recovery: { lack: "not backed up", advice: "schedule backups, then state it with --dynamodb-provided recovery" },
 };
 
-/** Call this before the catalogue follows its node: then each start names the tables again. */
-export function logUnprovided(catalogue: Catalogue, provided: readonly Provision[], log: Log): void {
-  catalogue.watch((now, before) => {
+/** Call this before the catalog follows its node: then each start names the tables again. */
+export function logUnprovided(catalog: Catalog, provided: readonly Provision[], log: Log): void {
+  catalog.watch((now, before) => {
     for (const provision of provisions) {
       if (provided.includes(provision) || !asksFor(now, provision) || asksFor(before, provision)) continue;
       const { lack, advice } = WORDS[provision];
@@ -30,13 +30,13 @@ export function logUnprovided(catalogue: Catalogue, provided: readonly Provision
 
 /** Lines for the risk report. `reports`: JSON by member. One of `members` without a report runs an earlier release. */
 export function statedLines(
-  catalogue: Pick<Catalogue, "all">,
+  catalog: Pick<Catalog, "all">,
   members: readonly string[],
   reports: ReadonlyMap<string, string>,
 ): string[] {
   const all = members.map((name) => ({ name, ...statedIn(reports.get(name)) }));
   const lines = provisions.flatMap((provision) => {
-    const tables = catalogue.all().filter((table) => asksFor(table, provision));
+    const tables = catalog.all().filter((table) => asksFor(table, provision));
     const lacking = all.filter(({ provided }) => !provided.includes(provision));
     if (tables.length === 0 || lacking.length === 0) return [];
     const { lack, advice } = WORDS[provision];

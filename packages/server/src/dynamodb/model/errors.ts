@@ -99,7 +99,7 @@ export const echo = (text: string): string =>
  * Rests only on what this member has not heard of, such as a table. The request begins again when a majority was heard,
  * so it must have done nothing yet (I520).
  */
-export class Denial extends DynamoError {
+export class UnconfirmedRefusal extends DynamoError {
   constructor({ type, message }: DynamoError) {
     super(type, message);
   }

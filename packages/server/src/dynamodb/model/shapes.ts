@@ -7,7 +7,7 @@ import { asArray, asBoolean, asNumber, asObject, asString, type JsonObject, setO
 
 export interface Shape<T> {
   /** Throws for a wrong JSON type, and notes broken constraints in `reading`. */
-  read(json: unknown, reading: Reading): T;
+  read(json: unknown, reading: ShapeCheck): T;
   readonly required?: boolean;
   /** The message for a missing member, if Amazon has one of its own. */
   readonly missing?: string;
@@ -32,7 +32,7 @@ const SHOWN_PARTS_MAX = 8192;
 const ELEMENTS_MAX = 409_600;
 
 /** Where in the request the reader is, and what it has found. Text is made only when a constraint is broken. */
-export class Reading {
+export class ShapeCheck {
   readonly path: (string | number | { readonly name: string; readonly inMessages: string })[] = [];
   readonly violations: string[] = [];
   #elements = 0;
@@ -90,7 +90,7 @@ function shown(json: unknown, depth: number, left = { parts: SHOWN_PARTS_MAX }):
 
 /** Returns the declared members that the request has. Throws a SerializationException or a ValidationException. */
 export function readRequest<T>(shape: Shape<T>, json: unknown): T {
-  const reading = new Reading();
+  const reading = new ShapeCheck();
   const request = shape.read(json, reading);
   if (reading.violations.length === 0) return request;
   // Amazon looks at the table's name before all else.
@@ -180,7 +180,7 @@ export const map = <T>(element: Shape<T>, limits: MapLimits = {}): Shape<Record<
 const isWithin = (value: number, { min, max }: Lengths): boolean => value >= min && value <= max;
 
 function fits(shape: Shape<unknown>, json: unknown): boolean {
-  const reading = new Reading();
+  const reading = new ShapeCheck();
   shape.read(json, reading);
   return reading.violations.length === 0;
 }

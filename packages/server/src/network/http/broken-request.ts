@@ -14,7 +14,7 @@ import type { Answer, HttpProblem } from "./refusal.js";
 export function answerBrokenRequest(
   error: NodeJS.ErrnoException,
   socket: Socket,
-  door: { answerTo(problem: HttpProblem): Answer },
+  api: { answerTo(problem: HttpProblem): Answer },
   limits: LingerLimits,
 ): void {
   // The parser reports its error again for each further piece of the request.
@@ -23,7 +23,7 @@ export function answerBrokenRequest(
     socket.destroy();
     return;
   }
-  const { status, headers, body } = door.answerTo(problemOf(error.code));
+  const { status, headers, body } = api.answerTo(problemOf(error.code));
   const all = Object.entries({ Connection: "close", ...headers, "Content-Length": body.length });
   const lines = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,

@@ -1,4 +1,4 @@
-/** What the requests of all doors over HTTP share. */
+/** What the requests of all APIs over HTTP share. */
 import type { Clock, Faults, Log } from "@kvorum/core";
 import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
 import type { Connections } from "./connections.js";

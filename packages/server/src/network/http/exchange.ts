@@ -1,4 +1,4 @@
-/** One HTTP request and its answer: its turn, its memory, its line in the log and in the metrics. Each door extends it. */
+/** One HTTP request and its answer: its turn, its memory, its line in the log and in the metrics. Each API extends it. */
 import { randomInt } from "node:crypto";
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { pipeline, type Readable } from "node:stream";
@@ -9,7 +9,7 @@ import type { Connection } from "./connections.js";
 import type { HttpContext } from "./context.js";
 import { answerAndLinger } from "./linger.js";
 import type { CorsRules } from "./origins.js";
-import { Reading, type ReadPlan } from "./reading.js";
+import { RequestReads, type ReadPlan } from "./reading.js";
 import { Refusal, type HttpProblem } from "./refusal.js";
 import { Reservation } from "./room.js";
 
@@ -53,22 +53,22 @@ const FIRST_ID = randomInt(2 ** 40).toString(36);
 let nextId = 1;
 
 /** Runs `step` when the client has received the answers to its earlier requests on this connection, and the node has time for it. */
-export function begin<Door extends HttpContext, Exchange extends HttpExchange>(
-  Kind: new (door: Door, arrival: Arrival, connection: Connection) => Exchange,
-  door: Door,
+export function begin<Api extends HttpContext, Exchange extends HttpExchange>(
+  Kind: new (api: Api, arrival: Arrival, connection: Connection) => Exchange,
+  api: Api,
   arrival: Arrival,
   step: (exchange: Exchange) => void,
 ): void {
-  const connection = door.connections.of(arrival.request.socket);
+  const connection = api.connections.of(arrival.request.socket);
   connection?.take(() => {
-    const exchange = new Kind(door, arrival, connection);
+    const exchange = new Kind(api, arrival, connection);
     const run = (): void => exchange.enter(() => step(exchange));
-    if (arrival.isGrouped) door.groups.begin(run);
+    if (arrival.isGrouped) api.groups.begin(run);
     else run();
   });
 }
 
-export abstract class HttpExchange<Door extends HttpContext = HttpContext> implements Waiter {
+export abstract class HttpExchange<Api extends HttpContext = HttpContext> implements Waiter {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly operation: Operation | undefined;
@@ -85,11 +85,11 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
   /** The bytes that this request uses of the connection's memory budget, for its body and for a large answer. */
   #heldBytes = 0;
   #awaitsContinue: boolean;
-  #reading: Reading | undefined;
+  #reading: RequestReads | undefined;
   #turn: Reservation | undefined;
 
   constructor(
-    readonly door: Door,
+    readonly api: Api,
     { request, response, operation, isGrouped }: Arrival,
     readonly connection: Connection,
   ) {
@@ -97,23 +97,23 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
     this.response = response;
     this.operation = operation;
     this.#isGrouped = isGrouped;
-    this.#startedMs = door.clock.monotonicMs();
+    this.#startedMs = api.clock.monotonicMs();
     this.#awaitsContinue = request.headers.expect?.toLowerCase() === "100-continue";
-    door.connections.requests++;
+    api.connections.requests++;
     connection.running = this;
-    if (operation !== undefined) door.connections.askedAtMs = this.#startedMs;
+    if (operation !== undefined) api.connections.askedAtMs = this.#startedMs;
     const given = request.headers["x-request-id"];
     this.id = typeof given === "string" && REQUEST_ID.test(given) ? given : `${FIRST_ID}-${(nextId++).toString(36)}`;
     if (this.id === given) response.setHeader("X-Request-Id", given);
   }
 
-  /** Answers with an error in the door's format. */
+  /** Answers with an error in the API's format. */
   abstract fail(problem: HttpProblem): void;
 
   /** Says that a body exceeds `bytesMax`. `size` is "so many bytes", or "more". */
   abstract tooLarge(size: string, bytesMax: number): string;
 
-  /** Answers with the error if it is one that the door's handlers throw on purpose. */
+  /** Answers with the error if it is one that the API's handlers throw on purpose. */
   protected abstract answers(error: unknown): boolean;
 
   /** Whether the request is not answered yet. */
@@ -123,7 +123,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
 
   /** How long its client is willing to wait. */
   get timeoutMs(): number {
-    return this.door.limits.requestTimeoutMs;
+    return this.api.limits.requestTimeoutMs;
   }
 
   get requester(): Requester {
@@ -154,7 +154,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
   }
 
   isLate(): boolean {
-    return isTooLate(this.door.clock.monotonicMs() - this.#startedMs, this.timeoutMs);
+    return isTooLate(this.api.clock.monotonicMs() - this.#startedMs, this.timeoutMs);
   }
 
   proceed(isRefused = this.isLate()): void {
@@ -162,7 +162,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
     this.#queued = undefined;
     if (handler === undefined || !this.#open) return;
     if (this.request.socket.destroyed) return this.abandon();
-    this.waitedMs = Math.floor(this.door.clock.monotonicMs() - this.#startedMs);
+    this.waitedMs = Math.floor(this.api.clock.monotonicMs() - this.#startedMs);
     this.run(isRefused ? () => this.fail(WAITED_TOO_LONG) : handler);
   }
 
@@ -180,13 +180,13 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
     }
   }
 
-  /** An error that is neither a {@link Refusal} nor the door's own is a bug: it is logged, and the answer is 500. */
+  /** An error that is neither a {@link Refusal} nor the API's own is a bug: it is logged, and the answer is 500. */
   caught(error: unknown): void {
     if (error instanceof Refusal) return this.fail(error.problem);
     if (this.answers(error)) return;
     const { method, url } = this.request;
     const about = { requestId: this.id, method, url, op: this.operation, why: stackOf(error) };
-    const id = this.door.faults.report("request-failed", "request failed", about);
+    const id = this.api.faults.report("request-failed", "request failed", about);
     const detail = `an internal error occurred; search the node's log for ${id}`;
     this.fail({ code: "internal", detail, effect: this.#asked ? "unknown" : "none" });
   }
@@ -196,7 +196,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
    * Returns whether the request is still to be answered. `route`: the path of its route.
    */
   admitsPage(route: string, cors: CorsRules): boolean {
-    const { origins } = this.door;
+    const { origins } = this.api;
     const { method, headers } = this.request;
     const forPage = origins.answerHeadersFor(headers.origin, cors);
     // These headers allow the page to read the answer. They are set on the response itself, so that they are also sent
@@ -211,12 +211,12 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
   }
 
   refuseIfStopping(): void {
-    if (this.door.connections.isStopping) throw new Refusal("stopping", "this node is stopping; ask another one");
+    if (this.api.connections.isStopping) throw new Refusal("stopping", "this node is stopping; ask another one");
   }
 
   /** Call this before the node is asked: from then on the request may have an effect. */
   asking(): void {
-    if (this.#isGrouped && !this.#asked) this.door.groups.running++;
+    if (this.#isGrouped && !this.#asked) this.api.groups.running++;
     this.#asked = true;
   }
 
@@ -236,7 +236,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
    * size, so only a few large ones run at once (I490). A single value never waits.
    */
   inTurn(bytes: number, step: () => void): void {
-    const { bodies, limits } = this.door;
+    const { bodies, limits } = this.api;
     if (bytes <= limits.valueBytesMax) return this.run(step);
     // A compressed body has had a turn already.
     this.#turn?.release();
@@ -252,8 +252,8 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
   }
 
   /** Counts the values that the request reads as used memory, until it is answered. A request calls this once at most. */
-  reading(plan: ReadPlan): Reading {
-    this.#reading = new Reading(this.door.reads, plan, () => this.#open && !this.request.socket.destroyed);
+  reading(plan: ReadPlan): RequestReads {
+    this.#reading = new RequestReads(this.api.reads, plan, () => this.#open && !this.request.socket.destroyed);
     return this.#reading;
   }
 
@@ -270,15 +270,15 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
    */
   send(status: number, headers: OutgoingHttpHeaders, body: Uint8Array | undefined, result = "ok"): void {
     if (!this.#open) return;
-    const { request, response, door } = this;
+    const { request, response, api } = this;
     if (body !== undefined) {
       if (body.length > ANSWER_BYTES_FREE && !this.#holdAnswer(body.length))
         return this.fail(this.#asked ? { ...NO_ROOM, effect: "unknown" } : NO_ROOM);
       headers["Content-Length"] = body.length;
     }
-    if (door.connections.isStopping || door.connections.isLeaving) headers["Connection"] = "close";
+    if (api.connections.isStopping || api.connections.isLeaving) headers["Connection"] = "close";
     if (this.#isStillTalking()) {
-      answerAndLinger(request, response, { status, headers, body }, door.limits);
+      answerAndLinger(request, response, { status, headers, body }, api.limits);
       return this.#close(result);
     }
     response.writeHead(status, headers);
@@ -287,12 +287,12 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
       this.connection.write(response, body);
       this.#close(result);
     };
-    if (this.#isGrouped) door.groups.answer(end);
+    if (this.#isGrouped) api.groups.answer(end);
     else end();
   }
 
   #holdAnswer(bytes: number): boolean {
-    if (!this.connection.account.take(bytes, this.door.clock.monotonicMs())) return false;
+    if (!this.connection.account.take(bytes, this.api.clock.monotonicMs())) return false;
     this.#heldBytes += bytes;
     return true;
   }
@@ -302,13 +302,13 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
    * client disconnects or stops reading.
    */
   stream(headers: OutgoingHttpHeaders, body: Readable, done: () => void): void {
-    const { response, door } = this;
+    const { response, api } = this;
     if (!this.#open || response.destroyed) {
       this.abandon();
       return done();
     }
     response.writeHead(200, { ...headers, Connection: "close" });
-    response.setTimeout(door.limits.httpReceiveTimeoutMs, () => response.destroy());
+    response.setTimeout(api.limits.httpReceiveTimeoutMs, () => response.destroy());
     pipeline(body, response, (error) => {
       this.#close(error === undefined || error === null ? "ok" : "aborted");
       done();
@@ -321,7 +321,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
     this.response.statusCode = 101;
     this.connection.isUpgraded = true;
     // No further head will come.
-    this.connection.account.release(this.door.limits.httpHeaderBytesMax);
+    this.connection.account.release(this.api.limits.httpHeaderBytesMax);
     this.#close("ok");
   }
 
@@ -337,23 +337,23 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
 
   #close(result: string): void {
     this.#open = false;
-    const { connections, metrics, clock } = this.door;
+    const { connections, metrics, clock } = this.api;
     connections.requests--;
     this.#reading?.end();
     this.#turn?.release();
-    if (this.#asked && this.#isGrouped) this.door.groups.running--;
+    if (this.#asked && this.#isGrouped) this.api.groups.running--;
 
     this.connection.answered(this.response, this.#heldBytes);
     const ms = clock.monotonicMs() - this.#startedMs;
     if (this.operation !== undefined) metrics.observe(this.operation, result, ms / 1000);
-    if (this.door.logsRequests) this.#log(result, ms);
+    if (this.api.logsRequests) this.#log(result, ms);
   }
 
   #log(result: string, ms: number): void {
     const { method, url, socket } = this.request;
     const { statusCode: status } = this.response;
     const about = { requestId: this.id, method, url, op: this.operation, status, result, ms: Math.round(ms * 10) / 10 };
-    this.door.log("debug", "request", { ...about, from: socket.remoteAddress });
+    this.api.log("debug", "request", { ...about, from: socket.remoteAddress });
   }
 
   /** Whether the client is still sending a body that we will not read, or is waiting for permission to send it. */
@@ -361,7 +361,7 @@ export abstract class HttpExchange<Door extends HttpContext = HttpContext> imple
     const { complete, headers } = this.request;
     if (complete) return false;
     if (this.#awaitsContinue || headers["transfer-encoding"] !== undefined) return true;
-    return Number(headers["content-length"] ?? 0) > this.door.limits.valueBytesMax;
+    return Number(headers["content-length"] ?? 0) > this.api.limits.valueBytesMax;
   }
 }
 

@@ -19,7 +19,7 @@ export interface OriginOptions {
   readonly corsOrigins: readonly string[];
 }
 
-/** What an allowed page may send to a door, and read of its answers. Each is a list with commas. */
+/** What an allowed page may send to an API, and read of its answers. Each is a list with commas. */
 export interface CorsRules {
   readonly methods: string;
   readonly requestHeaders: string;

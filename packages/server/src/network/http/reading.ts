@@ -20,7 +20,7 @@ export interface ReadPlan {
   readonly deadlineAtMs: number;
 }
 
-/** `go` must be followed by {@link Reading.got} or {@link Reading.failed}. */
+/** `go` must be followed by {@link RequestReads.got} or {@link RequestReads.failed}. */
 export type Turn = "go" | "full" | "no-room";
 
 const SOURCES_MAX = 1_024;
@@ -36,7 +36,7 @@ export class ReadRoom extends Room {
 }
 
 /** The reads of one request. */
-export class Reading implements Applicant {
+export class RequestReads implements Applicant {
   #state: "new" | "waiting" | "reading" | "over" = "new";
   readonly #reservation: Reservation;
   /** Reads that have not begun, in order. */

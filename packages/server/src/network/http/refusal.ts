@@ -1,4 +1,4 @@
-/** What the HTTP server itself refuses, for any door. Each door puts it into its own format of errors. */
+/** What the HTTP server itself refuses, for any API. Each API puts it into its own format of errors. */
 import type { OutgoingHttpHeaders } from "node:http";
 import type { Effect } from "@kvorum/core";
 

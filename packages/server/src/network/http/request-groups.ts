@@ -8,7 +8,7 @@
  */
 import { watchUtilization } from "../../base/utilization.js";
 
-type Step = () => void;
+type GroupedWork = () => void;
 
 /** Waiting for a smaller group saves too little, and a larger one saves no more. */
 const SIZE_MIN = 4;
@@ -20,8 +20,8 @@ const BUSY_FROM = 0.25;
 const DECAY = 0.9;
 
 export class RequestGroups {
-  readonly #waiting: Step[] = [];
-  readonly #answers: Step[] = [];
+  readonly #waiting: GroupedWork[] = [];
+  readonly #answers: GroupedWork[] = [];
   #expectedSize = 0;
   /** The number of requests for keys that the node is carrying out. Slow uploads do not count: their clients send no further request soon. */
   running = 0;
@@ -31,7 +31,7 @@ export class RequestGroups {
   constructor(readonly utilization = watchUtilization()) {}
 
   /** Runs `step` with the next group. */
-  begin(step: Step): void {
+  begin(step: GroupedWork): void {
     const size = this.#waiting.push(step);
     this.#expectedSize = Math.min(SIZE_MAX, Math.max(this.#expectedSize, (size + this.running) / 2));
     if (size === 1) {
@@ -46,7 +46,7 @@ export class RequestGroups {
   }
 
   /** Runs `step` at the end of this turn, with the other answers. */
-  answer(step: Step): void {
+  answer(step: GroupedWork): void {
     if (this.#answers.push(step) === 1) setImmediate(this.answerAll);
   }
 

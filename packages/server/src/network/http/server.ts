@@ -1,5 +1,5 @@
 /**
- * The HTTP server of a node. Each door listens on a port of its own, and all share one budget of connections and
+ * The HTTP server of a node. Each API listens on a port of its own, and all share one budget of connections and
  * memory, the certificate, and the way in which the node stops.
  */
 import { once } from "node:events";
@@ -39,7 +39,7 @@ export interface HttpServerOptions {
 }
 
 /** A protocol on top of HTTP. */
-export interface HttpDoor {
+export interface HttpApi {
   /** Answers through an `HttpExchange`, which waits for the request's turn on its connection. */
   serve(request: IncomingMessage, response: ServerResponse): void;
   /** The answer to bytes that did not become a request. */
@@ -72,7 +72,7 @@ export class HttpServer {
   }
 
   /** With port 0, the system chooses a free one. @throws the system's error if the address is not available */
-  async listen(door: HttpDoor, host: string, port: number): Promise<AddressInfo> {
+  async listen(api: HttpApi, host: string, port: number): Promise<AddressInfo> {
     const { limits, connections, groups } = this.context;
     const server: Server = createServer<typeof IncomingMessage>({
       maxHeaderSize: limits.httpHeaderBytesMax,
@@ -84,12 +84,12 @@ export class HttpServer {
     // Some clients ask before they send a body (`Expect: 100-continue`). Node would agree immediately. This way the
     // request is checked first, and body.ts agrees.
     for (const event of ["request", "checkContinue", "checkExpectation"])
-      server.on(event, (request: IncomingMessage, response: ServerResponse) => door.serve(request, response));
+      server.on(event, (request: IncomingMessage, response: ServerResponse) => api.serve(request, response));
     server.on("upgrade", (request, socket, head) => {
       const response = responseToUpgrade(request, socket as Socket, head);
-      if (response !== undefined) door.serve(request, response);
+      if (response !== undefined) api.serve(request, response);
     });
-    server.on("clientError", (error, socket) => answerBrokenRequest(error, socket as Socket, door, limits));
+    server.on("clientError", (error, socket) => answerBrokenRequest(error, socket as Socket, api, limits));
     connections.watch(server);
     // A client may close its side right after its request. Node discards the request then, so it must begin first.
     server.on("connection", (socket) =>

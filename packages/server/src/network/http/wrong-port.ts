@@ -1,4 +1,4 @@
-/** The ports of the two doors lie next to each other. A client that asks at the wrong one is told so, in a form that it shows. */
+/** The ports of the two APIs lie next to each other. A client that asks at the wrong one is told so, in a form that it shows. */
 import type { HttpExchange } from "./exchange.js";
 
 const STATUS = 421;

@@ -2,27 +2,27 @@
 import type { Registry } from "prom-client";
 import { addCounters, addGauges } from "./readings.js";
 
-export interface DoorLoad {
+export interface ApiLoad {
   readonly count: number;
   readonly bytes: number;
   readonly cut: number;
 }
 
-/** `door` is the second word of the metrics' names, as in `kvorum_http_connections`. */
-export function addDoorMetrics(registry: Registry, door: string, load: DoorLoad, bytesMax: number): void {
-  const stats = (): DoorLoad => load;
+/** `api` is the second word of the metrics' names, as in `kvorum_http_connections`. */
+export function addApiMetrics(registry: Registry, api: string, load: ApiLoad, bytesMax: number): void {
+  const stats = (): ApiLoad => load;
   addGauges(registry, stats, [
-    [`kvorum_${door}_connections`, "Open connections", (now) => now.count],
-    [`kvorum_${door}_held_bytes`, "Memory used by partly received requests and unsent responses", (now) => now.bytes],
+    [`kvorum_${api}_connections`, "Open connections", (now) => now.count],
+    [`kvorum_${api}_held_bytes`, "Memory used by partly received requests and unsent responses", (now) => now.bytes],
     [
-      `kvorum_${door}_held_limit_bytes`,
+      `kvorum_${api}_held_limit_bytes`,
       "The limit for that memory; above it, connections are closed and requests are rejected",
       () => bytesMax,
     ],
   ]);
   addCounters(registry, stats, [
     [
-      `kvorum_${door}_connections_cut_total`,
+      `kvorum_${api}_connections_cut_total`,
       "Stalled connections that were closed to make room for others",
       (now) => now.cut,
     ],

@@ -1,6 +1,6 @@
 /** The counters of consistent buckets: how often writers and transactions meet at a key, and how often one member takes over from another. */
 import type { NodeStats } from "@kvorum/core";
-import type { Reading } from "./readings.js";
+import type { MetricDefinition } from "./readings.js";
 
 /** It does not compile while a field of the statistics has no metric. */
 type Counted<Stats> = Readonly<Record<keyof Stats, readonly [name: string, help: string]>>;
@@ -31,7 +31,7 @@ function totalsOf<Stats extends Record<keyof Stats, number>>(
   topic: string,
   counted: Counted<Stats>,
   statsIn: (now: NodeStats) => Stats,
-): Reading<NodeStats>[] {
+): MetricDefinition<NodeStats>[] {
   return (Object.keys(counted) as (keyof Stats)[]).map((field) => {
     const [name, help] = counted[field];
     return [`kvorum_${topic}_${name}_total`, help, (now) => statsIn(now)[field]];

@@ -1,9 +1,9 @@
 /** The metrics of links to other sites. Every member has them, also one that does not hold the connection. */
 import { linkStates, type LinkView } from "@kvorum/core";
 import { Gauge, type Registry } from "prom-client";
-import type { Reading } from "./readings.js";
+import type { MetricDefinition } from "./readings.js";
 
-const READINGS: readonly Reading<LinkView>[] = [
+const READINGS: readonly MetricDefinition<LinkView>[] = [
   [
     "kvorum_link_lag_seconds",
     "Replication lag: writes older than this are at both sites. Until the first full copy completes, the age " +

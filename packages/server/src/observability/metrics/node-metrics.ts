@@ -2,7 +2,7 @@
 import { Counter, Gauge, Registry, collectDefaultMetrics, type Metric } from "prom-client";
 import { consensusTotals } from "./consensus-metrics.js";
 import { Distribution } from "./distribution.js";
-import { addCounters, addGauges, type Reading } from "./readings.js";
+import { addCounters, addGauges, type MetricDefinition } from "./readings.js";
 import { addStoreMetrics } from "./store-metrics.js";
 import { systemClock } from "@kvorum/client/internal";
 import type { LogStats } from "@kvorum/store";
@@ -52,7 +52,7 @@ const SIBLINGS = [1, 2, 3, 4, 5, 7, 10, 25, 50, 100, 256];
 
 export class NodeMetrics {
   readonly registry = new Registry();
-  /** Each door reports the keys that clients read and write. */
+  /** Each API reports the keys that clients read and write. */
   readonly hotKeys = new HotKeys(systemClock);
   /**
    * The number of requests by operation and result. It is passed to prom-client only when Prometheus asks, because its
@@ -213,7 +213,7 @@ export class NodeMetrics {
   }
 
   #addTotals(stats: () => NodeStats): void {
-    const totals: readonly Reading<NodeStats>[] = [
+    const totals: readonly MetricDefinition<NodeStats>[] = [
       ["kvorum_read_repairs_total", "Replicas updated by read repair", (now) => now.readRepairs],
       ["kvorum_antientropy_bytes_sent_total", "Bytes sent by anti-entropy", (now) => now.antiEntropyBytesSent],
       [

@@ -1,6 +1,6 @@
 /** Metrics of the peer protocol: its connections with members and clients, and what is sent over them. */
 import type { Registry } from "prom-client";
-import { addDoorMetrics } from "./api-metrics.js";
+import { addApiMetrics } from "./api-metrics.js";
 import { addCounters, addGauges } from "./readings.js";
 
 export interface PeerTraffic {
@@ -17,7 +17,7 @@ export interface PeerTraffic {
 }
 
 export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic, bytesMax: number): void {
-  addDoorMetrics(
+  addApiMetrics(
     registry,
     "peer",
     {

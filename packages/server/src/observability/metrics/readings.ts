@@ -2,9 +2,13 @@
 import { Counter, Gauge, type Registry } from "prom-client";
 
 /** A metric without labels, and how its value is read from the statistics. */
-export type Reading<Stats> = readonly [name: string, help: string, value: (now: Stats) => number];
+export type MetricDefinition<Stats> = readonly [name: string, help: string, value: (now: Stats) => number];
 
-export function addGauges<Stats>(registry: Registry, stats: () => Stats, readings: readonly Reading<Stats>[]): void {
+export function addGauges<Stats>(
+  registry: Registry,
+  stats: () => Stats,
+  readings: readonly MetricDefinition<Stats>[],
+): void {
   for (const [name, help, value] of readings) {
     new Gauge({
       name,
@@ -17,7 +21,11 @@ export function addGauges<Stats>(registry: Registry, stats: () => Stats, reading
   }
 }
 
-export function addCounters<Stats>(registry: Registry, stats: () => Stats, readings: readonly Reading<Stats>[]): void {
+export function addCounters<Stats>(
+  registry: Registry,
+  stats: () => Stats,
+  readings: readonly MetricDefinition<Stats>[],
+): void {
   for (const [name, help, value] of readings) {
     new Counter({
       name,

@@ -1,4 +1,4 @@
-/** OpenTelemetry: a span for each read and write that a node handles, by whichever door, with a child for each replica that it asked. */
+/** OpenTelemetry: a span for each read and write that a node handles, by whichever API, with a child for each replica that it asked. */
 import { namesOf, type Primitives, type Request, type RequestObserver, type Trace } from "@kvorum/core";
 import {
   context,
@@ -18,9 +18,9 @@ export function spanObserver(self: string, primitives: Primitives): RequestObser
   // This span never ends, so it is not exported.
   if (!isSpanContextValid(tracer.startSpan("probe", { root: true }).spanContext())) return undefined;
   return (request) => {
-    const { operation, door, key, startedAtMs } = request;
+    const { operation, via, key, startedAtMs } = request;
     // The peer protocol carries no trace context. What is active when its bytes arrive belongs to another request.
-    const hasParent = door === "http" || door === "dynamodb" || door === "embedded";
+    const hasParent = via === "http" || via === "dynamodb" || via === "embedded";
     const kind = hasParent ? SpanKind.INTERNAL : SpanKind.SERVER;
     const span = tracer.startSpan(
       `kvorum ${operation}`,
@@ -34,7 +34,7 @@ export function spanObserver(self: string, primitives: Primitives): RequestObser
       "db.operation.name": operation,
       "db.collection.name": namesOf(primitives, key.id).bucket,
       "kvorum.node": self,
-      "kvorum.door": door,
+      "kvorum.door": via,
       "kvorum.partition": key.partition,
     });
     return (path) => endSpan(tracer, span, request, path);

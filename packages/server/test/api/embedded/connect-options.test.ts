@@ -1,12 +1,12 @@
 /** Options that a program for commit b8fd16d may give to `connect`. */
 import { expect, onTestFinished, test } from "vitest";
 import { connect, text } from "kvorum";
-import { useDoors } from "../../dynamodb/served.js";
+import { useServedNodes } from "../../dynamodb/served.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 
 async function writerWith(options: object): Promise<string | undefined> {
-  const kv = await connect([doors.nodes[0]!.peerAddress], options);
+  const kv = await connect([served.nodes[0]!.peerAddress], options);
   onTestFinished(() => kv.close());
   const bucket = kv.bucket("notes", { codec: text() });
   const key = JSON.stringify(options);

@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import { limits } from "@kvorum/core";
 import { EmbeddedKvorum, resolvers, type StoredForm } from "kvorum";
-import { useDoors } from "../../dynamodb/served.js";
+import { useServedNodes } from "../../dynamodb/served.js";
 
 const events: string[] = [];
-const doors = useDoors({ count: 2, replicas: 1, log: (_, event) => void events.push(event) });
+const served = useServedNodes({ count: 2, replicas: 1, log: (_, event) => void events.push(event) });
 
 test("a long content type is stored whole, and no owner closes its connection over it", async () => {
   const contentType = "x".repeat(limits.contentTypeBytesMax + 1);
@@ -15,7 +15,7 @@ test("a long content type is stored whole, and no owner closes its connection ov
     decode: (_: unknown, form: StoredForm) => form.contentType,
   };
   // Each key has one owner, so one of the two members does not own it.
-  const buckets = doors.nodes.map((node) =>
+  const buckets = served.nodes.map((node) =>
     new EmbeddedKvorum({ ...node, valueBytesMax: limits.valueBytesMax }, {}).bucket("b", {
       codec,
       resolve: resolvers.max<string>(),

@@ -4,9 +4,9 @@ import { connect, json, resolvers, text } from "kvorum";
 import { limits } from "@kvorum/core";
 import { openFake } from "@kvorum/client/testing";
 import { keyPath } from "../../../src/cli/http/paths.js";
-import { useDoors } from "../../dynamodb/served.js";
+import { useServedNodes } from "../../dynamodb/served.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 const codec = json<number>();
 const LONGEST = "k".repeat(limits.orderedKeyBytesMax);
 const LONG = "k".repeat(limits.keyBytesMax + 1);
@@ -15,7 +15,7 @@ const REFUSED = { name: "ValidationError", code: "bad-parameter", effect: "none"
 test.each(["network", "embedded"])(
   "%s: a key alone may be longer in an ordered bucket, and only there",
   async (way) => {
-    const kv = await (way === "network" ? connect([doors.nodes[0]!.peerAddress]) : openFake());
+    const kv = await (way === "network" ? connect([served.nodes[0]!.peerAddress]) : openFake());
     onTestFinished(() => kv.close());
     await kv.configure("ordered", { ordered: true });
     const registers = kv.consistentBucket("ordered-registers", { codec, ordered: true });
@@ -42,7 +42,7 @@ test.each(["network", "embedded"])(
 );
 
 test("the largest transaction fits into a client's frame", async () => {
-  await using kv = await connect([doors.nodes[0]!.peerAddress]);
+  await using kv = await connect([served.nodes[0]!.peerAddress]);
   const longType = { ...text(), contentType: "text/".padEnd(limits.contentTypeBytesMax, "t") };
   const items = kv.consistentBucket("b".repeat(limits.bucketBytesMax), { codec: longType }).collection(LONGEST);
   const value = "v".repeat(limits.transactionBytesMax / limits.transactionKeysMax);
@@ -56,8 +56,8 @@ test.each([
   [false, LONG, false],
 ])("the command line's paths and transactions over HTTP, ordered: %s", async (ordered, key, isTaken) => {
   const bucket = `http-${ordered}`;
-  await doors.rest("PUT", `/v1/buckets/${bucket}`, { consistency: "consistent", ...(ordered && { ordered }) });
-  const put = await doors.rest("PUT", keyPath(bucket, key), 1);
-  const read = await doors.rest("POST", "/v1/transactions", { operations: [{ op: "get", bucket, key }] });
+  await served.rest("PUT", `/v1/buckets/${bucket}`, { consistency: "consistent", ...(ordered && { ordered }) });
+  const put = await served.rest("PUT", keyPath(bucket, key), 1);
+  const read = await served.rest("POST", "/v1/transactions", { operations: [{ op: "get", bucket, key }] });
   for (const answer of [put, read]) expect([answer.ok, answer.status === 400]).toEqual([isTaken, !isTaken]);
 });

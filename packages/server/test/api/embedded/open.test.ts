@@ -88,7 +88,7 @@ test("the limit for values is the same over HTTP, over TCP and in the program it
   const largest = new Uint8Array(valueBytesMax).fill(7);
   const web = `http://${node.http}/v1/kv/blobs/web`;
   expect((await fetch(web, { method: "PUT", body: largest })).status).toBe(204);
-  const blobs = [node, kv].map((door) => door.bucket("blobs", { codec: bytes(), resolve: resolvers.lww() }));
+  const blobs = [node, kv].map((access) => access.bucket("blobs", { codec: bytes(), resolve: resolvers.lww() }));
   const timeout = 30_000;
   for (const [place, bucket] of blobs.entries()) {
     await bucket.put(`k${place}`, largest, { timeout });
@@ -105,8 +105,8 @@ test("the metrics count requests over the peer protocol and from the program its
   onTestFinished(() => node.close());
   const kv = await connect(node.address as string);
   onTestFinished(() => kv.close());
-  for (const door of [node, kv]) {
-    const bucket = door.bucket("numbers", numbers);
+  for (const access of [node, kv]) {
+    const bucket = access.bucket("numbers", numbers);
     expect(await bucket.get("n")).toBeUndefined();
     await bucket.put("n", 1);
     await bucket.get("n");

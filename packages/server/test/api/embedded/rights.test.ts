@@ -5,7 +5,7 @@ import { Kvorum, text } from "@kvorum/client";
 import { TOKEN_BYTES, tokenText } from "@kvorum/core";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { guardedApi } from "../../../src/api/embedded/guarded-api.js";
-import { LinkDoor } from "../../../src/api/embedded/link-access.js";
+import { LinkAccess } from "../../../src/api/embedded/link-access.js";
 import { EmbeddedLinks } from "../../../src/api/embedded/links.js";
 
 const RIGHTS = ["read", "write", "list", "configure"];
@@ -75,7 +75,7 @@ test("I654: an embedded program changes a link only if it may administer its buc
       identify: () => ({ name: "app", isValid: true, buckets, may: (right) => right === given }),
     };
     const linked = { links: node.links, linkAdmin: node.linkAdmin, access, token };
-    return new EmbeddedLinks(new LinkDoor(linked, new AbortController().signal, new Promise(() => {})));
+    return new EmbeddedLinks(new LinkAccess(linked, new AbortController().signal, new Promise(() => {})));
   };
   await expect(of("read").list()).rejects.toMatchObject({ code: "forbidden" });
   for (const links of [of("observe"), of("administer", ["c"])])

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { bucketRights, openAccess, type Caller, type Needs, type Right } from "@kvorum/core";
 import { routes } from "../../../src/api/rest/rest-api.js";
-import { openDoor, type Answer, type Harness } from "./harness.js";
+import { serveRest, type Answer, type Harness } from "./harness.js";
 
 const isOfBuckets = (right: Right): boolean => bucketRights.includes(right);
 
@@ -35,24 +35,24 @@ const access = {
 };
 
 const log: string[] = [];
-let door: Harness;
+let api: Harness;
 beforeAll(async () => {
-  door = await openDoor({}, 0, {
+  api = await serveRest({}, 0, {
     access,
     log: (_level, event, about) => void log.push(`${event} ${String(about?.["by"])}`),
   });
 });
-afterAll(() => door.door.close());
+afterAll(() => api.api.close());
 
 const guarded = routes.filter(({ needs }) => needs !== "nothing");
 const pathOf = (path: string): string => path.replace(":bucket", "mine").replaceAll(/:\w+/g, "x");
 const ask = (method: string, path: string, token?: string, body?: string): Promise<Answer> =>
-  door.ask(method, path, {
+  api.ask(method, path, {
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
     ...(body !== undefined && { body }),
   });
 const rightsIn = (needs: Needs): readonly Right[] => (typeof needs === "string" ? [needs] : needs) as readonly Right[];
-const asked = (): number => door.node.gets.length + door.node.puts.length;
+const asked = (): number => api.node.gets.length + api.node.puts.length;
 
 test("only health checks and the files of the console are open", async () => {
   const open = routes.filter(({ needs }) => needs === "nothing").map(({ path }) => path);
@@ -79,7 +79,7 @@ test("without a valid token, every path has the same answer, whether it exists o
 });
 
 test("a token for one bucket opens no other one, and nothing of the cluster", async () => {
-  // This door has no tables. test/access.test.ts tries their routes.
+  // This API has no tables. test/access.test.ts tries their routes.
   for (const { method, path, needs } of guarded.filter(({ path }) => !path.startsWith("/v1/tables"))) {
     if (path.includes(":bucket"))
       expect([path, (await ask(method, pathOf(path), "other")).status]).toEqual([path, 403]);
@@ -134,14 +134,14 @@ test("lists over all buckets show only those of the token", async () => {
   expect((await ask("GET", "/v1/buckets", "carts")).json()).toMatchObject({ buckets: [{ name: "carts", keys: 2 }] });
   expect((await ask("GET", "/v1/buckets", "mine")).json()).toEqual({ buckets: [] });
   await ask("GET", "/v1/conflicts", "mine");
-  expect(door.node.lists.at(-1)?.bucket).toBe("mine");
+  expect(api.node.lists.at(-1)?.bucket).toBe("mine");
   expect((await ask("GET", "/v1/conflicts?bucket=other", "mine")).status).toBe(403);
   expect((await ask("POST", "/v1/resolutions", "mine", '{"rule":"newest","bucket":"other"}')).status).toBe(403);
   expect((await ask("POST", "/v1/resolutions/x/undo", "mine", "{}")).status).toBe(403);
 });
 
 test("I1004: a search of the whole bucket needs the right to list, and one of a key does not", async () => {
-  door.node.find = (_query, _options, reply) => reply({ ok: true, value: { items: [], cursor: null } });
+  api.node.find = (_query, _options, reply) => reply({ ok: true, value: { items: [], cursor: null } });
   const statusOf = async (query: string, token: string) =>
     (await ask("GET", `/v1/indexes/mine/byDue${query}`, token)).status;
   expect([await statusOf("", "reader"), await statusOf("?key=", "reader")]).toEqual([403, 403]);
@@ -149,7 +149,7 @@ test("I1004: a search of the whole bucket needs the right to list, and one of a 
 });
 
 test("a page with live data is closed when its token is revoked", { timeout: 10_000 }, async () => {
-  const socket = door.open();
+  const socket = api.open();
   socket.write("GET /v1/events HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer observer\r\n\r\n");
   const [first] = (await once(socket, "data")) as [Buffer];
   expect(first.toString()).toMatch(/^HTTP\/1.1 200/);
@@ -161,13 +161,13 @@ test("a page with live data is closed when its token is revoked", { timeout: 10_
 
 test("two clients may use the same idempotency key", async () => {
   const put = (token: string): Promise<Answer> =>
-    door.ask("PUT", `/v1/kv/${token}/x`, {
+    api.ask("PUT", `/v1/kv/${token}/x`, {
       headers: { authorization: `Bearer ${token}`, "idempotency-key": "order-1" },
       body: "v",
     });
   await put("mine");
   await put("other");
-  const [a, b] = door.node.operations.slice(-2).map(({ idempotencyKey }) => idempotencyKey);
+  const [a, b] = api.node.operations.slice(-2).map(({ idempotencyKey }) => idempotencyKey);
   expect(a).not.toBe(b);
 });
 
@@ -180,10 +180,10 @@ test("what administrators do is in the log, with their names", async () => {
 
 test("I445: a token is checked when the node has caught up, but health, metrics and views of the cluster never wait", async () => {
   let valid = "old";
-  const own = await openDoor({}, 0, {
+  const own = await serveRest({}, 0, {
     access: { ...access, identify: ({ token }) => (token === valid ? admin : undefined) },
   });
-  onTestFinished(() => own.door.close());
+  onTestFinished(() => own.api.close());
   own.node.isCaughtUp = () => false;
   own.node.whenCaughtUp = (run) => {
     valid = "new";

@@ -2,28 +2,28 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { runCli, type CliRun } from "../../cli/run-cli.js";
-import { openDoor, type Answer, type Harness } from "./harness.js";
+import { serveRest, type Answer, type Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  door = await openDoor({}, 0, { node, primitives });
+  api = await serveRest({}, 0, { node, primitives });
   close = stop;
   await configure("seats", { consistency: "consistent" });
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
 const configure = (bucket: string, change: object): Promise<Answer> =>
-  door.ask("PUT", `/v1/buckets/${bucket}`, { body: JSON.stringify(change) });
+  api.ask("PUT", `/v1/buckets/${bucket}`, { body: JSON.stringify(change) });
 
 function ask(method: string, key: string, headers: Record<string, string> = {}): Promise<Answer> {
   const type = { "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json" };
   const body = method === "PUT" || method === "PATCH" ? { body: '{"a":1}' } : {};
-  return door.ask(method, `/v1/kv/${key}`, { ...body, headers: { ...type, ...headers } });
+  return api.ask(method, `/v1/kv/${key}`, { ...body, headers: { ...type, ...headers } });
 }
 
 let keys = 0;
@@ -80,8 +80,8 @@ test.each(["if-match", "if-none-match"])(
   async (name) => {
     await ask("PUT", "guarded/k");
     const headers = { [name]: "*" };
-    expect((await door.ask("PUT", "/v1/buckets/guarded", { headers, body: '{"ttl":5}' })).status).toBe(400);
-    expect((await door.ask("DELETE", "/v1/buckets/guarded", { headers })).json()["detail"]).toContain("are for keys");
+    expect((await api.ask("PUT", "/v1/buckets/guarded", { headers, body: '{"ttl":5}' })).status).toBe(400);
+    expect((await api.ask("DELETE", "/v1/buckets/guarded", { headers })).json()["detail"]).toContain("are for keys");
     expect((await ask("GET", "guarded/k")).status).not.toBe(404);
   },
 );
@@ -98,10 +98,10 @@ test("no change is made on the condition of a date (I382)", async () => {
   ] as const;
   const headers = { "if-unmodified-since": "Sat, 29 Oct 1994 19:43:31 GMT" };
   for (const [method, path, body] of changes) {
-    const answer = await door.ask(method, path, { headers, body: JSON.stringify(body) });
+    const answer = await api.ask(method, path, { headers, body: JSON.stringify(body) });
     expect(answer.json()).toMatchObject({ status: 400, effect: "none", detail: expect.stringContaining("dates") });
   }
-  expect((await door.ask("DELETE", "/v1/buckets/dated", { headers })).status).toBe(400);
+  expect((await api.ask("DELETE", "/v1/buckets/dated", { headers })).status).toBe(400);
   expect([(await ask("GET", "dated/k")).json(), (await ask("GET", "seats/dated")).status]).toEqual([{ a: 1 }, 404]);
 });
 
@@ -121,14 +121,14 @@ test("a weak tag is named as the reason of a refusal", async () => {
   const refusal = { status: 412, detail: expect.stringContaining(`${ifMatch} is a weak ETag`) };
   for (const method of ["GET", "PUT", "PATCH", "DELETE"])
     expect((await ask(method, "seats/weak", { "if-match": ifMatch })).json()).toMatchObject(refusal);
-  expect((await door.ask("POST", "/v1/transactions", { body })).json()).toMatchObject(refusal);
-  expect((await door.ask("POST", "/v1/batch", { body })).json()).toMatchObject({ results: [refusal] });
+  expect((await api.ask("POST", "/v1/transactions", { body })).json()).toMatchObject(refusal);
+  expect((await api.ask("POST", "/v1/batch", { body })).json()).toMatchObject({ results: [refusal] });
 });
 
 test("a transaction tells a value's expiry, and can write it back", async () => {
   const transact = (operation: object): Promise<Answer> => {
     const body = JSON.stringify({ operations: [{ bucket: "seats", key: "held", ...operation }] });
-    return door.ask("POST", "/v1/transactions", { body });
+    return api.ask("POST", "/v1/transactions", { body });
   };
   const expires = Number((await ask("PUT", "seats/held", { "kvorum-ttl": "600" })).headers["kvorum-expires"]);
   expect((await transact({ op: "get" })).json()).toMatchObject({ results: [{ expires }] });
@@ -143,8 +143,8 @@ test("a tag means the same in a header, a batch and a transaction", async () => 
     const body = JSON.stringify({
       operations: [{ op: "put", bucket: "seats", key: "tags", value: "1", ifMatch: tag }],
     });
-    const { results } = (await door.ask("POST", "/v1/batch", { body })).json() as { results: [{ status: number }] };
-    const transaction = await door.ask("POST", "/v1/transactions", { body });
+    const { results } = (await api.ask("POST", "/v1/batch", { body })).json() as { results: [{ status: number }] };
+    const transaction = await api.ask("POST", "/v1/transactions", { body });
     return [(await ask("PUT", "seats/tags", { "if-match": tag })).status, results[0].status, transaction.status];
   };
   await ask("PUT", "seats/tags");
@@ -164,7 +164,7 @@ test("a consistent bucket refuses contexts, decisions, and quorums of its own", 
     ask("PUT", "seats/k", { "kvorum-context": context }),
     ask("PUT", "seats/k?w=one"),
     ask("PUT", "seats/k?sloppy=true"),
-    door.ask("POST", "/v1/conflicts/seats/k/resolve", { body: '{"context":null,"result":{"value":"x"}}' }),
+    api.ask("POST", "/v1/conflicts/seats/k/resolve", { body: '{"context":null,"result":{"value":"x"}}' }),
   ];
   for (const { status } of await Promise.all(asked)) expect(status).toBe(400);
   expect((await configure("seats", { consistency: "available" })).json()["type"]).toBe("urn:kvorum:kind-fixed");
@@ -182,7 +182,7 @@ test("a retry with the same Idempotency-Key gets the first answer, also after la
 
 describe("the command line", () => {
   const kvorum = (line: string, stdin = ""): Promise<CliRun> =>
-    runCli([...line.split(" "), "--url", `http://127.0.0.1:${door.port}`], { stdin });
+    runCli([...line.split(" "), "--url", `http://127.0.0.1:${api.port}`], { stdin });
   const versionIn = ({ err }: CliRun): string | undefined => /^version (.*)$/m.exec(err)?.[1];
 
   test("writes, patches and deletes by version", async () => {
@@ -242,7 +242,7 @@ describe("the command line", () => {
     ['{"a":1.0},"key":{}', "string"],
   ])("exports %j as %s, from which an import makes the same bytes", async (body, type) => {
     const bucket = `numbers${++keys}`;
-    await door.ask("PUT", `/v1/kv/${bucket}/k`, { body, headers: { "content-type": "application/json" } });
+    await api.ask("PUT", `/v1/kv/${bucket}/k`, { body, headers: { "content-type": "application/json" } });
     const { out } = await kvorum(`export ${bucket}`);
     expect((JSON.parse(out) as { value: unknown }).value).toBeTypeOf(type as "object");
     expect((await kvorum(`export ${bucket} --json`)).out).toContain(out.trim());
@@ -268,7 +268,7 @@ test("a batch with sloppy=true refuses the keys of a consistent bucket, as reque
     { op: "get", bucket, key: "sloppy" },
   ]);
   const statusesFor = async (query: string): Promise<number[]> => {
-    const answer = await door.ask("POST", `/v1/batch${query}`, { body: JSON.stringify({ operations }) });
+    const answer = await api.ask("POST", `/v1/batch${query}`, { body: JSON.stringify({ operations }) });
     return (answer.json() as { results: { status: number }[] }).results.map(({ status }) => status);
   };
   expect(await statusesFor("?sloppy=true")).toEqual([400, 400, 204, 200]);

@@ -6,17 +6,17 @@ import { createHash } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { conflictDocuments } from "../../../src/api/rest/conflicts/schemas.js";
-import { openDoor, type Answer, type Harness } from "./harness.js";
+import { serveRest, type Answer, type Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  door = await openDoor({}, 0, { node, primitives });
+  api = await serveRest({}, 0, { node, primitives });
   close = stop;
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
@@ -41,13 +41,13 @@ async function put(
     ...(expires !== undefined && { "kvorum-expires": String(expires) }),
   };
   const options = value === undefined ? { headers } : { headers, body: value };
-  const answer = await door.ask(value === undefined ? "DELETE" : "PUT", `/v1/kv/${key}`, options);
+  const answer = await api.ask(value === undefined ? "DELETE" : "PUT", `/v1/kv/${key}`, options);
   expect(answer.status).toBe(204);
   return String(answer.headers["kvorum-context"]);
 }
 
 const post = (path: string, body: object, writer = "eve", method = "POST"): Promise<Answer> =>
-  door.ask(method, path, { headers: { ...JSON_TYPE, "kvorum-writer": writer }, body: JSON.stringify(body) });
+  api.ask(method, path, { headers: { ...JSON_TYPE, "kvorum-writer": writer }, body: JSON.stringify(body) });
 
 interface Shown {
   readonly context: string;
@@ -64,7 +64,7 @@ interface Shown {
 }
 
 async function show(key: string): Promise<Shown> {
-  const answer = await door.ask("GET", `/v1/conflicts/${key}`);
+  const answer = await api.ask("GET", `/v1/conflicts/${key}`);
   expect([answer.status, conflictDocuments.Conflict.safeParse(answer.json()).error]).toEqual([200, undefined]);
   return answer.json() as unknown as Shown;
 }
@@ -72,7 +72,7 @@ async function show(key: string): Promise<Shown> {
 const values = async (key: string): Promise<string[]> => (await show(key)).siblings.map(({ value }) => value);
 
 async function listed(query: string): Promise<string[]> {
-  const { conflicts } = (await door.ask("GET", `/v1/conflicts?${query}`)).json() as unknown as {
+  const { conflicts } = (await api.ask("GET", `/v1/conflicts?${query}`)).json() as unknown as {
     conflicts: { key: string }[];
   };
   return conflicts.map(({ key }) => key);
@@ -174,7 +174,7 @@ describe("resolving a conflict", () => {
     await put("decide/refused", "1");
     const answer = await post("/v1/conflicts/decide/refused/resolve", body);
     expect([answer.status, String(answer.json()["detail"])]).toEqual([400, expect.stringContaining(words)]);
-    expect(await door.ask("GET", "/v1/kv/decide/refused")).toMatchObject({ status: expect.any(Number) });
+    expect(await api.ask("GET", "/v1/kv/decide/refused")).toMatchObject({ status: expect.any(Number) });
   });
 });
 
@@ -212,7 +212,7 @@ test("a rule can show what it would write, resolve several keys page by page, an
   expect([second, rest.json()["cursor"]]).toEqual([undefined, null]);
   expect(await listed("bucket=many")).toEqual(["odd"]);
   expect(await values("many/k0")).toEqual(['["a0","b"]']);
-  const { resolutions } = (await door.ask("GET", "/v1/resolutions?bucket=many")).json() as { resolutions: object[] };
+  const { resolutions } = (await api.ask("GET", "/v1/resolutions?bucket=many")).json() as { resolutions: object[] };
   expect(resolutions[0]).toMatchObject({ id: page.batch, rule: "union", count: 5, by: "eve" });
 
   await put("many/k1", "[]", { context: (await show("many/k1")).context });
@@ -235,7 +235,7 @@ test("a client that writes over the inbox's own documents breaks neither the lis
   for (const value of ["no JSON", "null", '{"a":1}', '[{"id":1}]', note, '{"bucket":"own","key":"k"}\nno state']) {
     for (const key of ["notes", "history", `key%2F${hash}`]) await put(`_kvorum/${key}`, value);
     expect([value, await listed("bucket=own&state=open")]).toEqual([value, ["k"]]);
-    expect((await door.ask("GET", "/v1/resolutions")).status).toBe(200);
+    expect((await api.ask("GET", "/v1/resolutions")).status).toBe(200);
     const { context, history } = await show("own/k");
     expect([context.length > 0, history]).toEqual([true, []]);
   }
@@ -245,7 +245,7 @@ test("a client that writes over the inbox's own documents breaks neither the lis
 });
 
 test("the buckets and lists do not contain the documents in which the notes and the history are stored", async () => {
-  const { buckets } = (await door.ask("GET", "/v1/buckets")).json() as { buckets: { name: string }[] };
+  const { buckets } = (await api.ask("GET", "/v1/buckets")).json() as { buckets: { name: string }[] };
   expect(buckets.map(({ name }) => name)).not.toContain("_kvorum");
   expect(await listed("")).not.toContain("notes");
 });

@@ -2,16 +2,16 @@
 import { once } from "node:events";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { openDoor, type Harness } from "./harness.js";
+import { serveRest, type Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 beforeAll(async () => {
-  door = await openDoor();
+  api = await serveRest();
 });
-afterAll(() => door.door.close());
+afterAll(() => api.api.close());
 
 test("the page may run only its own script files, and browsers ask for it each time", async () => {
-  const { status, headers, body } = await door.ask("GET", "/");
+  const { status, headers, body } = await api.ask("GET", "/");
   expect(status).toBe(200);
   expect(headers["content-type"]).toBe("text/html; charset=utf-8");
   expect(headers["cache-control"]).toBe("no-cache");
@@ -23,13 +23,13 @@ test("the page may run only its own script files, and browsers ask for it each t
 });
 
 test("all files of the page exist, may be cached forever, and have less than 200 kB together when compressed", async () => {
-  const page = (await door.ask("GET", "/")).body.toString();
+  const page = (await api.ask("GET", "/")).body.toString();
   const links = [...page.matchAll(/(?:href|src)="\.([^"]+)"/g)].map(([, link]) => link as string);
   expect(links.length).toBeGreaterThan(2);
   let bytes = 0;
   for (const link of links) {
-    const plain = await door.ask("GET", link);
-    const packed = await door.ask("GET", link, { headers: { "accept-encoding": "br, gzip;q=0.8" } });
+    const plain = await api.ask("GET", link);
+    const packed = await api.ask("GET", link, { headers: { "accept-encoding": "br, gzip;q=0.8" } });
     expect(plain.headers["cache-control"]).toContain("immutable");
     expect(packed.headers["content-encoding"]).toBe("gzip");
     expect(gunzipSync(packed.body)).toEqual(plain.body);
@@ -37,19 +37,19 @@ test("all files of the page exist, may be cached forever, and have less than 200
   }
   expect(bytes).toBeLessThan(200_000);
   expect(
-    (await door.ask("GET", links[0] as string, { headers: { "accept-encoding": "gzip;q=0" } })).headers,
+    (await api.ask("GET", links[0] as string, { headers: { "accept-encoding": "gzip;q=0" } })).headers,
   ).not.toHaveProperty("content-encoding");
 });
 
 test.each(["/assets/none.js", "/assets/..%2Findex.html", "/assets/..%2F..%2F..%2Fpackage.json"])(
   "%s is not a file of the console",
   async (path) => {
-    expect((await door.ask("GET", path)).status).toBe(404);
+    expect((await api.ask("GET", path)).status).toBe(404);
   },
 );
 
 test("an open page gets each event at once, and again when its content has changed; I295: the count is the cluster's", async () => {
-  const socket = door.open();
+  const socket = api.open();
   let text = "";
   socket.on("data", (chunk: Buffer) => (text += chunk.toString()));
   socket.write("GET /v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n");
@@ -59,7 +59,7 @@ test("an open page gets each event at once, and again when its content has chang
   await has("event: cluster\ndata: {");
   await has("event: ring\ndata: {");
   await has('event: counts\ndata: {"conflicts":');
-  door.node.conflictPage = {
+  api.node.conflictPage = {
     ok: true,
     value: { conflicts: [], cursor: null, total: 4_000, others: 700, unchecked: 11 },
   };
@@ -69,12 +69,12 @@ test("an open page gets each event at once, and again when its content has chang
 });
 
 test("the number of open pages is limited, and all are closed when the node stops", async () => {
-  const own = await openDoor({ httpEventStreamsMax: 1 });
+  const own = await serveRest({ httpEventStreamsMax: 1 });
   const socket = own.open();
   socket.write("GET /v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n");
   await once(socket, "data");
   expect((await own.ask("GET", "/v1/events")).status).toBe(503);
   const closed = once(socket, "close");
-  await own.door.close();
+  await own.api.close();
   await closed;
 });

@@ -8,24 +8,24 @@ import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { KvorumApi } from "../../../src/cli/api.js";
 import { problemError } from "../../../src/cli/exit.js";
 import { runCli } from "../../cli/run-cli.js";
-import { openDoor, type Answer, type Harness } from "./harness.js";
+import { serveRest, type Answer, type Harness } from "./harness.js";
 
 const HOUR_MS = 3_600_000;
 const MIB = 1024 * 1024;
 
 let aheadMs = 0;
 const clock: Clock = { ...systemClock, wallMs: () => systemClock.wallMs() + aheadMs };
-let door: Harness;
+let api: Harness;
 let node: Node;
 let close: () => Promise<void>;
 beforeEach(async () => {
   aheadMs = 0;
   const started = await memoryNode(clock);
   ({ node, close } = started);
-  door = await openDoor({}, 0, { node, primitives: started.primitives, clock });
+  api = await serveRest({}, 0, { node, primitives: started.primitives, clock });
 });
 afterEach(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
@@ -38,14 +38,14 @@ async function put(
 ): Promise<string> {
   const headers = Object.fromEntries(Object.entries(more).map(([name, value]) => [`kvorum-${name}`, value]));
   const answer = await (body === undefined
-    ? door.ask("DELETE", `/v1/kv/${key}`, { headers })
-    : door.ask("PUT", `/v1/kv/${key}`, { headers: { ...headers, "content-type": type }, body }));
+    ? api.ask("DELETE", `/v1/kv/${key}`, { headers })
+    : api.ask("PUT", `/v1/kv/${key}`, { headers: { ...headers, "content-type": type }, body }));
   expect(answer.status).toBe(204);
   return String(answer.headers["kvorum-context"]);
 }
 
 const post = (path: string, body: object, method = "POST"): Promise<Answer> =>
-  door.ask(method, path, { headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+  api.ask(method, path, { headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
 
 interface Version {
   readonly value: string;
@@ -54,12 +54,12 @@ interface Version {
 }
 
 async function show(key: string): Promise<{ context: string | null; siblings: Version[]; history: { id: string }[] }> {
-  return (await door.ask("GET", `/v1/conflicts/${key}`)).json() as never;
+  return (await api.ask("GET", `/v1/conflicts/${key}`)).json() as never;
 }
 
 /** As an ordinary read gives them. */
 async function versions(key: string): Promise<Version[]> {
-  const answer = await door.ask("GET", `/v1/kv/${key}`, { headers: { accept: "application/vnd.kvorum+json" } });
+  const answer = await api.ask("GET", `/v1/kv/${key}`, { headers: { accept: "application/vnd.kvorum+json" } });
   const siblings = answer.json()["siblings"] as Version[];
   return siblings.map(({ value, contentType, expires }) => ({ value, contentType, ...(expires && { expires }) }));
 }
@@ -169,7 +169,7 @@ describe("expiry, type and line ends", () => {
     const answer = await post("/v1/conflicts/b/k/resolve", { context, value: "ends" });
     expect([answer.status, answer.json()["detail"]]).toEqual([400, expect.stringContaining("expired at")]);
     const resolve = (shown: string | null, choice: string) =>
-      runCli(["resolve", "b", "k", `--context=${shown}`, choice, "--url", `http://127.0.0.1:${door.port}`]);
+      runCli(["resolve", "b", "k", `--context=${shown}`, choice, "--url", `http://127.0.0.1:${api.port}`]);
     for (const choice of ["--value=ends", "--pick=1", "--pick=2"])
       expect((await resolve(context, choice)).err).toContain("expired");
     expect(await values("b/k")).toEqual(["second", "third"]);
@@ -294,13 +294,13 @@ describe("undo", () => {
 
   test("works with a record of release 0.1", async () => {
     const undo = await decide("b/k", { value: "c" });
-    const { body, headers } = await door.ask("GET", `/v1/kv/${recordOf("b/k")}`);
+    const { body, headers } = await api.ask("GET", `/v1/kv/${recordOf("b/k")}`);
     const end = body.indexOf("\n");
     const { bucket, key, resolutions, shown, undoneWith } = JSON.parse(body.toString("utf8", 0, end)) as never;
     const line = JSON.stringify({ bucket, key, resolutions, shown, undoneWith });
     const old = Buffer.concat([Buffer.from(line), body.subarray(end)]);
     const context = { "kvorum-context": headers["kvorum-context"] };
-    expect((await door.ask("PUT", `/v1/kv/${recordOf("b/k")}`, { headers: context, body: old })).status).toBe(204);
+    expect((await api.ask("PUT", `/v1/kv/${recordOf("b/k")}`, { headers: context, body: old })).status).toBe(204);
     expect([(await undo()).status, await values("b/k")]).toEqual([200, ["a", "b"]]);
   });
 });
@@ -311,7 +311,7 @@ describe("siblings are imported in one write (I605)", () => {
     const stdin = `${JSON.stringify({ key: "k", siblings: siblingsOf(texts) })}\n`;
     // A node in memory has no peer port to look for.
     const view = vi.spyOn(KvorumApi.prototype, "cluster").mockRejectedValue(new Error("hidden"));
-    const { exit } = await runCli(["import", "b", "-", ...flags, "--url", `http://127.0.0.1:${door.port}`], { stdin });
+    const { exit } = await runCli(["import", "b", "-", ...flags, "--url", `http://127.0.0.1:${api.port}`], { stdin });
     view.mockRestore();
     return [exit === 0, await values("b/k")];
   };
@@ -334,7 +334,7 @@ describe("siblings are imported in one write (I605)", () => {
     const send = async (key: string, texts: string[]) => {
       const headers = { "content-type": "application/json", "idempotency-key": "once" };
       const body = JSON.stringify({ siblings: siblingsOf(texts), replace: true });
-      return (await door.ask("PUT", `/v1/conflicts/${key}`, { headers, body })).status;
+      return (await api.ask("PUT", `/v1/conflicts/${key}`, { headers, body })).status;
     };
     expect(await send("b/k", ["a", "b"])).toBe(200);
     await put("b/k", "later", { context: "current" });
@@ -373,7 +373,7 @@ describe("every conflict that the store accepts can be resolved and undone", () 
     const before = await digest("b/k");
     const undo = await decide("b/k", { value: "0".repeat(MIB) });
     expect([(await undo()).json(), await digest("b/k")]).toEqual([{ siblings: 10 }, before]);
-    expect((await door.ask("PUT", "/v1/kv/b/k", { body: "one more" })).json()["type"]).toMatch(/too-many-siblings/);
+    expect((await api.ask("PUT", "/v1/kv/b/k", { body: "one more" })).json()["type"]).toMatch(/too-many-siblings/);
   });
 
   test("500 long keys by one request of a rule", async () => {
@@ -392,7 +392,7 @@ describe("every conflict that the store accepts can be resolved and undone", () 
 describe("the items of an ordered bucket (I406)", () => {
   const at = (sort: string, more = ""): string => `orders/ada${more}?sort=${encodeURIComponent(sort)}`;
   const listed = async (query = ""): Promise<unknown[]> => {
-    const { conflicts } = (await door.ask("GET", `/v1/conflicts${query}`)).json() as { conflicts: { sort: string }[] };
+    const { conflicts } = (await api.ask("GET", `/v1/conflicts${query}`)).json() as { conflicts: { sort: string }[] };
     return conflicts.map(({ sort }) => sort);
   };
   const sorts = ["", "2026/1", "2026/2"];
@@ -410,7 +410,7 @@ describe("the items of an ordered bucket (I406)", () => {
       expect(resolution).toMatchObject({ key: "ada", sort });
       undos.push({ resolution: (resolution as { id: string }).id });
     }
-    const { resolutions } = (await door.ask("GET", "/v1/resolutions")).json();
+    const { resolutions } = (await api.ask("GET", "/v1/resolutions")).json();
     expect(resolutions).toMatchObject([{ undoable: true }, { undoable: true }]);
     expect((await post(`/v1/conflicts/${at("2026/1", "/undo")}`, undos[0] as object)).status).toBe(404);
     expect((await post(`/v1/conflicts/${at("", "/undo")}`, undos[0] as object)).status).toBe(200);

@@ -1,8 +1,8 @@
-/** A real node in memory behind the HTTP door, with the calls that tests of documents share. */
+/** A real node in memory behind the HTTP API, with the calls that tests of documents share. */
 import { expect } from "vitest";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
-import type { RestDoorOptions } from "../../../src/api/rest/rest-api.js";
-import { openDoor, type Answer } from "./harness.js";
+import type { RestApiOptions } from "../../../src/api/rest/rest-api.js";
+import { serveRest, type Answer } from "./harness.js";
 
 export const contextOf = ({ headers }: Answer) => ({ "kvorum-context": String(headers["kvorum-context"]) });
 
@@ -14,22 +14,22 @@ export const TODO = [
 ] as const;
 export const SHOWN = '{"title":"Soy milk","n":2,"price":2.50}';
 
-export async function documentDoor(
-  more: (node: Awaited<ReturnType<typeof memoryNode>>) => Partial<RestDoorOptions> = () => ({}),
+export async function documentApi(
+  more: (node: Awaited<ReturnType<typeof memoryNode>>) => Partial<RestApiOptions> = () => ({}),
 ) {
   const memory = await memoryNode();
-  const door = await openDoor({}, 0, { node: memory.node, primitives: memory.primitives, ...more(memory) });
+  const api = await serveRest({}, 0, { node: memory.node, primitives: memory.primitives, ...more(memory) });
   const ask = (method: string, path: string, body?: string | Uint8Array, headers = {}): Promise<Answer> =>
-    door.ask(method, `/v1/${path}`, { body, headers: { "content-type": "application/json", ...headers } });
+    api.ask(method, `/v1/${path}`, { body, headers: { "content-type": "application/json", ...headers } });
   return {
-    url: `http://127.0.0.1:${door.port}`,
+    url: `http://127.0.0.1:${api.port}`,
     ask,
     async fork(this: void, path: string, base: string, ...sides: readonly string[]): Promise<void> {
       const seen = contextOf(await ask("PUT", `kv/${path}`, base));
       for (const side of sides) expect((await ask("PUT", `kv/${path}`, side, seen)).status).toBe(204);
     },
     async close(this: void): Promise<void> {
-      await door.door.close();
+      await api.api.close();
       await memory.close();
     },
   };

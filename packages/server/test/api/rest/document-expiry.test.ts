@@ -5,25 +5,25 @@ import type { Clock } from "@kvorum/core";
 import { systemClock } from "../../../../client/src/base/system-clock.js";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { runCli } from "../../cli/run-cli.js";
-import { openDoor, type Answer, type Harness } from "./harness.js";
+import { serveRest, type Answer, type Harness } from "./harness.js";
 
 let aheadMs = 0;
 const clock: Clock = { ...systemClock, wallMs: () => systemClock.wallMs() + aheadMs };
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 beforeEach(async () => {
   aheadMs = 0;
   const started = await memoryNode(clock);
   close = started.close;
-  door = await openDoor({}, 0, { node: started.node, primitives: started.primitives, clock });
+  api = await serveRest({}, 0, { node: started.node, primitives: started.primitives, clock });
 });
 afterEach(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
 const send = (method: string, path: string, body: object, headers = {}): Promise<Answer> =>
-  door.ask(method, path, { headers: { "content-type": "application/json", ...headers }, body: JSON.stringify(body) });
+  api.ask(method, path, { headers: { "content-type": "application/json", ...headers }, body: JSON.stringify(body) });
 
 /** Returns the header for an edit of the value. */
 async function save(value: object, headers = {}): Promise<Record<string, string>> {
@@ -33,7 +33,7 @@ async function save(value: object, headers = {}): Promise<Record<string, string>
 }
 
 async function read(bucket = "b") {
-  const answer = await door.ask("GET", `/v1/kv/${bucket}/k?siblings=document`);
+  const answer = await api.ask("GET", `/v1/kv/${bucket}/k?siblings=document`);
   return {
     value: answer.json(),
     questions: answer.headers["kvorum-questions"],
@@ -42,7 +42,7 @@ async function read(bucket = "b") {
 }
 
 async function kvorum(args: string[], stdin = ""): Promise<string> {
-  const { exit, out, err } = await runCli([...args, "--url", `http://127.0.0.1:${door.port}`], { stdin });
+  const { exit, out, err } = await runCli([...args, "--url", `http://127.0.0.1:${api.port}`], { stdin });
   expect(exit, err).toBe(0);
   return out;
 }
@@ -59,7 +59,7 @@ test("edits over HTTP and on the command line keep a document permanent, and a p
   const edited = await save({ n: 1 }, await save({ n: 0 }, { "kvorum-ttl": "0" }));
   await kvorum(["put", "b", "k", '{"n":2}', "--document", "--context", edited["kvorum-context"]!]);
   expect(await read()).toEqual({ value: { n: 2 }, questions: "0", expires: undefined });
-  const { headers } = await door.ask("GET", "/v1/kv/b/k");
+  const { headers } = await api.ask("GET", "/v1/kv/b/k");
   await send("PUT", "/v1/kv/b/k", { n: 3 }, { "kvorum-context": headers["kvorum-context"] });
   expect((await read()).expires).toBeDefined();
 });
@@ -77,7 +77,7 @@ test("the inbox can choose an edit that has outlived its own expiry, and undo br
   await editedTwice();
   const before = await read();
   aheadMs = 120_000;
-  const { context } = (await door.ask("GET", "/v1/conflicts/b/k")).json();
+  const { context } = (await api.ask("GET", "/v1/conflicts/b/k")).json();
   const decided = await send("POST", "/v1/conflicts/b/k/resolve", { context, value: '{"title":"a","paid":5}' });
   expect(await read()).toEqual({ value: { title: "a", paid: 5 }, questions: "0", expires: before.expires });
   await send("POST", "/v1/conflicts/b/k/undo", { resolution: (decided.json()["resolution"] as { id: string }).id });

@@ -1,14 +1,14 @@
 /** Durations as text in JSON bodies and in queries (I991), on a real node. */
 import { expect, test } from "vitest";
-import { useDoors } from "../../dynamodb/served.js";
+import { useServedNodes } from "../../dynamodb/served.js";
 
-const doors = useDoors();
-const post = async (path: string, body: object): Promise<string> => (await doors.rest("POST", path, body)).text();
+const served = useServedNodes();
+const post = async (path: string, body: object): Promise<string> => (await served.rest("POST", path, body)).text();
 const hoursLeft = (json: string): number =>
   Math.round((Number(/"expires\w*":(\d+)/.exec(json)?.[1]) - Date.now()) / 3_600_000);
 
 test.each(["batch", "transactions"])("POST /v1/%s takes its ttl and timeout as texts", async (route) => {
-  await doors.rest("PUT", `/v1/buckets/${route}`, { consistency: "consistent" });
+  await served.rest("PUT", `/v1/buckets/${route}`, { consistency: "consistent" });
   const send = (operation: object, timeout = "30s"): Promise<string> =>
     post(`/v1/${route}?timeout=${timeout}`, { operations: [{ bucket: route, key: "k", ...operation }] });
   await send({ op: "put", value: "1", ttl: "2h" });

@@ -104,7 +104,7 @@ export class FakeNode implements NodeApi {
   };
   /** Two members: this one, and n2, which reports the same. */
   readonly valueHistory: ValueHistory = { read: (_id, _timeoutMs, reply) => reply({ ok: true, value: [] }) };
-  readonly doorReports: Reports = {
+  readonly apiReports: Reports = {
     source: () => undefined,
     ask(topic, _timeoutMs, reply) {
       const report = this.source(topic) ?? "";
@@ -187,10 +187,10 @@ export class FakeNode implements NodeApi {
     return { id: new Uint8Array(16).fill(7), check: 7n, maybeRetry: attempt !== 1 };
   }
 
-  request(id: Uint8Array, { door, timeoutMs, explain = false }: RequestOptions): Request {
+  request(id: Uint8Array, { via, timeoutMs, explain = false }: RequestOptions): Request {
     const key = keyIdOfBytes(testPrimitives, 256, id);
     const placement = { epoch: 1, phase: 3, reads: ["n1"], readsRemoved: 0, writes: [["n1"]], all: ["n1"] } as const;
-    return new Request(key, placement, door, 0, timeoutMs, Infinity, explain, () => {});
+    return new Request(key, placement, via, 0, timeoutMs, Infinity, explain, () => {});
   }
 
   getExpired: NodeApi["getExpired"] = (_request, reply) => reply(ok([]));

@@ -4,10 +4,10 @@ import { computedHere, decodeState, Reader, type Got, type Outcome } from "@kvor
 import { afterAll, describe, expect, test } from "vitest";
 import type { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { runCli } from "../../cli/run-cli.js";
-import { contextOf, documentDoor } from "./document-api.js";
+import { contextOf, documentApi } from "./document-api.js";
 
 let memory: Awaited<ReturnType<typeof memoryNode>>;
-const { ask, url, close } = await documentDoor((made) => {
+const { ask, url, close } = await documentApi((made) => {
   memory = made;
   // Large values get their record from a worker, as on a real node.
   Object.assign(made.primitives, {
@@ -37,7 +37,7 @@ async function recorded(key: string): Promise<boolean[]> {
   const { node, primitives } = memory;
   const { id } = node.keyOf("d", key);
   const got = await new Promise<Outcome<Got>>((reply) =>
-    node.get(node.request(id, { door: "http" }), { kind: "get", id, r: 1, sloppy: true, local: false, hops: 0 }, reply),
+    node.get(node.request(id, { via: "http" }), { kind: "get", id, r: 1, sloppy: true, local: false, hops: 0 }, reply),
   );
   if (!got.ok) throw new Error(got.failure.detail);
   const { siblings } = decodeState(new Reader(primitives.text, got.value.body));

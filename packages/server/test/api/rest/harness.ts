@@ -16,7 +16,7 @@ import { EMPTY_CONTEXT } from "../../../../core/src/versions/context.js";
 import { merge } from "../../../../core/src/versions/merge.js";
 import { stampAt } from "../../../../core/src/base/hlc.js";
 import { testPrimitives } from "../../../../core/test/primitives.js";
-import { createRestDoor, type RestDoorOptions } from "../../../src/api/rest/rest-api.js";
+import { createRestApi, type RestApiOptions } from "../../../src/api/rest/rest-api.js";
 import { HttpServer, type HttpServerOptions } from "../../../src/network/http/server.js";
 import { NodeMetrics } from "../../../src/observability/metrics/node-metrics.js";
 import { FakeNode, nothing } from "./fake-node.js";
@@ -35,7 +35,7 @@ export interface Ask {
 
 export interface Harness {
   readonly node: FakeNode;
-  readonly door: Pick<HttpServer, "leave" | "close">;
+  readonly api: Pick<HttpServer, "leave" | "close">;
   readonly port: number;
   ask(method: string, path: string, options?: Ask): Promise<Answer>;
   /** Sends the bytes, and returns everything that arrives until the server closes the connection. */
@@ -44,17 +44,17 @@ export interface Harness {
   open(): Socket;
 }
 
-export async function openDoor(
+export async function serveRest(
   limits: HttpServerOptions["limits"] = {},
   at = 0,
-  more: Partial<HttpServerOptions & RestDoorOptions> = {},
+  more: Partial<HttpServerOptions & RestApiOptions> = {},
 ): Promise<Harness> {
   const node = new FakeNode();
   const metrics = new NodeMetrics(() => node.stats(), false);
   const server = new HttpServer({ clock: systemClock, metrics, limits, ...more });
-  const rest = createRestDoor(server.context, { node, metrics, primitives: testPrimitives, ...more });
+  const rest = createRestApi(server.context, { node, metrics, primitives: testPrimitives, ...more });
   const { port } = await server.listen(rest, "127.0.0.1", at);
-  const door: Harness["door"] = {
+  const api: Harness["api"] = {
     leave: (quietMs, takenBack) => server.leave(quietMs, takenBack),
     close() {
       rest.close();
@@ -64,7 +64,7 @@ export async function openDoor(
   const open = (): Socket => connect({ port, host: "127.0.0.1" });
   return {
     node,
-    door,
+    api,
     port,
     open,
     ask: (method, path, options = {}) => ask(port, method, path, options),

@@ -3,30 +3,30 @@ import { answersOf, choiceOfPicks, labelled, nameOfRow, isQuestion, rowsOf, writ
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { conflict } from "../../../src/api/rest/conflicts/schemas.js";
-import { openDoor, type Harness } from "./harness.js";
+import { serveRest, type Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  [door, close] = [await openDoor({}, 0, { node, primitives }), stop];
+  [api, close] = [await serveRest({}, 0, { node, primitives }), stop];
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
 const headers = { "content-type": "application/json" };
 const post = async (path: string, body: object) =>
-  JSON.parse((await door.ask("POST", `/v1/${path}`, { headers, body: JSON.stringify(body) })).body.toString());
+  JSON.parse((await api.ask("POST", `/v1/${path}`, { headers, body: JSON.stringify(body) })).body.toString());
 const show = async (key: string) =>
-  JSON.parse((await door.ask("GET", `/v1/conflicts/b/${key}?reading=true`)).body.toString());
+  JSON.parse((await api.ask("GET", `/v1/conflicts/b/${key}?reading=true`)).body.toString());
 const questionsOf = async (key: string) => rowsOf((await show(key)).merge.root).filter(({ part }) => isQuestion(part));
 const valueOf = async (key: string) => JSON.parse((await show(key)).reading.value);
 
 async function race(key: string, base: object, ...changes: object[]): Promise<void> {
   const put = (value: object, more = {}) =>
-    door.ask("PUT", `/v1/kv/b/${key}`, { headers: { ...headers, ...more }, body: JSON.stringify(value) });
+    api.ask("PUT", `/v1/kv/b/${key}`, { headers: { ...headers, ...more }, body: JSON.stringify(value) });
   const context = (await put(base)).headers["kvorum-context"];
   for (const change of changes) await put({ ...base, ...change }, { "kvorum-context": context });
 }

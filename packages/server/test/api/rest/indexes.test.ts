@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { documents } from "../../../src/api/rest/openapi/schemas.js";
 import { runCli } from "../../cli/run-cli.js";
-import { documentDoor } from "./document-api.js";
+import { documentApi } from "./document-api.js";
 
-const { ask, fork, url, close } = await documentDoor();
+const { ask, fork, url, close } = await documentApi();
 afterAll(close);
 
 const kvorum = (line: string, stdin = "") => runCli([...line.split(" "), "--url", url], { stdin });

@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import { ok, type NodeApi } from "@kvorum/core";
 import { systemClock } from "../../../../client/src/base/system-clock.js";
 import { Reservation } from "../../../src/network/http/room.js";
-import { gotOf, openDoor } from "./harness.js";
+import { gotOf, serveRest } from "./harness.js";
 
 const KIB = 1024;
 const operations = Array.from({ length: 20 }, (_, n) => ({ op: "get", bucket: "b", key: `k${n}` }));
@@ -12,20 +12,20 @@ const statusesOf = (json: Record<string, unknown>): number[] =>
   (json["results"] as { status: number }[]).map(({ status }) => status);
 
 test("a batch stops reading when its answer is full, and frees its memory for the next", async () => {
-  const door = await openDoor({ batchBytesMax: 1000 * KIB, httpReadsBytesMax: 1000 * KIB });
-  door.node.got = ok(gotOf({ value: "v".repeat(300 * KIB) }));
+  const api = await serveRest({ batchBytesMax: 1000 * KIB, httpReadsBytesMax: 1000 * KIB });
+  api.node.got = ok(gotOf({ value: "v".repeat(300 * KIB) }));
   for (const reads of [4, 8]) {
-    const statuses = statusesOf((await door.ask("POST", "/v1/batch", batch)).json());
+    const statuses = statusesOf((await api.ask("POST", "/v1/batch", batch)).json());
     expect(statuses).toEqual(operations.map((_, at) => (at < 4 ? 200 : 413)));
-    expect(door.node.gets).toHaveLength(reads);
+    expect(api.node.gets).toHaveLength(reads);
   }
-  await door.door.close();
+  await api.api.close();
 });
 
 test("a transaction that reads waits for the one before it, and one that only writes does not", async () => {
   // No reservation lapses, however slow the machine is.
   const after = (ms: number, ring: () => void): (() => void) => (ms < 1_000 ? systemClock.after(ms, ring) : () => {});
-  const door = await openDoor({ httpReadsBytesMax: 1000 * KIB }, 0, { clock: { ...systemClock, after } });
+  const api = await serveRest({ httpReadsBytesMax: 1000 * KIB }, 0, { clock: { ...systemClock, after } });
   const applied = vi.spyOn(Reservation.prototype, "apply");
   const begun: { readonly op: string | undefined; readonly answer: () => void }[] = [];
   const transact: NodeApi["transact"] = ({ operations }, _options, reply) =>
@@ -33,9 +33,9 @@ test("a transaction that reads waits for the one before it, and one that only wr
       op: operations[0]?.op,
       answer: () => reply(ok({ kind: "transacted", failed: [], results: [{}] })),
     });
-  Object.assign(door.node, { transact });
+  Object.assign(api.node, { transact });
   const send = (op: string) =>
-    door.ask("POST", "/v1/transactions", { body: JSON.stringify({ operations: [{ op, bucket: "b", key: "k" }] }) });
+    api.ask("POST", "/v1/transactions", { body: JSON.stringify({ operations: [{ op, bucket: "b", key: "k" }] }) });
   const untilBegun = (...ops: string[]): Promise<void> =>
     vi.waitFor(() => expect(begun.map(({ op }) => op)).toEqual(ops), { timeout: 30_000 });
 
@@ -48,5 +48,5 @@ test("a transaction that reads waits for the one before it, and one that only wr
   for (const { answer } of begun.slice(1)) answer();
   expect((await Promise.all(answers)).map(({ status }) => status)).toEqual([200, 200, 200]);
   applied.mockRestore();
-  await door.door.close();
+  await api.api.close();
 });

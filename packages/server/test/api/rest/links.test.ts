@@ -3,17 +3,17 @@ import { expect, test } from "vitest";
 import { openAccess } from "@kvorum/core";
 import { linkDocuments } from "../../../src/api/rest/links/schemas.js";
 import { runCli } from "../../cli/run-cli.js";
-import { tableInput, useDoors, type Doors } from "../../dynamodb/served.js";
-import { openDoor } from "./harness.js";
+import { tableInput, useServedNodes, type ServedNodes } from "../../dynamodb/served.js";
+import { serveRest } from "./harness.js";
 
 const lines: Record<string, unknown>[] = [];
 const log = (_level: string, event: string, about?: object): void => void lines.push({ event, ...about });
-const [hq, shop] = [useDoors({ auth: true, log }), useDoors({ auth: true, log })];
+const [hq, shop] = [useServedNodes({ auth: true, log }), useServedNodes({ auth: true, log })];
 
-const urlOf = (site: Doors): string => `http://${site.nodes[0]?.httpAddress}`;
-const ask = async (site: Doors, method: string, path: string, body?: unknown) =>
+const urlOf = (site: ServedNodes): string => `http://${site.nodes[0]?.httpAddress}`;
+const ask = async (site: ServedNodes, method: string, path: string, body?: unknown) =>
   (await site.rest(method, path, body)).json();
-const link = async (site: Doors, words: string, token = site.token) =>
+const link = async (site: ServedNodes, words: string, token = site.token) =>
   (await runCli(["link", ...words.split(" "), "--json"], { env: { KVORUM_URL: urlOf(site), KVORUM_TOKEN: token } }))
     .json;
 const FORBIDDEN = { type: "urn:kvorum:forbidden" };
@@ -86,11 +86,11 @@ test("a table's name is refused with the reason", async () => {
 test("failed keys are named only to callers that may list their bucket", async () => {
   const may = (right: string, bucket?: string): boolean => right === "observe" || bucket === "open";
   const identify = () => ({ name: "some", isValid: true, buckets: ["open"], may });
-  const door = await openDoor({}, 0, { access: { ...openAccess, isRequired: true, identify } });
+  const api = await serveRest({}, 0, { access: { ...openAccess, isRequired: true, identify } });
   const failedKeys = ["open", "shut"].map((bucket) => ({ bucket, key: "k", sort: "s", reason: "why" }));
-  door.node.links.list = () => [{ name: "hq", buckets: ["open", "shut"], failedKeys }];
-  const answers = [await door.ask("GET", "/v1/links"), await door.ask("GET", "/v1/cluster")];
-  await door.door.close();
+  api.node.links.list = () => [{ name: "hq", buckets: ["open", "shut"], failedKeys }];
+  const answers = [await api.ask("GET", "/v1/links"), await api.ask("GET", "/v1/cluster")];
+  await api.api.close();
   for (const answer of answers)
     expect(answer.json().links[0].failedKeys).toEqual([
       failedKeys[0],

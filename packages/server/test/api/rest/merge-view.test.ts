@@ -13,17 +13,17 @@ import {
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { count } from "../../../../core/test/counts.js";
 import { conflictDocuments } from "../../../src/api/rest/conflicts/schemas.js";
-import { openDoor, type Harness } from "./harness.js";
+import { serveRest, type Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  door = await openDoor({}, 0, { node, primitives });
+  api = await serveRest({}, 0, { node, primitives });
   close = stop;
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
@@ -33,7 +33,7 @@ beforeEach(() => void (bucket = `b${++tests}`));
 
 async function send(method: string, path: string, body?: object): Promise<Record<string, unknown>> {
   const options = body && { headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
-  return (await door.ask(method, path, options)).json();
+  return (await api.ask(method, path, options)).json();
 }
 
 /** A string is written as text. */
@@ -43,7 +43,7 @@ async function put(key: string, value: unknown, context?: string): Promise<strin
     "content-type": isText ? "text/plain" : "application/json",
     ...(context && { "kvorum-context": context }),
   };
-  const answer = await door.ask("PUT", `/v1/kv/${bucket}/${key}`, {
+  const answer = await api.ask("PUT", `/v1/kv/${bucket}/${key}`, {
     headers,
     body: isText ? value : JSON.stringify(value),
   });
@@ -168,7 +168,7 @@ describe("the view of a merge", () => {
 
     const { context } = await fork("list", { l: 0 }, { l: ["pen"] }, { l: ["ink"] });
     const headers = { "content-type": "application/json", "kvorum-context": context };
-    await door.ask("PUT", `/v1/kv/${bucket}/list?siblings=document`, { headers, body: '{"l":["ink","lamp"]}' });
+    await api.ask("PUT", `/v1/kv/${bucket}/list?siblings=document`, { headers, body: '{"l":["ink","lamp"]}' });
     expect(answers(await show("list"))).toEqual([{ l: ["pen", "lamp"] }, { l: ["ink", "lamp"] }]);
   });
 
@@ -275,7 +275,7 @@ describe("a rule", () => {
     expect((await send("GET", `/v1/conflicts?bucket=${bucket}`))["total"]).toBe(3);
     expect((await send("GET", `/v1/resolutions?bucket=${bucket}`))["resolutions"]).toMatchObject([{ rule: "merge" }]);
     // Release 0.1 would discard a history with a rule that it does not know.
-    expect((await door.ask("GET", "/v1/kv/_kvorum/history")).body.toString()).not.toContain('"rule":"merge"');
+    expect((await api.ask("GET", "/v1/kv/_kvorum/history")).body.toString()).not.toContain('"rule":"merge"');
   });
 
   test.each([

@@ -5,45 +5,45 @@ import { fail, ok } from "@kvorum/core";
 import { systemClock } from "../../../../client/src/base/system-clock.js";
 import type { Table } from "../../../src/dynamodb/model/table.js";
 import { nothing } from "./fake-node.js";
-import { gotOf, openDoor, untilClosed } from "./harness.js";
+import { gotOf, serveRest, untilClosed } from "./harness.js";
 import type { Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 
 beforeAll(async () => {
-  door = await openDoor();
+  api = await serveRest();
 });
-afterAll(() => door.door.close());
+afterAll(() => api.api.close());
 
 test("/health/live says that the process answers, /health/ready that it accepts requests", async () => {
-  expect((await door.ask("GET", "/health/live")).json()).toEqual({ status: "live" });
-  expect((await door.ask("GET", "/health/ready")).json()).toEqual({ status: "ready" });
-  door.node.isReady = false;
-  const answer = await door.ask("GET", "/health/ready");
+  expect((await api.ask("GET", "/health/live")).json()).toEqual({ status: "live" });
+  expect((await api.ask("GET", "/health/ready")).json()).toEqual({ status: "ready" });
+  api.node.isReady = false;
+  const answer = await api.ask("GET", "/health/ready");
   expect([answer.status, answer.json()["type"]]).toEqual([503, "urn:kvorum:not-ready"]);
-  expect((await door.ask("GET", "/health/live")).status).toBe(200);
-  door.node.isReady = true;
+  expect((await api.ask("GET", "/health/live")).status).toBe(200);
+  api.node.isReady = true;
 });
 
 test("a node is ready again when its leave is taken back, unless it is about to stop too", async () => {
-  const own = await openDoor();
-  onTestFinished(() => own.door.close());
+  const own = await serveRest();
+  onTestFinished(() => own.api.close());
   const readiness = async (): Promise<number> => (await own.ask("GET", "/health/ready")).status;
   const [first, second] = [new AbortController(), new AbortController()];
-  const waiting = own.door.leave(3_600_000, first.signal);
+  const waiting = own.api.leave(3_600_000, first.signal);
   expect(await readiness()).toBe(503);
   first.abort();
   await waiting;
   expect(await readiness()).toBe(200);
-  await Promise.all([own.door.leave(1, second.signal), own.door.leave(1)]);
+  await Promise.all([own.api.leave(1, second.signal), own.api.leave(1)]);
   second.abort();
   expect(await readiness()).toBe(503);
 });
 
 test("I445: settings and tables are looked up when the node has caught up", async () => {
   let bucket = "old";
-  const catalogue = { find: () => ({ bucket }) as Table, ofBucket: () => undefined };
-  const own = await openDoor({}, 0, { tables: { catalogue, open: () => undefined as never } });
+  const catalog = { find: () => ({ bucket }) as Table, ofBucket: () => undefined };
+  const own = await serveRest({}, 0, { tables: { catalog, open: () => undefined as never } });
   own.node.isCaughtUp = () => false;
   own.node.whenCaughtUp = (run) =>
     setImmediate(() => {
@@ -55,7 +55,7 @@ test("I445: settings and tables are looked up when the node has caught up", asyn
   bucket = "old";
   expect((await own.ask("GET", "/v1/tables/orders")).json()).toEqual({ name: "orders", bucket: "new" });
   expect((await own.ask("GET", "/v1/buckets/b?unknown")).status).toBe(400);
-  await own.door.close();
+  await own.api.close();
 });
 
 test.each([
@@ -64,8 +64,8 @@ test.each([
   ["PUT", "/v1/kv/b/k", "v"],
   ["POST", "/v1/batch", JSON.stringify({ operations: [{ op: "get", bucket: "b", key: "k", sort: "s" }] })],
 ])("I445: %s %s finds that its bucket has become ordered in a pause", async (method, path, body) => {
-  const own = await openDoor();
-  onTestFinished(() => own.door.close());
+  const own = await serveRest();
+  onTestFinished(() => own.api.close());
   const keyOf = vi.spyOn(own.node, "keyOf");
   own.node.isCaughtUp = () => false;
   own.node.whenCaughtUp = (run) =>
@@ -82,8 +82,8 @@ test.each([
   ["?timeout=5000", 1_000, 4_000],
 ])("a request with %s waits %i ms for a node that hears no other, and has %i left", async (query, waitMs, leftMs) => {
   let nowMs = 0;
-  const own = await openDoor({}, 0, { clock: { ...systemClock, monotonicMs: () => nowMs } });
-  onTestFinished(() => own.door.close());
+  const own = await serveRest({}, 0, { clock: { ...systemClock, monotonicMs: () => nowMs } });
+  onTestFinished(() => own.api.close());
   own.node.isCaughtUp = () => false;
   own.node.whenCaughtUp = (run, withinMs) => {
     nowMs += withinMs;
@@ -94,7 +94,7 @@ test.each([
 });
 
 test("metrics have the documented names and count the answers", async () => {
-  const own = await openDoor();
+  const own = await serveRest();
   own.node.got = ok(gotOf({ value: "a" }, { value: "b" }));
   await own.ask("GET", "/v1/kv/b/k");
   own.node.got = ok(nothing);
@@ -130,26 +130,26 @@ test("metrics have the documented names and count the answers", async () => {
   }
   own.node.nodeStats = { ...own.node.nodeStats, readRepairs: 41 };
   expect((await own.ask("GET", "/metrics")).body.toString()).toContain("kvorum_read_repairs_total 41\n");
-  expect((await door.ask("GET", "/metrics")).body.toString()).not.toContain("quorum-not-met");
-  await own.door.close();
+  expect((await api.ask("GET", "/metrics")).body.toString()).not.toContain("quorum-not-met");
+  await own.api.close();
 });
 
 test.each(["/v1/kv/b/k/", "/v1/kv/b/a/b", "/v1/v1/kv/b/k", "//v1/kv/b/k", "/kv/b/k", "/db/v1/kv/b/k"])(
   "%s was meant for a key, so it is not 404",
   async (path) => {
-    for (const method of ["GET", "HEAD", "PUT", "DELETE"]) expect((await door.ask(method, path)).status).toBe(400);
+    for (const method of ["GET", "HEAD", "PUT", "DELETE"]) expect((await api.ask(method, path)).status).toBe(400);
   },
 );
 
 test("a path that differs from the one in Kvorum-Path is refused", async () => {
   const statusOf = async (path: string, sent: string) =>
-    (await door.ask("PUT", path, { headers: { "kvorum-path": sent }, body: "x" })).status;
+    (await api.ask("PUT", path, { headers: { "kvorum-path": sent }, body: "x" })).status;
   expect(await statusOf("/v1/kv/b/a", "/v1/kv/b/%2Fa")).toBe(400);
   expect(await statusOf("/v1/kv/b/%2fa?w=1", "/v1/kv/b/%2Fa")).toBe(204);
 });
 
 test("HEAD /v1/events answers with the headers", async () => {
-  const { status, headers } = await door.ask("HEAD", "/v1/events");
+  const { status, headers } = await api.ask("HEAD", "/v1/events");
   expect([status, headers["content-type"]]).toEqual([200, "text/event-stream"]);
 });
 
@@ -164,7 +164,7 @@ test.each([
   ["POST", "/v1/cluster/members/n1/stay"],
   ["DELETE", "/v1/cluster/members"],
 ])('%s %s does not exist: 404, for writes with effect "none"', async (method, path) => {
-  const answer = await door.ask(method, path);
+  const answer = await api.ask(method, path);
   expect(answer.status).toBe(404);
   expect(answer.headers["content-type"]).toBe("application/problem+json");
   expect(answer.json()).toMatchObject({ type: "urn:kvorum:no-such-route", status: 404 });
@@ -178,7 +178,7 @@ test.each([
   ["DELETE", "/v1/cluster", "GET, HEAD"],
   ["POST", "/", "GET, HEAD"],
 ])("%s on %s is refused with 405 and the allowed methods", async (method, path, allow) => {
-  const answer = await door.ask(method, path, { body: "x", headers: { "content-type": "nonsense" } });
+  const answer = await api.ask(method, path, { body: "x", headers: { "content-type": "nonsense" } });
   expect(answer.status).toBe(405);
   expect(answer.headers["allow"]).toBe(allow);
   expect(answer.json()["type"]).toBe("urn:kvorum:method-not-allowed");
@@ -191,7 +191,7 @@ test.each([
   ["PUT /v1/kv/b/k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", 400, "malformed-request"],
   [`GET / HTTP/1.1\r\nHost: x\r\nX: ${"x".repeat(40_000)}\r\n\r\n`, 431, "headers-too-large"],
 ])("invalid HTTP is answered with a problem document: %.50j", async (text, status, name) => {
-  const said = await door.raw(text);
+  const said = await api.raw(text);
   expect(said).toMatch(new RegExp(`^HTTP/1\\.1 ${status} `));
   expect(said).toContain("Content-Type: application/problem+json");
   expect(JSON.parse(said.slice(said.indexOf("\r\n\r\n")))).toMatchObject({
@@ -202,7 +202,7 @@ test.each([
 });
 
 test("the server continues if a client has left before its answer was ready", async () => {
-  const own = await openDoor();
+  const own = await serveRest();
   own.node.waiting = [];
   own.node.got = ok(gotOf({ value: Buffer.alloc(1024 * 1024) }));
   const socket = own.open();
@@ -214,11 +214,11 @@ test("the server continues if a client has left before its answer was ready", as
   await own.ask("GET", "/health/live");
   for (const answer of own.node.waiting) answer();
   expect((await own.ask("GET", "/health/live")).status).toBe(200);
-  await own.door.close();
+  await own.api.close();
 });
 
 test("at the limit, a new connection replaces one that has sent nothing", async () => {
-  const own = await openDoor({ httpConnectionsMax: 1 });
+  const own = await serveRest({ httpConnectionsMax: 1 });
   const silent = own.open();
   silent.on("error", () => undefined);
   const closed = new Promise((resolve) => silent.once("close", resolve));
@@ -227,11 +227,11 @@ test("at the limit, a new connection replaces one that has sent nothing", async 
     .poll(async () => (await own.ask("GET", "/health/live").catch(() => undefined))?.status, { timeout: 30_000 })
     .toBe(200);
   await closed;
-  await own.door.close();
+  await own.api.close();
 });
 
 test("stopping waits for requests in flight, refuses new ones, and then closes all connections", async () => {
-  const own = await openDoor();
+  const own = await serveRest();
   own.node.waiting = [];
   own.node.got = ok(gotOf({ value: "kept" }));
   const inFlight = own.ask("GET", "/v1/kv/b/k");
@@ -239,7 +239,7 @@ test("stopping waits for requests in flight, refuses new ones, and then closes a
   const idle = own.open();
   await once(idle, "connect");
 
-  const closed = own.door.close();
+  const closed = own.api.close();
   idle.write("PUT /v1/kv/b/k HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx");
   const refused = await untilClosed(idle);
   expect(refused).toMatch(/^HTTP\/1\.1 503 /);
@@ -253,31 +253,31 @@ test("stopping waits for requests in flight, refuses new ones, and then closes a
 });
 
 test("stopping waits until a slow reader has received its answer", async () => {
-  const own = await openDoor();
+  const own = await serveRest();
   const value = Buffer.alloc(8 * 1024 * 1024, "v");
   own.node.got = ok(gotOf({ value }));
   const socket = own.open();
   socket.pause();
   socket.write("GET /v1/kv/b/k HTTP/1.1\r\nHost: x\r\n\r\n");
   await expect.poll(() => own.node.gets.length).toBe(1);
-  const closed = own.door.close();
+  const closed = own.api.close();
   const said = untilClosed(socket.resume());
   expect((await said).length).toBeGreaterThan(value.length);
   await closed;
 });
 
 test("stopping does not wait for a client that never finishes its request", async () => {
-  const own = await openDoor({ httpStopGraceMs: 50 });
+  const own = await serveRest({ httpStopGraceMs: 50 });
   const socket = own.open();
   socket.on("error", () => undefined);
   socket.write("PUT /v1/kv/b/k HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\npart");
   await once(socket, "connect");
-  await own.door.close();
+  await own.api.close();
   expect(own.node.puts.length).toBe(0);
 });
 
 test("a second request on a connection starts when the first is answered", async () => {
-  const own = await openDoor();
+  const own = await serveRest();
   const waiting: (() => void)[] = [];
   own.node.waiting = waiting;
   const all = own.raw(
@@ -289,20 +289,20 @@ test("a second request on a connection starts when the first is answered", async
   waiting[0]?.();
   expect((await all).match(/HTTP\/1\.1 \d+/g)).toEqual(["HTTP/1.1 204", "HTTP/1.1 404"]);
   expect(own.node.gets.length).toBe(1);
-  await own.door.close();
+  await own.api.close();
 });
 
 test("a client that sends too many requests without waiting is disconnected", async () => {
-  const own = await openDoor({ httpPipelinedMax: 10 });
+  const own = await serveRest({ httpPipelinedMax: 10 });
   const waiting: (() => void)[] = [];
   own.node.waiting = waiting;
   const sent = "PUT /v1/kv/b/k HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n";
   expect(await own.raw(sent.repeat(12))).toBe("");
   for (const answer of waiting) answer();
   expect(own.node.puts.length, "and nothing of it begins").toBe(1);
-  await own.door.close();
+  await own.api.close();
 });
 
 test("a port that is in use makes `listen` fail with the system's error", async () => {
-  await expect(openDoor({}, door.port)).rejects.toThrow(/EADDRINUSE/);
+  await expect(serveRest({}, api.port)).rejects.toThrow(/EADDRINUSE/);
 });

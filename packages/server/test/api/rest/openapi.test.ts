@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { routes } from "../../../src/api/rest/rest-api.js";
 import { openApiDocument } from "../../../src/api/rest/openapi/document.js";
-import { openDoor } from "./harness.js";
+import { serveRest } from "./harness.js";
 import type { Harness } from "./harness.js";
 
 const schema = z.record(z.string(), z.unknown());
@@ -54,14 +54,14 @@ const document = z.strictObject({
   }),
 });
 
-let door: Harness;
+let rest: Harness;
 let api: z.infer<typeof document>;
 
 beforeAll(async () => {
-  door = await openDoor();
-  api = document.parse((await door.ask("GET", "/v1/openapi.json")).json());
+  rest = await serveRest();
+  api = document.parse((await rest.ask("GET", "/v1/openapi.json")).json());
 });
-afterAll(() => door.door.close());
+afterAll(() => rest.api.close());
 
 function operationsOf(): { method: string; path: string; it: z.infer<typeof operation> }[] {
   return Object.entries(api.paths).flatMap(([path, methods]) =>
@@ -148,12 +148,12 @@ test("described parameters are accepted, and others are refused", async () => {
       ];
       const pair = required ?? `${name}=${value}${name === "rebase" ? "&siblings=document" : ""}`;
       const headers = method === "patch" ? { "content-type": "application/merge-patch+json" } : {};
-      const { status } = await door.ask(method.toUpperCase(), `${at}?${pair}`, { body: "{}", headers });
+      const { status } = await rest.ask(method.toUpperCase(), `${at}?${pair}`, { body: "{}", headers });
       expect(status).toBeLessThan(405);
       expect(status).not.toBe(400);
     }
     // test/network/links/transport.test.ts has the token that /v1/link needs.
     if (!at.startsWith("/v1/") || at.endsWith(".json") || at === "/v1/link") continue;
-    expect((await door.ask(method.toUpperCase(), `${at}?nonsense=1`, { body: "{}" })).status).toBe(400);
+    expect((await rest.ask(method.toUpperCase(), `${at}?nonsense=1`, { body: "{}" })).status).toBe(400);
   }
 });

@@ -4,15 +4,15 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { routes } from "../../../src/api/rest/rest-api.js";
-import { openDoor, type Harness } from "./harness.js";
+import { serveRest, type Harness } from "./harness.js";
 
 const PAGE = "https://console.example";
-let door: Harness;
+let api: Harness;
 
 beforeAll(async () => {
-  door = await openDoor({}, 0, { origins: { hosts: ["Node1.example"], corsOrigins: [PAGE] } });
+  api = await serveRest({}, 0, { origins: { hosts: ["Node1.example"], corsOrigins: [PAGE] } });
 });
-afterAll(() => door.door.close());
+afterAll(() => api.api.close());
 
 /** All routes, a path without a route, and a URL that cannot be decoded. */
 const everywhere = [
@@ -51,13 +51,13 @@ describe("a request of another site's web page is refused on every route", () =>
       const isLink = "sec-fetch-mode" in headers && headers["sec-fetch-mode"] === "navigate";
       const isScript = "origin" in headers && !("host" in headers);
       if ((isLink && path === "/") || (isScript && path.startsWith("/assets/"))) continue;
-      const answer = await door.ask(method, path, { headers });
+      const answer = await api.ask(method, path, { headers });
       expect([method, path, answer.status]).toEqual([method, path, 403]);
       expect(answer.json()).toMatchObject({ type: "urn:kvorum:forbidden" });
       expect(answer.headers["access-control-allow-origin"]).toBeUndefined();
     }
-    expect(door.node.gets).toHaveLength(0);
-    expect(door.node.puts).toHaveLength(0);
+    expect(api.node.gets).toHaveLength(0);
+    expect(api.node.puts).toHaveLength(0);
   });
 });
 
@@ -78,16 +78,16 @@ test.each([
   ["db.shop.svc"],
   ["db.shop.svc.cluster.local.:8000"],
 ])("a client may call the node %s", async (host) => {
-  expect((await door.ask("GET", "/v1/cluster", { headers: { host } })).status).toBe(200);
+  expect((await api.ask("GET", "/v1/cluster", { headers: { host } })).status).toBe(200);
   const own = { host, origin: `https://${host}`, "sec-fetch-site": "same-origin" };
-  expect((await door.ask("GET", "/v1/cluster", { headers: own })).status).toBe(200);
+  expect((await api.ask("GET", "/v1/cluster", { headers: own })).status).toBe(200);
 });
 
 test("a page opens if the user typed its address or followed a link", async () => {
   const typed = { "sec-fetch-site": "none", "sec-fetch-mode": "navigate" };
   const sister = { "sec-fetch-site": "same-site", "sec-fetch-mode": "navigate" };
   const other = { "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" };
-  for (const headers of [typed, sister, other]) expect((await door.ask("GET", "/", { headers })).status).toBe(200);
+  for (const headers of [typed, sister, other]) expect((await api.ask("GET", "/", { headers })).status).toBe(200);
 });
 
 test.each([
@@ -96,19 +96,19 @@ test.each([
   { origin: "http://10.1.2.3", "kvorum-path": "/v1/cluster" },
   { origin: "http://node1.example:8080", "kvorum-path": "/v1/cluster" },
 ])("behind a proxy that replaces Host, the page of $origin is the node's own", async (headers) => {
-  expect((await door.ask("GET", "/v1/cluster", { headers })).status).toBe(200);
+  expect((await api.ask("GET", "/v1/cluster", { headers })).status).toBe(200);
 });
 
 test("the refusal names the setting that would allow the request", async () => {
   const detailOf = async (headers: Record<string, string>): Promise<unknown> =>
-    (await door.ask("GET", "/v1/cluster", { headers })).json()["detail"];
+    (await api.ask("GET", "/v1/cluster", { headers })).json()["detail"];
   expect(await detailOf({ host: "db.internal:7400" })).toContain("--http-hosts db.internal");
   expect(await detailOf({ origin: "https://app.example" })).toContain("--cors-origin https://app.example");
 });
 
 test("a page that the operator has allowed may send all requests, and read answers and errors", async () => {
   const headers = { origin: PAGE, "sec-fetch-site": "cross-site" };
-  const asked = await door.ask("OPTIONS", "/v1/kv/b/k", {
+  const asked = await api.ask("OPTIONS", "/v1/kv/b/k", {
     headers: { ...headers, "access-control-request-method": "PUT", "access-control-request-headers": "authorization" },
   });
   expect([asked.status, asked.headers["access-control-allow-origin"]]).toEqual([204, PAGE]);
@@ -117,7 +117,7 @@ test("a page that the operator has allowed may send all requests, and read answe
   // It tells the node's own page from others.
   expect(asked.headers["access-control-allow-headers"]).not.toMatch(/kvorum-path/i);
   for (const path of ["/v1/cluster", "/nowhere"]) {
-    const answer = await door.ask("GET", path, { headers });
+    const answer = await api.ask("GET", path, { headers });
     expect(answer.headers).toMatchObject({ "access-control-allow-origin": PAGE, vary: "Origin" });
     expect(answer.headers["access-control-expose-headers"]).toContain("Kvorum-Context");
     expect(answer.headers["access-control-allow-credentials"]).toBeUndefined();
@@ -131,9 +131,7 @@ test("an allowed page may send any header but the one that marks the node's own 
     "access-control-request-headers": `${names.join()}, Kvorum-Path`,
   };
   const allowedFor = async (origin: string) =>
-    (await door.ask("OPTIONS", "/v1/kv/b/k", { headers: { ...asked, origin } })).headers[
-      "access-control-allow-headers"
-    ];
+    (await api.ask("OPTIONS", "/v1/kv/b/k", { headers: { ...asked, origin } })).headers["access-control-allow-headers"];
   expect((await allowedFor(PAGE))?.split(", ")).toEqual(expect.arrayContaining(names));
   expect(await allowedFor(PAGE)).not.toMatch(/kvorum-path/i);
   expect(await allowedFor("https://other.example")).toBeUndefined();

@@ -2,26 +2,26 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { overviewDocuments } from "../../../src/api/rest/console/overview-schemas.js";
-import { openDoor, type Answer, type Harness } from "./harness.js";
+import { serveRest, type Answer, type Harness } from "./harness.js";
 
 const usage = { upMs: 5, storedBytes: 6, disk: { size: 9, free: 1 }, processor: 0.5 };
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  door = await openDoor({}, 0, { node, primitives, usage: () => usage });
+  api = await serveRest({}, 0, { node, primitives, usage: () => usage });
   close = stop;
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
 const put = (key: string, body: string, type: string, more = {}): Promise<Answer> =>
-  door.ask("PUT", `/v1/kv/shop/${key}`, { body, headers: { "content-type": type, ...more } });
+  api.ask("PUT", `/v1/kv/shop/${key}`, { body, headers: { "content-type": type, ...more } });
 const preview = (keys: unknown): Promise<Answer> =>
-  door.ask("POST", "/v1/buckets/shop/previews", { body: JSON.stringify({ keys }) });
+  api.ask("POST", "/v1/buckets/shop/previews", { body: JSON.stringify({ keys }) });
 
 test("a preview has the beginning of the newest value on one line, its size, its age and its expiry", async () => {
   await put("cart", '{\n  "id": 12345678901234567890\n}\n', "application/json", { "kvorum-ttl": "3600" });
@@ -46,11 +46,11 @@ test.each([[[""]], [Array<string>(101).fill("k")], ["cart"]])("previews of %#: r
 });
 
 test("usage names each member with its keys, and one whose release does not tell as unreached", async () => {
-  const ask = async () => overviewDocuments.Usage.strict().parse((await door.ask("GET", "/v1/usage")).json());
+  const ask = async () => overviewDocuments.Usage.strict().parse((await api.ask("GET", "/v1/usage")).json());
   expect(await ask()).toMatchObject({ members: [{ ...usage, keys: expect.any(Number) }], unreached: [] });
   const { node, primitives, close: stop } = await memoryNode();
-  const silent = await openDoor({}, 0, { node, primitives });
+  const silent = await serveRest({}, 0, { node, primitives });
   expect((await silent.ask("GET", "/v1/usage")).json()).toMatchObject({ members: [], unreached: [expect.any(String)] });
-  await silent.door.close();
+  await silent.api.close();
   await stop();
 });

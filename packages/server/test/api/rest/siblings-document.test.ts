@@ -1,12 +1,12 @@
 /** `?siblings=document` on one key, and the merges of lists, batches and watches. */
 import { computedHere, fail, NOT_COMPUTED, type Outcome } from "@kvorum/core";
 import { afterAll, describe, expect, test } from "vitest";
-import { contextOf, documentDoor, SHOWN, TODO } from "./document-api.js";
+import { contextOf, documentApi, SHOWN, TODO } from "./document-api.js";
 import type { Answer } from "./harness.js";
 
 /** What the worker answers next, instead of doing its work. */
 const workerFaults: Outcome<never>[] = [];
-const { ask, fork, url, close } = await documentDoor(({ primitives }) => ({
+const { ask, fork, url, close } = await documentApi(({ primitives }) => ({
   primitives: {
     ...primitives,
     offload(computation, input, done) {

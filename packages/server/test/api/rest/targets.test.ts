@@ -6,18 +6,18 @@ import * as fc from "fast-check";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { count } from "../../../../core/test/counts.js";
 import { decodeSegment, parseQuery } from "../../../src/api/rest/target.js";
-import { openDoor } from "./harness.js";
+import { serveRest } from "./harness.js";
 import type { Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 
 beforeAll(async () => {
-  door = await openDoor();
+  api = await serveRest();
 });
-afterAll(() => door.door.close());
+afterAll(() => api.api.close());
 beforeEach(() => {
-  door.node.gets.length = 0;
-  door.node.puts.length = 0;
+  api.node.gets.length = 0;
+  api.node.puts.length = 0;
 });
 
 test.each([
@@ -43,17 +43,17 @@ test.each([
   ["x".repeat(1024), "x".repeat(1024)],
   ["%E2%98%83".repeat(341), "☃".repeat(341)],
 ])("a key is percent-decoded exactly once: %.30s", async (sent, key) => {
-  await door.ask("GET", `/v1/kv/b/${sent}`);
-  expect(door.node.lastId).toBe(`b/${key}`);
-  expect((await door.ask("PUT", `/v1/kv/b/${sent}`, { body: "x" })).status).toBe(204);
-  expect(door.node.lastId).toBe(`b/${key}`);
+  await api.ask("GET", `/v1/kv/b/${sent}`);
+  expect(api.node.lastId).toBe(`b/${key}`);
+  expect((await api.ask("PUT", `/v1/kv/b/${sent}`, { body: "x" })).status).toBe(204);
+  expect(api.node.lastId).toBe(`b/${key}`);
 });
 
 test("every string in UTF-8 works as a key", async () => {
   const anyKey = fc.string({ unit: "binary", minLength: 1, maxLength: 40 });
   const property = fc.asyncProperty(anyKey, async (key) => {
-    await door.ask("GET", `/v1/kv/b/${encodeURIComponent(key)}`);
-    expect(door.node.lastId).toBe(`b/${key}`);
+    await api.ask("GET", `/v1/kv/b/${encodeURIComponent(key)}`);
+    expect(api.node.lastId).toBe(`b/${key}`);
   });
   await fc.assert(property, { numRuns: count(30, 5_000) });
 });
@@ -76,19 +76,19 @@ test.each([
   [`/v1/kv/${"b".repeat(65)}/k`, "bucket"],
 ])("an invalid name is refused, for reads and writes: %.40s", async (path, says) => {
   for (const method of ["GET", "PUT", "DELETE"]) {
-    const answer = await door.ask(method, path);
+    const answer = await api.ask(method, path);
     expect(answer.status).toBe(400);
     expect(answer.headers["content-type"]).toBe("application/problem+json");
     expect(answer.json()).toMatchObject({ type: "urn:kvorum:bad-parameter" });
     expect(answer.json()["detail"]).toContain(says);
     expect(answer.json()["effect"]).toBe(method === "GET" ? undefined : "none");
   }
-  expect(door.node.gets.length + door.node.puts.length).toBe(0);
+  expect(api.node.gets.length + api.node.puts.length).toBe(0);
 });
 
 test.each(["A", "a.b_c-9", "..", "x".repeat(64)])("a bucket may be called %.20s", async (bucket) => {
-  await door.ask("GET", `/v1/kv/${bucket}/k`);
-  expect(door.node.lastId).toBe(`${bucket}/k`);
+  await api.ask("GET", `/v1/kv/${bucket}/k`);
+  expect(api.node.lastId).toBe(`${bucket}/k`);
 });
 
 test.each([
@@ -113,28 +113,28 @@ test.each([
   ["r=%FF", "UTF-8"],
   ["%=1", "%25"],
 ])("an invalid parameter is refused with its name: ?%s", async (query, says) => {
-  const answer = await door.ask("GET", `/v1/kv/b/k?${query}`);
+  const answer = await api.ask("GET", `/v1/kv/b/k?${query}`);
   expect(answer.status).toBe(400);
   expect(answer.json()["type"]).toBe("urn:kvorum:bad-parameter");
   expect(answer.json()["detail"]).toContain(says);
-  expect(door.node.gets.length).toBe(0);
+  expect(api.node.gets.length).toBe(0);
 });
 
 test("a write with the parameter local is refused", async () => {
-  const answer = await door.ask("PUT", "/v1/kv/b/k?local=true", { body: "x" });
+  const answer = await api.ask("PUT", "/v1/kv/b/k?local=true", { body: "x" });
   expect(answer.status).toBe(400);
   expect(answer.json()["detail"]).toContain('"local"');
 });
 
 test("an empty query and additional ampersands are ignored", async () => {
-  expect((await door.ask("GET", "/v1/kv/b/k?")).status).toBe(404);
-  expect((await door.ask("GET", "/v1/kv/b/k?&r=1&")).status).toBe(404);
+  expect((await api.ask("GET", "/v1/kv/b/k?")).status).toBe(404);
+  expect((await api.ask("GET", "/v1/kv/b/k?&r=1&")).status).toBe(404);
 });
 
 test("a URL with scheme and host, as proxies send it, works the same", async () => {
-  await door.ask("GET", "http://elsewhere:80/v1/kv/b/a%2Fb?r=1");
-  expect(door.node.lastId).toBe("b/a/b");
-  expect(door.node.gets.at(-1)?.command.r).toBe(1);
+  await api.ask("GET", "http://elsewhere:80/v1/kv/b/a%2Fb?r=1");
+  expect(api.node.lastId).toBe("b/a/b");
+  expect(api.node.gets.at(-1)?.command.r).toBe(1);
 });
 
 test("names in paths are decoded like decodeURIComponent does", () => {

@@ -3,10 +3,10 @@ import { choiceOfDocument, isQuestion, rowsOf, writeBack } from "@kvorum/core/ch
 import { afterAll, describe, expect, test } from "vitest";
 import { openPath } from "../../../src/api/rest/keys/schemas.js";
 import { runCli } from "../../cli/run-cli.js";
-import { contextOf, documentDoor } from "./document-api.js";
+import { contextOf, documentApi } from "./document-api.js";
 import type { Answer } from "./harness.js";
 
-const { ask, url, close } = await documentDoor();
+const { ask, url, close } = await documentApi();
 afterAll(close);
 
 const kvorum = (line: string, stdin = "") => runCli([...line.split(" "), "--url", url], { stdin });

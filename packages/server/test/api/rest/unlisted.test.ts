@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { openAccess, type Caller } from "@kvorum/core";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { routes } from "../../../src/api/rest/rest-api.js";
-import { openDoor, type Answer, type Harness } from "./harness.js";
+import { serveRest, type Answer, type Harness } from "./harness.js";
 
 /** A token has all rights but the one that it is named after. */
 const identify = ({ token = "" }): Caller => ({
@@ -13,10 +13,10 @@ const identify = ({ token = "" }): Caller => ({
   may: (right) => right !== token,
 });
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 const without = (right: string, method: string, path: string, body?: unknown): Promise<Answer> =>
-  door.ask(method, path, {
+  api.ask(method, path, {
     headers: { authorization: `Bearer ${right}` },
     ...(body !== undefined && { body: JSON.stringify(body) }),
   });
@@ -27,13 +27,13 @@ beforeAll(async () => {
   const oldest = { bucket: "b", key: "secret-key", sort: "secret-key", since: 1, why: "n3 is away" };
   const view = { ...node.cluster(), tombstones: { count: 1, reaped: 0, oldest } };
   vi.spyOn(node, "cluster").mockReturnValue(view);
-  door = await openDoor({}, 0, { node, primitives, access: { ...openAccess, isRequired: true, identify } });
+  api = await serveRest({}, 0, { node, primitives, access: { ...openAccess, isRequired: true, identify } });
   await without("none", "PUT", "/v1/buckets/b", { ordered: true });
   for (const [at, sort] of ["", "", "a", "b"].entries())
     await without("none", "PUT", `/v1/kv/b/secret-key?sort=${sort}`, `secret-value ${at}`);
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
@@ -55,7 +55,7 @@ test.each([
 test("reports name keys to those who may list them, and the live data to no one", async () => {
   for (const path of ["/v1/cluster", "/v1/risk"])
     expect(String((await without("none", "GET", path)).body)).toContain("secret-key");
-  const { body } = await fetch(`http://127.0.0.1:${door.port}/v1/events`, {
+  const { body } = await fetch(`http://127.0.0.1:${api.port}/v1/events`, {
     headers: { authorization: "Bearer list" },
   });
   let text = "";

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openAccess, type Caller } from "@kvorum/core";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { CliProcess, runCli } from "../../cli/run-cli.js";
-import { openDoor, type Harness } from "./harness.js";
+import { serveRest, type Harness } from "./harness.js";
 
 const PATIENCE = { timeout: 30_000, interval: 5 };
 const revoked = new Set<string>();
@@ -19,21 +19,21 @@ const access = {
 };
 
 let memory: Awaited<ReturnType<typeof memoryNode>>;
-let door: Harness;
+let api: Harness;
 const open = (port = 0): Promise<Harness> =>
-  openDoor({}, port, { access, node: memory.node, primitives: memory.primitives });
+  serveRest({}, port, { access, node: memory.node, primitives: memory.primitives });
 beforeAll(async () => {
   memory = await memoryNode();
-  door = await open();
+  api = await open();
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await memory.close();
 });
 
-const put = (path: string, body: string) => door.ask("PUT", `/v1/kv/${path}`, { body });
+const put = (path: string, body: string) => api.ask("PUT", `/v1/kv/${path}`, { body });
 
-async function watch(path: string, headers: OutgoingHttpHeaders = {}, { port } = door) {
+async function watch(path: string, headers: OutgoingHttpHeaders = {}, { port } = api) {
   const request = get({ port, host: "127.0.0.1", path: `/v1/watch/${path}`, headers, agent: false }).on(
     "error",
     () => {},
@@ -68,30 +68,30 @@ test("ready comes first, then each change with its context, and Last-Event-ID co
   expect(change?.data).toMatchObject({ key, deleted: false, siblings: [{ value: "one\n\n", encoding: "utf8" }] });
   first.response.destroy();
   const headers = { "kvorum-context": String(change?.data["context"]) };
-  await door.ask("DELETE", `/v1/kv/notes/${encodeURIComponent(key)}`, { headers });
+  await api.ask("DELETE", `/v1/kv/notes/${encodeURIComponent(key)}`, { headers });
   const second = await watch("notes?prefix=a", { "last-event-id": change?.id });
   expect(await second.events(2)).toMatchObject([{ event: "ready" }, { data: { key, deleted: true, siblings: [] } }]);
 });
 
 test("an item of a consistent bucket comes with its sort key and its ETag, and the bucket's deletion as a reset", async () => {
-  await door.ask("PUT", "/v1/buckets/orders", { body: '{"ordered":true,"consistency":"consistent"}' });
+  await api.ask("PUT", "/v1/buckets/orders", { body: '{"ordered":true,"consistency":"consistent"}' });
   const { events } = await watch("orders?key=ada");
   const { headers } = await put("orders/ada?sort=1", "pen");
   expect((await events(2))[1]?.data).toMatchObject({ key: "ada", sort: "1", etag: headers.etag });
-  await door.ask("DELETE", "/v1/buckets/orders");
+  await api.ask("DELETE", "/v1/buckets/orders");
   expect((await events(3))[2]?.event).toBe("reset");
 });
 
 test.each(["b?key=k&prefix=p", "b?cursor=17", `b?key=${"k".repeat(1025)}`, "b?sort=1", "b%20b"])(
   "refuses %.20s",
   async (path) => {
-    expect((await door.ask("GET", `/v1/watch/${path}`)).json()).toMatchObject({ type: "urn:kvorum:bad-parameter" });
+    expect((await api.ask("GET", `/v1/watch/${path}`)).json()).toMatchObject({ type: "urn:kvorum:bad-parameter" });
   },
 );
 
 test("I430: only a token that may list can watch more than one key, and a revoked one gets nothing more", async () => {
   const reader = { authorization: "Bearer read" };
-  expect((await door.ask("GET", "/v1/watch/secrets?prefix=k", { headers: reader })).status).toBe(403);
+  expect((await api.ask("GET", "/v1/watch/secrets?prefix=k", { headers: reader })).status).toBe(403);
   const { events, ended } = await watch("secrets?key=k", reader);
   await events(1);
   revoked.add("read");
@@ -114,8 +114,8 @@ test("I427: a client that does not read stops its pages, and gets every key when
 });
 
 test("watchers leave room for other requests", async () => {
-  const small = await openDoor({ httpWatchersMax: 1 }, 0, { node: memory.node, primitives: memory.primitives });
-  onTestFinished(() => small.door.close());
+  const small = await serveRest({ httpWatchersMax: 1 }, 0, { node: memory.node, primitives: memory.primitives });
+  onTestFinished(() => small.api.close());
   const { response } = await watch("notes", {}, small);
   expect((await small.ask("GET", "/v1/watch/notes")).json()).toMatchObject({ type: "urn:kvorum:overloaded" });
   response.destroy();
@@ -125,10 +125,10 @@ test("watchers leave room for other requests", async () => {
 test("a node that is about to stop ends its streams", async () => {
   const leaving = await open();
   const { ended, response } = await watch("notes", {}, leaving);
-  await leaving.door.leave(1);
+  await leaving.api.leave(1);
   await ended;
   expect(response.complete).toBe(true);
-  await leaving.door.close();
+  await leaving.api.close();
 });
 
 test("kvorum watch prints changes, and resumes without a gap when its node is back", async () => {
@@ -137,16 +137,16 @@ test("kvorum watch prints changes, and resumes without a gap when its node is ba
   await expect.poll(() => cli.err, PATIENCE).toContain("watching");
   await put("lines/a", "1");
   await expect.poll(() => cli.out, PATIENCE).toBe("put\ta\t1\n");
-  await first.door.close();
-  await door.ask("DELETE", "/v1/kv/lines/a");
+  await first.api.close();
+  await api.ask("DELETE", "/v1/kv/lines/a");
   await put("lines/b", "2");
   const second = await open(first.port);
-  onTestFinished(() => second.door.close());
+  onTestFinished(() => second.api.close());
   expect(await cli.done).toMatchObject({ exit: 0, out: "put\ta\t1\ndelete\ta\nput\tb\t2\n" });
 });
 
 test("kvorum watch --json prints a document for each event until a signal, and a refusal ends the command", async () => {
-  const url = ["--url", `127.0.0.1:${door.port}`];
+  const url = ["--url", `127.0.0.1:${api.port}`];
   const cli = new CliProcess(["watch", "lines", "k", "--json", ...url]);
   await expect.poll(() => cli.out, PATIENCE).toContain("ready");
   cli.signals.send();

@@ -4,27 +4,27 @@ import { CURRENT_CONTEXT, fail, failureCodes, ok } from "@kvorum/core";
 import type { FailureCode, NodeApi } from "@kvorum/core";
 import { problem } from "../../../src/api/rest/openapi/schemas.js";
 import { done } from "./fake-node.js";
-import { openDoor } from "./harness.js";
+import { serveRest } from "./harness.js";
 import type { Harness } from "./harness.js";
 
-let door: Harness;
+let api: Harness;
 const KEY = "/v1/kv/carts/alice";
 
 beforeAll(async () => {
-  door = await openDoor();
+  api = await serveRest();
 });
-afterAll(() => door.door.close());
+afterAll(() => api.api.close());
 beforeEach(() => {
-  door.node.put_ = ok(done);
-  door.node.puts.length = 0;
-  door.node.operations.length = 0;
+  api.node.put_ = ok(done);
+  api.node.puts.length = 0;
+  api.node.operations.length = 0;
 });
 
-const lastPut = (): Harness["node"]["puts"][number] => door.node.puts.at(-1) as Harness["node"]["puts"][number];
+const lastPut = (): Harness["node"]["puts"][number] => api.node.puts.at(-1) as Harness["node"]["puts"][number];
 
 test("PUT stores the bytes with their content type, and answers 204 with the new context", async () => {
   const value = Uint8Array.from({ length: 256 }, (_, at) => 255 - at);
-  const answer = await door.ask("PUT", KEY, { body: value, headers: { "content-type": "image/x; a=1" } });
+  const answer = await api.ask("PUT", KEY, { body: value, headers: { "content-type": "image/x; a=1" } });
   expect(answer.status).toBe(204);
   expect(answer.body.length).toBe(0);
   expect(answer.headers["kvorum-context"]).toBe(Buffer.from(done.context).toString("base64url"));
@@ -33,26 +33,26 @@ test("PUT stores the bytes with their content type, and answers 204 with the new
   expect(Buffer.from(command.value as Uint8Array)).toEqual(Buffer.from(value));
   expect(command).toMatchObject({ kind: "put", contentType: "image/x; a=1", sloppy: true, ifAbsent: false, hops: 0 });
   expect([command.w, command.operation, command.context.length, timeoutMs]).toEqual([undefined, undefined, 0, 5000]);
-  expect(door.node.lastId).toBe("carts/alice");
+  expect(api.node.lastId).toBe("carts/alice");
 });
 
 test.each(["application/json", "foo", "text/plain;charset=UTF-8", "multipart/form-data; boundary=x", "x".repeat(255)])(
   "PUT stores any content type unchanged, and does not parse the body: %s",
   async (type) => {
-    const answer = await door.ask("PUT", KEY, { body: "{not json", headers: { "content-type": type } });
+    const answer = await api.ask("PUT", KEY, { body: "{not json", headers: { "content-type": type } });
     expect(answer.status).toBe(204);
     expect(lastPut().command.contentType).toBe(type);
   },
 );
 
 test("PUT without a content type stores application/octet-stream", async () => {
-  await door.ask("PUT", KEY, { body: "x" });
+  await api.ask("PUT", KEY, { body: "x" });
   expect(lastPut().command.contentType).toBe("application/octet-stream");
 });
 
 test("PUT with an empty body stores an empty value", async () => {
   for (const options of [{ body: "" }, {}]) {
-    expect((await door.ask("PUT", KEY, options)).status).toBe(204);
+    expect((await api.ask("PUT", KEY, options)).status).toBe(204);
     expect(lastPut().command.value?.length).toBe(0);
   }
 });
@@ -64,24 +64,24 @@ test.each([
   ["0", 0],
   ["30m", 1_800],
 ])("Kvorum-TTL: %s is passed to the node", async (ttl, ttlSeconds) => {
-  expect((await door.ask("PUT", KEY, { body: "x", headers: { "kvorum-ttl": ttl } })).status).toBe(204);
+  expect((await api.ask("PUT", KEY, { body: "x", headers: { "kvorum-ttl": ttl } })).status).toBe(204);
   expect(lastPut().command.ttlSeconds).toBe(ttlSeconds);
 });
 
 test.each(["-1", "1.5", "10ms", "1e3", "", "soon", "01", "3155760001", "10, 10"])(
   "an invalid Kvorum-TTL is refused, and nothing is written: %s",
   async (ttl) => {
-    const answer = await door.ask("PUT", KEY, { body: "x", headers: { "kvorum-ttl": ttl } });
+    const answer = await api.ask("PUT", KEY, { body: "x", headers: { "kvorum-ttl": ttl } });
     expect(answer.status).toBe(400);
     expect(answer.json()).toMatchObject({ type: "urn:kvorum:bad-parameter", effect: "none" });
     expect(answer.json()["detail"]).toContain(ttl === "10ms" ? "at least a second" : "whole number of seconds up to");
-    expect(door.node.puts).toEqual([]);
+    expect(api.node.puts).toEqual([]);
   },
 );
 
 test("Kvorum-Expires is passed to the node as a time, and refused together with Kvorum-TTL", async () => {
   const expires = { "kvorum-expires": "1766102400123" };
-  expect((await door.ask("PUT", KEY, { body: "x", headers: expires })).status).toBe(204);
+  expect((await api.ask("PUT", KEY, { body: "x", headers: expires })).status).toBe(204);
   expect(lastPut().command).toMatchObject({ expiresAtMs: 1_766_102_400_123 });
   for (const headers of [
     { ...expires, "kvorum-ttl": "5" },
@@ -89,24 +89,24 @@ test("Kvorum-Expires is passed to the node as a time, and refused together with 
     { "kvorum-expires": "0" },
     { "kvorum-expires": "1893456000" },
   ]) {
-    expect((await door.ask("PUT", KEY, { body: "x", headers })).status).toBe(400);
+    expect((await api.ask("PUT", KEY, { body: "x", headers })).status).toBe(400);
   }
-  expect(door.node.puts.length).toBe(1);
+  expect(api.node.puts.length).toBe(1);
 });
 
 test("Kvorum-Context: current is passed to the node; the answer to every write has the number of siblings", async () => {
   for (const method of ["PUT", "DELETE"]) {
-    door.node.put_ = ok({ ...done, siblings: 3 });
-    const answer = await door.ask(method, KEY, { headers: { "kvorum-context": "current" } });
+    api.node.put_ = ok({ ...done, siblings: 3 });
+    const answer = await api.ask(method, KEY, { headers: { "kvorum-context": "current" } });
     expect(answer.headers["kvorum-siblings"]).toBe("3");
     expect(lastPut().command.context).toEqual(CURRENT_CONTEXT);
   }
 });
 
 test.each(["kvorum-ttl", "kvorum-expires"])("DELETE with %s is refused", async (header) => {
-  const answer = await door.ask("DELETE", KEY, { headers: { [header]: "5" } });
+  const answer = await api.ask("DELETE", KEY, { headers: { [header]: "5" } });
   expect(answer.status).toBe(400);
-  expect(door.node.puts).toEqual([]);
+  expect(api.node.puts).toEqual([]);
 });
 
 test.each([
@@ -119,30 +119,30 @@ test.each([
 ])("Kvorum-Writer: %s is passed to the node, for PUT and DELETE", async (header, writer) => {
   const headers = { "kvorum-writer": header };
   // A body of bytes, because Node.js encodes the headers differently if the body is a string.
-  expect((await door.ask("PUT", KEY, { body: Uint8Array.of(1), headers })).status).toBe(204);
+  expect((await api.ask("PUT", KEY, { body: Uint8Array.of(1), headers })).status).toBe(204);
   expect(lastPut().command.writer).toBe(writer);
-  expect((await door.ask("DELETE", KEY, { headers })).status).toBe(204);
+  expect((await api.ask("DELETE", KEY, { headers })).status).toBe(204);
   expect(lastPut().command.writer).toBe(writer);
 });
 
 test.each(["", "w".repeat(65), "a%00b", "a%0Ab", "a%E2%80%AEb"])(
   "an invalid Kvorum-Writer is refused, and nothing is written: %s",
   async (writer) => {
-    const answer = await door.ask("PUT", KEY, { body: "x", headers: { "kvorum-writer": writer } });
+    const answer = await api.ask("PUT", KEY, { body: "x", headers: { "kvorum-writer": writer } });
     expect(answer.status).toBe(400);
     expect(answer.json()["detail"]).toContain("1-64 printable characters");
-    expect(door.node.puts).toEqual([]);
+    expect(api.node.puts).toEqual([]);
   },
 );
 
 test("PUT accepts a chunked body", async () => {
-  const answer = await door.ask("PUT", KEY, { body: "chunk", headers: { "transfer-encoding": "chunked" } });
+  const answer = await api.ask("PUT", KEY, { body: "chunk", headers: { "transfer-encoding": "chunked" } });
   expect(answer.status).toBe(204);
   expect(Buffer.from(lastPut().command.value as Uint8Array).toString()).toBe("chunk");
 });
 
 test("DELETE ignores its body", async () => {
-  const answer = await door.ask("DELETE", KEY, { body: "ignored", headers: { "content-type": "nonsense" } });
+  const answer = await api.ask("DELETE", KEY, { body: "ignored", headers: { "content-type": "nonsense" } });
   expect(answer.status).toBe(204);
   expect(answer.headers["kvorum-context"]).toBe("AQID");
   expect(lastPut().command).toMatchObject({ kind: "put", value: undefined, ifAbsent: false });
@@ -150,7 +150,7 @@ test("DELETE ignores its body", async () => {
 
 test.each(["PUT", "DELETE"])("%s passes context, w, sloppy and timeout to the node", async (method) => {
   const headers = { "kvorum-context": "--__AQ" };
-  await door.ask(method, `${KEY}?w=2&sloppy=false&timeout=99&r=1`, { headers });
+  await api.ask(method, `${KEY}?w=2&sloppy=false&timeout=99&r=1`, { headers });
   expect(Buffer.from(lastPut().command.context).toString("base64url")).toBe("--__AQ");
   expect(lastPut()).toMatchObject({ timeoutMs: 99, command: { w: 2, sloppy: false } });
 });
@@ -158,28 +158,28 @@ test.each(["PUT", "DELETE"])("%s passes context, w, sloppy and timeout to the no
 test.each(["not base64!", "AQID=", "AR", "A", "AQ==", "a+b/", "A".repeat(8196), "AQID, AQID"])(
   "an invalid context is refused: %.20s",
   async (context) => {
-    const answer = await door.ask("PUT", KEY, { body: "x", headers: { "kvorum-context": context } });
+    const answer = await api.ask("PUT", KEY, { body: "x", headers: { "kvorum-context": context } });
     expect(answer.status).toBe(400);
     expect(answer.json()).toMatchObject({ type: "urn:kvorum:bad-context", effect: "none" });
-    expect(door.node.puts.length).toBe(0);
+    expect(api.node.puts.length).toBe(0);
   },
 );
 
 test("Kvorum-Changes: unknown keeps the node from making a change record", async () => {
-  await door.ask("PUT", KEY, { body: "x" });
+  await api.ask("PUT", KEY, { body: "x" });
   expect(lastPut().command.changes).toBeUndefined();
-  await door.ask("PUT", KEY, { body: "x", headers: { "kvorum-changes": "unknown" } });
+  await api.ask("PUT", KEY, { body: "x", headers: { "kvorum-changes": "unknown" } });
   expect(lastPut().command.changes).toHaveLength(0);
 });
 
 test("Idempotency-Key identifies the write, and Kvorum-Attempt: 1 says that it cannot be a retry", async () => {
   const headers = { "idempotency-key": "order 17" };
-  await door.ask("PUT", KEY, { body: "x", headers });
+  await api.ask("PUT", KEY, { body: "x", headers });
   expect(lastPut().command.operation?.maybeRetry).toBe(true);
-  await door.ask("PUT", KEY, { body: "x", headers: { ...headers, "kvorum-attempt": "1" } });
+  await api.ask("PUT", KEY, { body: "x", headers: { ...headers, "kvorum-attempt": "1" } });
   expect(lastPut().command.operation?.maybeRetry).toBe(false);
-  await door.ask("DELETE", KEY, { headers: { ...headers, "kvorum-attempt": "2" } });
-  expect(door.node.operations).toEqual([
+  await api.ask("DELETE", KEY, { headers: { ...headers, "kvorum-attempt": "2" } });
+  expect(api.node.operations).toEqual([
     { idempotencyKey: "order 17", attempt: undefined },
     { idempotencyKey: "order 17", attempt: 1 },
     { idempotencyKey: "order 17", attempt: 2 },
@@ -202,18 +202,18 @@ test.each([
   [{ "content-range": "bytes 0-1/2" }, "content-range"],
   [{ "content-encoding": "gzip" }, "content-encoding"],
 ])("a header that the server cannot obey is refused with its name: %j", async (headers, name) => {
-  const answer = await door.ask("PUT", KEY, { body: "x", headers });
+  const answer = await api.ask("PUT", KEY, { body: "x", headers });
   expect(answer.status).toBe(400);
   expect(answer.json()).toMatchObject({ type: "urn:kvorum:bad-parameter", effect: "none" });
   expect(answer.json()["detail"]).toContain(name);
-  expect(door.node.puts.length).toBe(0);
+  expect(api.node.puts.length).toBe(0);
 });
 
 test("If-None-Match: * writes only if the key has no value", async () => {
-  await door.ask("PUT", KEY, { body: "x", headers: { "if-none-match": "*" } });
+  await api.ask("PUT", KEY, { body: "x", headers: { "if-none-match": "*" } });
   expect(lastPut().command.ifAbsent).toBe(true);
-  door.node.put_ = fail("exists", "a quorum read sees a value");
-  const answer = await door.ask("PUT", KEY, { body: "x", headers: { "if-none-match": "*" } });
+  api.node.put_ = fail("exists", "a quorum read sees a value");
+  const answer = await api.ask("PUT", KEY, { body: "x", headers: { "if-none-match": "*" } });
   expect([answer.status, answer.json()["type"]]).toEqual([412, "urn:kvorum:exists"]);
 });
 
@@ -253,8 +253,8 @@ test.each(failureCodes)("the node's failure is returned with its name, status an
     ["PUT", "unknown"],
     ["DELETE", "none"],
   ] as const) {
-    door.node.put_ = fail(code, "what was wrong", effect, { needed: 2, received: 1 });
-    const answer = await door.ask(method, KEY, method === "PUT" ? { body: "x" } : {});
+    api.node.put_ = fail(code, "what was wrong", effect, { needed: 2, received: 1 });
+    const answer = await api.ask(method, KEY, method === "PUT" ? { body: "x" } : {});
     expect(answer.status).toBe(statuses[code]);
     expect(answer.headers["content-type"]).toBe("application/problem+json");
     expect(answer.json()).toEqual({
@@ -274,14 +274,14 @@ test.each(failureCodes)("the node's failure is returned with its name, status an
 });
 
 test("an overloaded node's answer says after how many seconds to try again", async () => {
-  door.node.put_ = fail("overloaded", "too much at once", "none", { retryAfterMs: 2500 });
-  expect((await door.ask("PUT", KEY, { body: "x" })).headers["retry-after"]).toBe("3");
-  door.node.put_ = fail("overloaded", "too much at once");
-  expect((await door.ask("PUT", KEY, { body: "x" })).headers["retry-after"]).toBe("1");
+  api.node.put_ = fail("overloaded", "too much at once", "none", { retryAfterMs: 2500 });
+  expect((await api.ask("PUT", KEY, { body: "x" })).headers["retry-after"]).toBe("3");
+  api.node.put_ = fail("overloaded", "too much at once");
+  expect((await api.ask("PUT", KEY, { body: "x" })).headers["retry-after"]).toBe("1");
 });
 
 test('after an internal error the effect is "unknown" if the node had received the write, else "none"', async () => {
-  const own = await openDoor();
+  const own = await serveRest();
   own.node.put_ = undefined as never;
   expect((await own.ask("PUT", KEY, { body: "x" })).json()).toMatchObject({ status: 500, effect: "unknown" });
   own.node.operationOf = () => {
@@ -289,7 +289,7 @@ test('after an internal error the effect is "unknown" if the node had received t
   };
   const answer = await own.ask("PUT", KEY, { body: "x", headers: { "idempotency-key": "k" } });
   expect(answer.json()).toMatchObject({ status: 500, effect: "none" });
-  await own.door.close();
+  await own.api.close();
 });
 
 test.each([
@@ -300,9 +300,9 @@ test.each([
   [Uint8Array.of(0xff), "application/octet-stream"],
 ])("curl -d names a form whatever it sends: %j is stored as %s", async (body, contentType) => {
   const headers = { "content-type": "application/x-www-form-urlencoded", "user-agent": "curl/8.5.0" };
-  await door.ask("PUT", KEY, { body, headers });
+  await api.ask("PUT", KEY, { body, headers });
   expect(lastPut().command.contentType).toBe(contentType);
-  await door.ask("PUT", KEY, { body, headers: { ...headers, "user-agent": "a browser" } });
+  await api.ask("PUT", KEY, { body, headers: { ...headers, "user-agent": "a browser" } });
   expect(lastPut().command.contentType).toBe("application/x-www-form-urlencoded");
 });
 
@@ -312,9 +312,9 @@ test("a transaction may be a retry unless Kvorum-Attempt says that it is the fir
     retries.push(maybeRetry);
     reply(ok({ kind: "transacted", failed: [], results: [{}] }));
   };
-  Object.assign(door.node, { transact });
+  Object.assign(api.node, { transact });
   const body = JSON.stringify({ operations: [{ op: "delete", bucket: "seats", key: "k" }] });
   for (const more of [{}, { "kvorum-attempt": "1" }, { "kvorum-attempt": "2" }])
-    await door.ask("POST", "/v1/transactions", { body, headers: { "idempotency-key": "one", ...more } });
+    await api.ask("POST", "/v1/transactions", { body, headers: { "idempotency-key": "one", ...more } });
   expect(retries).toEqual([true, false, true]);
 });

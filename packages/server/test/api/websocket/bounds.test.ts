@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { nodeText } from "@kvorum/client/internal";
 import { limits, type Message } from "@kvorum/core";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { createRestDoor } from "../../../src/api/rest/rest-api.js";
+import { createRestApi } from "../../../src/api/rest/rest-api.js";
 import { HttpServer } from "../../../src/network/http/server.js";
 import { NodeMetrics } from "../../../src/observability/metrics/node-metrics.js";
 import { WebClients } from "../../../src/api/websocket/web-clients.js";
@@ -38,7 +38,7 @@ async function openNode(httpLimits = {}) {
   const handler = { admit: () => undefined, receive };
   const peerPort = { text: nodeText, hello: () => memberHello("n1"), clusterId: () => CLUSTER, handler, clock, log };
   const webClients = new WebClients(peerPort, server.context);
-  const rest = createRestDoor(server.context, { node, metrics, primitives, webClients });
+  const rest = createRestApi(server.context, { node, metrics, primitives, webClients });
   const { port } = await server.listen(rest, "127.0.0.1", 0);
   const { connections } = server.context;
   const stop = async (): Promise<void> => {

@@ -5,7 +5,7 @@ import type { Hello } from "@kvorum/core";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { descriptors } from "../../../../core/src/wire/messages.js";
 import { PieceStream } from "../../../src/api/websocket/piece-stream.js";
-import { useDoors } from "../../dynamodb/served.js";
+import { useServedNodes } from "../../dynamodb/served.js";
 import { Sites } from "../embedded/sites.js";
 import { frameOf, Page } from "./page.js";
 
@@ -63,18 +63,18 @@ test("an embedded node without a peer port or tokens serves pages, admits no mem
 
 describe("four members with tokens", () => {
   const log = vi.fn();
-  const doors = useDoors({ count: 4, auth: true, log });
-  const urls = (): string[] => doors.nodes.map(({ httpAddress }) => `http://${httpAddress}`);
+  const served = useServedNodes({ count: 4, auth: true, log });
+  const urls = (): string[] => served.nodes.map(({ httpAddress }) => `http://${httpAddress}`);
   async function clientAt(...seeds: string[]) {
-    const kv = await connect(seeds, { token: doors.token, timeout });
+    const kv = await connect(seeds, { token: served.token, timeout });
     onTestFinished(() => kv.close());
     return kv;
   }
 
-  test("admit no member either", () => expectOnlyClients(`${urls()[0]}/v1/client`, doors.token));
+  test("admit no member either", () => expectOnlyClients(`${urls()[0]}/v1/client`, served.token));
 
   test("take the token only from the greeting", async () => {
-    const headers = { authorization: `Bearer ${doors.token}`, cookie: `token=${doors.token}` };
+    const headers = { authorization: `Bearer ${served.token}`, cookie: `token=${served.token}` };
     const page = await Page.open(`${urls()[0]}/v1/client`, { headers });
     const reason = expect.stringMatching(/^unauthorized/);
     expect(await page.greet()).toMatchObject({ kind: "refused", reason });
@@ -137,7 +137,7 @@ describe("four members with tokens", () => {
     }
     for (const watch of watches) for await (const { value } of watch) if (value?.count === 44) break;
 
-    await doors.stop(3);
+    await served.stop(3);
     const keys = Array.from({ length: 30 }, (_, each) => `k${each}`);
     const failed = await clients[0].documents("counts").getMany(keys, { r: "all", sloppy: false, timeout: 500 });
     expect(failed.some(({ error }) => error !== undefined)).toBe(true);
@@ -147,12 +147,12 @@ describe("four members with tokens", () => {
   });
 
   test("let a client count exactly while its member stops", async () => {
-    await doors.start(3);
-    await doors.settled();
+    await served.start(3);
+    await served.settled();
     const counts = (await clientAt(...urls())).documents("counts");
     const add = () => counts.patch("stops", { increment: { "/count": 1 } });
     const connected = async (url: string) => {
-      const answer = await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${doors.token}` } });
+      const answer = await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${served.token}` } });
       return !(await answer.text()).includes("kvorum_websocket_connections 0");
     };
     await add();
@@ -164,7 +164,7 @@ describe("four members with tokens", () => {
         await add();
       }
     });
-    await doors.stop(at);
+    await served.stop(at);
     isStopped = true;
     await Promise.all(adding);
     expect((await counts.get("stops")).value).toEqual({ count: added });

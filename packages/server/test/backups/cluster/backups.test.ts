@@ -51,7 +51,7 @@ async function states(of: BackupStore = store, verify = false): Promise<string[]
   return await Promise.all(place.backups.map(async (each) => (await place.judge(each)).state));
 }
 
-/** Rewrites a catalogue as format 1 has it. */
+/** Rewrites a catalog as format 1 has it. */
 function asFormat1(taken: TakenBackup): void {
   const later = new Set(["order", "partitions", "check", "encrypted", "stamp", "paused"]);
   const members = taken.taken.backup.members.map(({ name, files }) => ({
@@ -206,7 +206,7 @@ it.each([
   ["its files", "is damaged", (text: string) => text.replace('"members":"H', '"members":"I')],
   ["its cluster", "is damaged", (text: string) => text.replace('"c1"', '"c2"')],
   ["its format", "use a newer Kvorum", (text: string) => text.replace('"format":3', '"format":4')],
-])("only its own backup suffers from a changed catalogue: %s", async (_, why, change) => {
+])("only its own backup suffers from a changed catalog: %s", async (_, why, change) => {
   const first = await take();
   const second = await take();
   const text = textOf(pathOf(second));
@@ -216,7 +216,7 @@ it.each([
   vi.setSystemTime(Date.now() + 48 * HOUR_MS);
   for (let i = 0; i < 2; i++) await take({ log: { "3.log": "merged" } });
   expect(await prune(1)).toBe(2);
-  // Its files have stayed, so a copy of the catalogue brings it back.
+  // Its files have stayed, so a copy of the catalog brings it back.
   store.write(pathOf(second), Buffer.from(text));
   expect(await states()).toEqual(["whole", "whole"]);
 });
@@ -253,7 +253,7 @@ it("what a killed run left is pruned after a day", async () => {
   expect(store.files.size).toBe(0);
 });
 
-it.each([0, 1, 3])("catalogues of format 1 are judged, used and pruned, with %i recipients", async (count) => {
+it.each([0, 1, 3])("catalogs of format 1 are judged, used and pruned, with %i recipients", async (count) => {
   const recipients = Array.from({ length: count }, () => drawKeys().recipient);
   const log = { ...LOG, one: "x".repeat(65_536), more: "x".repeat(65_537) };
   const old: TakenBackup[] = [];

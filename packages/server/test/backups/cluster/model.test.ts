@@ -78,7 +78,7 @@ it(
   },
 );
 
-it.runIf(ONE === undefined)("the model finds a place that trusts its catalogues", async () => {
+it.runIf(ONE === undefined)("the model finds a place that trusts its catalogs", async () => {
   vi.spyOn(Place.prototype, "faultOf").mockResolvedValue(undefined);
   await expect(runAll(commands)).rejects.toThrow(/is (listed|reported) as whole|restore takes/);
 });

@@ -117,7 +117,7 @@ export class History {
     this.story.push(`${how} ${name}`);
     this.#harmed.add(name);
     const contents = Buffer.from(file.contents);
-    // Not the last byte, which is a catalogue's line end.
+    // Not the last byte, which is a catalog's line end.
     const at = this.#below(contents.length - 1);
     contents.writeUInt8(contents.readUInt8(at) ^ 1, at);
     if (how === "lose") files.delete(name);

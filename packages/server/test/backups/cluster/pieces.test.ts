@@ -113,7 +113,7 @@ it("each piece has a key and a nonce of its own, and two that are swapped are re
   await expect(restored(next)).rejects.toThrow(`${third} of the backup (log/1.log) is damaged`);
 });
 
-it("a process that goes on fetches only its new catalogue, however many backups there are", async () => {
+it("a process that goes on fetches only its new catalog, however many backups there are", async () => {
   const requests: string[] = [];
   store = new MemoryStore(store.files, (request) => void requests.push(request));
   let [text, earlier] = ["", undefined as Place | undefined];
@@ -124,7 +124,7 @@ it("a process that goes on fetches only its new catalogue, however many backups 
   }
   expect(requests.filter((request) => request === "get")).toHaveLength(1);
   expect(requests.length).toBeLessThan(20);
-  // It still notices a catalogue that has changed.
+  // It still notices a catalog that has changed.
   store.write(`backups/${earlier?.backups.at(-1)?.name}.json`, Buffer.from("{}"));
   expect((await Place.read(store, { earlier })).unreadable).toHaveLength(1);
 });

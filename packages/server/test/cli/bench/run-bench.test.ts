@@ -18,7 +18,7 @@ afterEach(() => {
 });
 
 /** An HTTP server that gives the test's answers and records the requests. */
-async function door(
+async function api(
   answer: (request: Request) => readonly [number, unknown],
 ): Promise<{ url: string; asked: Request[] }> {
   const asked: Request[] = [];
@@ -48,7 +48,7 @@ const member = (status: string, number: number): object => ({
 
 describe("discover", () => {
   test("returns the addresses of the members that are up", async () => {
-    const { url } = await door(() => [200, { members: [member("up", 1), member("down", 2), member("up", 3)] }]);
+    const { url } = await api(() => [200, { members: [member("up", 1), member("down", 2), member("up", 3)] }]);
     expect(await discover(url)).toEqual({ seeds: ["h:11", "h:31"], urls: ["http://h:10", "http://h:30"] });
   });
 
@@ -57,7 +57,7 @@ describe("discover", () => {
     [200, { nodes: 3 }, "sent an unexpected response"],
     [503, { title: "stopping" }, "responded with 503"],
   ])("explains in one line what is wrong with the answer %d %j", async (status, document, line) => {
-    const { url } = await door(() => [status, document]);
+    const { url } = await api(() => [status, document]);
     await expect(discover(url)).rejects.toThrow(line);
   });
 
@@ -69,15 +69,15 @@ describe("discover", () => {
 describe("prepareBucket", () => {
   test("switches the benchmark's own bucket to last-write-wins, and waits until every member has the setting", async () => {
     let looks = 0;
-    const first = await door(() => [200, { conflicts: "lww" }]);
-    const second = await door(() => [200, { conflicts: ++looks < 3 ? "siblings" : "lww" }]);
+    const first = await api(() => [200, { conflicts: "lww" }]);
+    const second = await api(() => [200, { conflicts: ++looks < 3 ? "siblings" : "lww" }]);
     expect(await prepareBucket("bench", [first.url, second.url])).toBe("lww");
     expect(first.asked[1]).toEqual({ method: "PUT", path: "/v1/buckets/bench", body: '{"conflicts":"lww"}' });
     expect(looks).toBe(3);
   });
 
   test("changes no setting of any other bucket, because it may hold a user's data", async () => {
-    const { url, asked } = await door(() => [200, { conflicts: "siblings" }]);
+    const { url, asked } = await api(() => [200, { conflicts: "siblings" }]);
     expect(await prepareBucket("orders", [url])).toBe("siblings");
     expect(asked.map(({ method }) => method)).toEqual(["GET"]);
   });

@@ -12,19 +12,19 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vi
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { NodeKeys } from "../../../src/conflicts/node-keys.js";
 import { NodeFailure } from "../../../src/base/node-failure.js";
-import { openDoor, type Harness } from "../../api/rest/harness.js";
+import { serveRest, type Harness } from "../../api/rest/harness.js";
 import { CliProcess } from "../run-cli.js";
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 const folder = mkdtempSync(join(tmpdir(), "kvorum-walk-"));
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  door = await openDoor({}, 0, { node, primitives });
+  api = await serveRest({}, 0, { node, primitives });
   close = stop;
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
   rmSync(folder, { recursive: true });
 });
@@ -43,11 +43,11 @@ async function put(
   expires?: number,
 ): Promise<void> {
   const headers = { "kvorum-writer": writer, "content-type": type, ...(expires && { "kvorum-expires": expires }) };
-  expect((await door.ask("PUT", `/v1/kv/${bucket}/${key}`, { headers, body: value })).status).toBe(204);
+  expect((await api.ask("PUT", `/v1/kv/${bucket}/${key}`, { headers, body: value })).status).toBe(204);
 }
 
 const valueOf = async (key: string): Promise<string> => {
-  const { status, body } = await door.ask("GET", `/v1/kv/${bucket}/${key}`);
+  const { status, body } = await api.ask("GET", `/v1/kv/${bucket}/${key}`);
   return status === 300 ? "siblings" : body.toString();
 };
 
@@ -58,7 +58,7 @@ async function walk(
   ...key: readonly string[]
 ): Promise<string> {
   const stdin = Object.assign(new PassThrough(), { isTTY: true });
-  const url = `http://127.0.0.1:${door.port}`;
+  const url = `http://127.0.0.1:${api.port}`;
   const running = new CliProcess(["resolve", bucket, ...key, "--url", url], {
     stdin,
     terminal: true,
@@ -78,10 +78,10 @@ async function fork(
   type = "application/json",
 ): Promise<void> {
   await put(key, base, "first", type);
-  const context = String((await door.ask("GET", `/v1/kv/${bucket}/${key}`)).headers["kvorum-context"]);
+  const context = String((await api.ask("GET", `/v1/kv/${bucket}/${key}`)).headers["kvorum-context"]);
   for (const [writer, body] of Object.entries(sides)) {
     const headers = { "kvorum-writer": writer, "content-type": type, "kvorum-context": context };
-    await door.ask("PUT", `/v1/kv/${bucket}/${key}`, { headers, body });
+    await api.ask("PUT", `/v1/kv/${bucket}/${key}`, { headers, body });
   }
 }
 
@@ -155,12 +155,12 @@ test("with a key, the command shows that one alone, and goes on if the person wa
 
 test("a choice by --pick is in the history, and --undo takes it back; it then has nothing more to undo", async () => {
   for (const name of ["ada", "bob"]) await put("picked", `"${name}"`, name);
-  const { headers } = await door.ask("GET", `/v1/kv/${bucket}/picked`);
+  const { headers } = await api.ask("GET", `/v1/kv/${bucket}/picked`);
   const context = String(headers["kvorum-context"]);
   const resolve = (...options: readonly string[]): CliProcess["done"] =>
-    new CliProcess(["resolve", bucket, "picked", ...options, "--url", `http://127.0.0.1:${door.port}`]).done;
+    new CliProcess(["resolve", bucket, "picked", ...options, "--url", `http://127.0.0.1:${api.port}`]).done;
   expect((await resolve("--pick", "1", "--context", context)).err).toContain("resolved: 2 became one");
-  const conflict = JSON.parse((await door.ask("GET", `/v1/conflicts/${bucket}/picked`)).body.toString()) as {
+  const conflict = JSON.parse((await api.ask("GET", `/v1/conflicts/${bucket}/picked`)).body.toString()) as {
     history: readonly { how: string }[];
   };
   expect(conflict.history[0]?.how).toMatch(/^took the version of (ada|bob)$/);
@@ -215,11 +215,9 @@ test("elements have their titles, a letter keeps the last write of a document, a
   await fork("k", list("none"), { web: list("Ada"), phone: list("Ben") });
   await fork("merges", "{}", { web: '{"a":1}', phone: '{"b":1}' });
   const headers = { "content-type": "application/merge-patch+json" };
-  await door.ask("PATCH", `/v1/kv/${bucket}/k?siblings=document`, { headers, body: '{"n":1}' });
-  const listed = await new CliProcess(
-    ["conflicts", bucket, "--questions", "--url", `http://127.0.0.1:${door.port}`],
-    {},
-  ).done;
+  await api.ask("PATCH", `/v1/kv/${bucket}/k?siblings=document`, { headers, body: '{"n":1}' });
+  const listed = await new CliProcess(["conflicts", bucket, "--questions", "--url", `http://127.0.0.1:${api.port}`], {})
+    .done;
   expect(listed.err).toMatch(/^1 key waits for conflict resolution.*\n1 key merges automatically/);
   expect(await walk(["A", ""])).toContain("todos › Milk › who");
   expect(JSON.parse(await valueOf("k"))).toMatchObject({ todos: [{ who: "Ada" }], n: 1 });
@@ -240,7 +238,7 @@ test.each([
   await put("k", '{"n":1}', "ada");
   await put("k", '{"n": 2.50}', "bob", "application/price+json", expires);
   expect(await walk(answers, sed(WITHOUT_A), "k")).toMatch(/bob .*, expires /);
-  const { body, headers } = await door.ask("GET", `/v1/kv/${bucket}/k`);
+  const { body, headers } = await api.ask("GET", `/v1/kv/${bucket}/k`);
   expect([body.toString(), headers["content-type"], headers["kvorum-expires"]]).toEqual([
     '{"n": 2.50}',
     "application/price+json",
@@ -273,7 +271,7 @@ test.each([
 test("--merge keeps line ends and a byte order mark, and m keeps empty objects", async () => {
   await put("crlf", '\uFEFF{\r\n  "a": 1\r\n}\r\n', "ada");
   await put("crlf", '\uFEFF{\r\n  "b": 2\r\n}\r\n', "bob");
-  await new CliProcess(["resolve", bucket, "crlf", "--merge", "--url", `http://127.0.0.1:${door.port}`]).done;
+  await new CliProcess(["resolve", bucket, "crlf", "--merge", "--url", `http://127.0.0.1:${api.port}`]).done;
   expect(await valueOf("crlf")).toBe('\uFEFF{\r\n  "a": 1,\r\n  "b": 2\r\n}\r\n');
   await put("empty", '{"tags":{},"more":{"x":1},"n":1}', "ada");
   await put("empty", '{"tags":{},"more":{},"n":2}', "bob");
@@ -301,7 +299,7 @@ test("a version that is written while the person decides remains, and the comman
   await put("busy", "1", "ada");
   await put("busy", "2", "bob");
   const stdin = Object.assign(new PassThrough(), { isTTY: true });
-  const running = new CliProcess(["resolve", bucket, "--url", `http://127.0.0.1:${door.port}`], { stdin });
+  const running = new CliProcess(["resolve", bucket, "--url", `http://127.0.0.1:${api.port}`], { stdin });
   while (!running.err.includes("q quit")) await new Promise((resolve) => setImmediate(resolve));
   await put("busy", "3", "eve");
   stdin.end("A\nq\n");

@@ -1,13 +1,13 @@
 /** I638, I639: an export with its import, and an undo, on a real node in memory. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
-import { openDoor, type Harness } from "../../api/rest/harness.js";
+import { serveRest, type Harness } from "../../api/rest/harness.js";
 import { runCli } from "../run-cli.js";
 
-let door: Harness;
+let api: Harness;
 let memory: Awaited<ReturnType<typeof memoryNode>>;
 let dump: string;
-const url = (path = "") => `http://127.0.0.1:${door.port}${path}`;
+const url = (path = "") => `http://127.0.0.1:${api.port}${path}`;
 const kvorum = (args: string, stdin = "") => runCli([...args.split(" "), "--url", url()], { stdin });
 const item = (bucket: string, sort: string) => url(`/v1/kv/${bucket}/a%2Fb?sort=${sort}`);
 const JSON_TYPE = { "content-type": "application/json" };
@@ -29,7 +29,7 @@ async function read(bucket: string, sort: string) {
 
 beforeAll(async () => {
   memory = await memoryNode();
-  door = await openDoor({}, 0, { node: memory.node, primitives: memory.primitives });
+  api = await serveRest({}, 0, { node: memory.node, primitives: memory.primitives });
   await kvorum("bucket shop --ordered --merge /n=sum");
   await fork("sum", { n: 1000, old: 1 }, { n: 1001 }, { n: 1001, old: 1 }, { n: 1001, old: 1 });
   await fork("open", { n: 1, code: "c-0" }, { n: 2, code: "c-1" }, { n: 2, code: "c-2" });
@@ -38,7 +38,7 @@ beforeAll(async () => {
   dump = (await kvorum("export shop --siblings all --settings")).out;
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await memory.close();
 });
 

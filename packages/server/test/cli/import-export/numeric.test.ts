@@ -5,23 +5,23 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { memoryNode } from "../../../../client/src/testing/memory-node.js";
 import { numberOf } from "../../../src/cli/import-export/input/numbers.js";
-import { openDoor, type Harness } from "../../api/rest/harness.js";
+import { serveRest, type Harness } from "../../api/rest/harness.js";
 import { runCli, type CliRun } from "../run-cli.js";
 
-let door: Harness;
+let api: Harness;
 let close: () => Promise<void>;
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  door = await openDoor({}, 0, { node, primitives });
+  api = await serveRest({}, 0, { node, primitives });
   close = stop;
 });
 afterAll(async () => {
-  await door.door.close();
+  await api.api.close();
   await close();
 });
 
 const kvorum = (line: string, stdin = ""): Promise<CliRun> =>
-  runCli([...line.split(" "), "--url", `http://127.0.0.1:${door.port}`], { stdin });
+  runCli([...line.split(" "), "--url", `http://127.0.0.1:${api.port}`], { stdin });
 
 test.each([
   [

@@ -14,13 +14,13 @@ import { dataFilesIn, writeExport } from "../../../src/cli/import-export/tables/
 import { TableStore } from "../../../src/cli/import-export/tables/table-store.js";
 import { BulkItems } from "../../../src/dynamodb/api/bulk-items.js";
 import { runCli } from "../../cli/run-cli.js";
-import { Doors, eventually, useDoors } from "../served.js";
+import { ServedNodes, eventually, useServedNodes } from "../served.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 const folder = await mkdtemp(join(tmpdir(), "kvorum-tables-"));
 afterAll(() => rm(folder, { recursive: true }));
 
-const kvorum = (...args: string[]) => runCli(args, { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` } });
+const kvorum = (...args: string[]) => runCli(args, { env: { KVORUM_URL: `http://${served.nodes[0]?.httpAddress}` } });
 const itemOf = (pk: string, more: object = {}) => ({ pk: { S: pk }, sk: { S: "s" }, ...more });
 const linesOf = (items: readonly object[]) => items.map((Item) => `${JSON.stringify({ Item })}\n`).join("");
 const sorted = (text: unknown) => String(text).trimEnd().split("\n").toSorted();
@@ -33,7 +33,10 @@ async function fileOf(content: string | Buffer): Promise<string> {
 }
 
 it("brings every item from one table to another, through a folder with manifests", async () => {
-  const [from, to] = [await doors.table(), await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] })];
+  const [from, to] = [
+    await served.table(),
+    await served.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] }),
+  ];
   const lines = linesOf([
     itemOf("types", { n: { N: "12345678901234567890123" }, b: { B: "AP8=" }, m: { M: { s: { SS: ["é"] } } } }),
     ...["a", "b", "c", "d"].map((pk) => itemOf(pk, { text: { S: "x".repeat(400_000) } })),
@@ -53,7 +56,7 @@ it("brings every item from one table to another, through a folder with manifests
   expect(parsed((await kvorum("export", to)).stdout)).toEqual(parsed(lines));
 
   await truncate(data, 100);
-  const { exit, err } = await kvorum("import", await doors.table(), "--dir", saved);
+  const { exit, err } = await kvorum("import", await served.table(), "--dir", saved);
   expect([exit, err]).toEqual([1, expect.stringMatching(/damaged or cut off.*Nothing was stored/)]);
 });
 
@@ -78,7 +81,7 @@ it("refuses the folder of an export that was interrupted before its first byte",
   await writeExport(saved, Readable.from([]), () => 0);
   const [data = ""] = await dataFilesIn(saved);
   await Promise.all(["manifest-files.json", "manifest-summary.json"].map((name) => rm(join(saved, name))));
-  const table = await doors.table();
+  const table = await served.table();
   expect(await kvorum("import", table, saved)).toMatchObject({ exit: 0 });
   await truncate(data);
   const { exit, err } = await kvorum("import", table, saved);
@@ -86,14 +89,14 @@ it("refuses the folder of an export that was interrupted before its first byte",
 });
 
 it("refuses the items that PutItem refuses, by their lines, and stores the others as it does", async () => {
-  const TableName = await doors.table();
+  const TableName = await served.table();
   const items = [itemOf("a", { n: { N: "01.50" } }), { pk: { S: "b" } }, itemOf("c", { set: { SS: [] } })];
   const { exit, err } = await kvorum("import", TableName, await fileOf(`${linesOf(items)}{"Item":\n`));
   expect(exit).toBe(1);
   expect(err).toMatch(
     /line 2.*Missing the key sk.*\n.*line 3.*may not be empty.*\n.*line 4.*not JSON.*\n.*stored 1 item/,
   );
-  expect((await doors.client().scan({ TableName })).Items).toEqual([itemOf("a", { n: { N: "1.5" } })]);
+  expect((await served.client().scan({ TableName })).Items).toEqual([itemOf("a", { n: { N: "1.5" } })]);
   const again = await kvorum("import", TableName, await fileOf((await kvorum("export", TableName, "--json")).stdout));
   expect(again.err).toContain("stored 1 item");
   expect((await kvorum("import", TableName, await fileOf("key,value\na,b\n"))).err).toContain(
@@ -116,20 +119,20 @@ describe("an import whose writes are held up", () => {
   const NO_ROOM = fail("storage-full", "no room", "none");
 
   it("stores the last of the items that have one key", async () => {
-    const TableName = await doors.table();
+    const TableName = await served.table();
     const failures = [fail("overloaded", "busy", "none", { retryAfterMs: 100 })];
     failing((id) => (id.includes("twice") ? failures.pop() : undefined));
     const items = ["first", "last"].map((S) => itemOf("twice", { text: { S } }));
     expect(await kvorum("import", TableName, await fileOf(linesOf(items)))).toMatchObject({ exit: 0 });
-    expect((await doors.client().scan({ TableName })).Items).toEqual([items[1]]);
+    expect((await served.client().scan({ TableName })).Items).toEqual([items[1]]);
   });
 
   it("says that nothing was written only if that is so, and writes nothing after its error", async () => {
-    const TableName = await doors.table();
+    const TableName = await served.table();
     failing((id) => (id.includes("refused") ? NO_ROOM : undefined));
     const post = async (items: object[]) =>
-      (await doors.rest("POST", `/v1/tables/${TableName}/items`, { items })).json();
-    const count = async () => (await doors.client().scan({ TableName })).Count;
+      (await served.rest("POST", `/v1/tables/${TableName}/items`, { items })).json();
+    const count = async () => (await served.client().scan({ TableName })).Count;
     expect(await post([itemOf("refused")])).toMatchObject({ status: 507, effect: "none" });
     const others = Array.from({ length: 400 }, (_, n) => itemOf(`${n}`));
     expect(await post([itemOf("refused"), ...others])).toMatchObject({ status: 507, effect: "unknown" });
@@ -140,15 +143,15 @@ describe("an import whose writes are held up", () => {
   });
 
   it("advises neither an idempotency key nor another quorum, which the route does not take", async () => {
-    const TableName = await doors.table();
+    const TableName = await served.table();
     const detail = "too few answered; try again";
     failing(() => fail("quorum-not-met", `${detail}, or ask for fewer with w`, "unknown", { retryAfterMs: 60_000 }));
-    const answer = await doors.rest("POST", `/v1/tables/${TableName}/items`, { items: [itemOf("a")] });
+    const answer = await served.rest("POST", `/v1/tables/${TableName}/items`, { items: [itemOf("a")] });
     expect(await answer.json()).toMatchObject({ status: 503, effect: "unknown", detail });
   });
 
   it("begins no further write when its client has hung up, since that could overtake the next import", async () => {
-    const TableName = await doors.table();
+    const TableName = await served.table();
     const abort = new AbortController();
     const put = Reflect.get(BulkItems.prototype, "put");
     const writes: Promise<unknown>[] = [];
@@ -163,24 +166,24 @@ describe("an import whose writes are held up", () => {
     onTestFinished(() => spy.mockRestore());
     const items = ["first", "late"].map((S) => itemOf("twice", { text: { S } }));
     const request = { method: "POST", headers: { "content-type": "application/json" }, signal: abort.signal };
-    const url = `http://${doors.nodes[0]?.httpAddress}/v1/tables/${TableName}/items`;
+    const url = `http://${served.nodes[0]?.httpAddress}/v1/tables/${TableName}/items`;
     await expect(fetch(url, { ...request, body: JSON.stringify({ items }) })).rejects.toThrow("aborted");
     await eventually(() => expect(writes).toHaveLength(2));
     await Promise.allSettled(writes);
-    expect((await doors.client().scan({ TableName })).Items).toEqual([items[0]]);
+    expect((await served.client().scan({ TableName })).Items).toEqual([items[0]]);
   });
 
   it("tells that a part of its first batch may be stored", async () => {
     failing((id) => (id.includes("refused") ? NO_ROOM : undefined));
     const input = await fileOf(linesOf([itemOf("a"), itemOf("refused")]));
-    const { exit, err } = await kvorum("import", await doors.table(), input);
+    const { exit, err } = await kvorum("import", await served.table(), input);
     expect(exit).not.toBe(0);
     expect(err).toContain("stopped after 0 items, and up to 2 more may be stored");
   });
 });
 
 it("does not export an available table from one owner, which may lack acknowledged items", async () => {
-  const three = await new Doors({ count: 3 }).open();
+  const three = await new ServedNodes({ count: 3 }).open();
   onTestFinished(() => three.close());
   const TableName = await three.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
   await eventually(() => three.client(2).describeTable({ TableName }));
@@ -196,7 +199,7 @@ it("does not export an available table from one owner, which may lack acknowledg
 });
 
 it("fails if another cluster answers before the end, and writes no manifests then", async () => {
-  const [table, saved] = [await doors.table(), join(folder, "replaced")];
+  const [table, saved] = [await served.table(), join(folder, "replaced")];
   let views = 0;
   const spy = vi.spyOn(KvorumApi.prototype, "cluster");
   spy.mockImplementation(async () => ({ cluster: `c${views++}`, members: [] }) as never);
@@ -208,7 +211,7 @@ it("fails if another cluster answers before the end, and writes no manifests the
 });
 
 it("reads the answer of a scan whose members are in any order", async () => {
-  const TableName = await doors.table();
+  const TableName = await served.table();
   const answers = [
     { ConsumedCapacity: null, Count: 1 },
     { ConsumedCapacity: { TableName, GlobalSecondaryIndexes: { byDay: { CapacityUnits: 0.5 } } } },
@@ -221,7 +224,7 @@ it("reads the answer of a scan whose members are in any order", async () => {
     expect(err).toContain("stored 1 item");
     expect(err.includes("not the last page")).toBe("LastEvaluatedKey" in answer);
   }
-  expect((await doors.client().scan({ TableName })).Count).toBe(answers.length);
+  expect((await served.client().scan({ TableName })).Count).toBe(answers.length);
 });
 
 function answering(...statuses: number[]): KvorumApi {
@@ -238,7 +241,7 @@ it("imports into a table with a token that may not list the buckets", async () =
 });
 
 it("takes a name for a bucket's if there is such a bucket, or an option of buckets", async () => {
-  const name = await doors.table();
+  const name = await served.table();
   const input = await fileOf(linesOf([itemOf("a")]));
   expect((await kvorum("import", name, input, "--key", "pk")).err).toContain("stored 1 key");
   const exported = await kvorum("export", name);
@@ -251,7 +254,7 @@ it("takes a name for a bucket's if there is such a bucket, or an option of bucke
 });
 
 it("hints at the table when a command about one key misses or runs at a terminal, and ends as for any bucket", async () => {
-  const name = await doors.table();
+  const name = await served.table();
   const err = expect.stringContaining(`${name} is a table`);
   const exits = { "get a": 3, "get a --json": 3, "get a --sort s": 2, "put a 1 --sort s": 2, "delete a": 0 };
   for (const [line, exit] of Object.entries(exits)) {
@@ -262,14 +265,14 @@ it("hints at the table when a command about one key misses or runs at a terminal
     expect(plain.err, line).not.toContain("table");
     expect(plain.err.includes("--ordered"), line).toBe(more.includes("--sort"));
   }
-  const atTerminal = { env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}` }, terminal: true };
+  const atTerminal = { env: { KVORUM_URL: `http://${served.nodes[0]?.httpAddress}` }, terminal: true };
   for (const command of ["put", "patch"])
     expect(await runCli([command, name, "a", "{}"], atTerminal), command).toMatchObject({ exit: 0, err });
   expect(await kvorum("get", name, "a")).toMatchObject({ exit: 0, out: "{}", err: "" });
 });
 
 it("lists the history of a table's item under the table's name", async () => {
-  const name = await doors.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
+  const name = await served.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
   expect(await kvorum("history", name, "a")).toMatchObject({ exit: 2, err: expect.stringContaining("has a sort key") });
   const { exit, out } = await kvorum("history", name, "a", "--sort", "s", "--json");
   expect(exit).toBe(0);
@@ -277,7 +280,7 @@ it("lists the history of a table's item under the table's name", async () => {
 });
 
 it("does not answer for a table as for an empty bucket of its name", async () => {
-  const name = await doors.table();
+  const name = await served.table();
   const lines = [
     "export --prefix a",
     "export --settings",

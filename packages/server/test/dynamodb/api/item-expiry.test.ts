@@ -10,9 +10,9 @@ const NODES = ["n1", "n2", "n3"];
 
 describe("I472: expiry", () => {
   const tables = new VirtualTables();
-  const { cluster, clock, catalogue } = tables;
+  const { cluster, clock, catalog } = tables;
   for (const name of NODES)
-    new Expirer({ node: cluster.node(name), primitives, clock, catalogue, log: () => {}, timeoutMs: 5_000 }).start();
+    new Expirer({ node: cluster.node(name), primitives, clock, catalog, log: () => {}, timeoutMs: 5_000 }).start();
 
   it.each([false, true])(
     "deletes what is due, also from before it was switched on (available: %s)",
@@ -47,7 +47,7 @@ describe("I472: expiry", () => {
     "goes on where it can while two of five members are down (available: %s)",
     async (isAvailable) => {
       const five = new VirtualTables(5);
-      const options = { primitives, clock: five.clock, catalogue: five.catalogue, log: () => {}, timeoutMs: 5_000 };
+      const options = { primitives, clock: five.clock, catalog: five.catalog, log: () => {}, timeoutMs: 5_000 };
       for (const name of NODES) new Expirer({ node: five.cluster.node(name), ...options }).start();
       five.define("five", { isAvailable, ttlAttribute: "ends" });
       const keys = Array.from({ length: 100 }, (_, n) => `k${n}`);
@@ -79,7 +79,7 @@ describe("I472: expiry", () => {
         [...world.cluster.members.keys()].map((name) => {
           const expirer = new Expirer({
             node: world.cluster.node(name),
-            catalogue: world.catalogueAt(name),
+            catalog: world.catalogAt(name),
             ...options,
           });
           expirer.start();
@@ -155,8 +155,8 @@ describe("I472: expiry", () => {
     it("I981: an item that was stored before the start expires", async () => {
       const { world, keys, expirers, left } = await expiring(3, 3);
       for (const expirer of expirers.values()) expirer.stop();
-      const [node, catalogue] = [world.cluster.node("n1"), world.catalogueAt("n1")];
-      new Expirer({ node, catalogue, primitives, clock: world.clock, log: () => {}, timeoutMs: 5_000 }).start();
+      const [node, catalog] = [world.cluster.node("n1"), world.catalogAt("n1")];
+      new Expirer({ node, catalog, primitives, clock: world.clock, log: () => {}, timeoutMs: 5_000 }).start();
       expect(await left(keys, 16_000)).toEqual([]);
     });
 

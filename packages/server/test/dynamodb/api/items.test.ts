@@ -138,7 +138,7 @@ describe("single calls", () => {
   });
 
   it("the scan of a local index can end a page at an item that the index lacks", async () => {
-    const page = new Page(selectionOf(tables.catalogue.find("indexed")!, { indexName: "byRank", isConsistent: false }));
+    const page = new Page(selectionOf(tables.catalog.find("indexed")!, { indexName: "byRank", isConsistent: false }));
     page.add(encodeItem(Key));
     expect([page.scannedCount, page.shown]).toEqual([0, []]);
     const next = await call("Scan", { TableName: "indexed", IndexName: "byRank", ExclusiveStartKey: page.lastKey });
@@ -146,7 +146,7 @@ describe("single calls", () => {
   });
 
   it("a page of an index ends when it has read 256 MB of items", () => {
-    const page = new Page(selectionOf(tables.catalogue.find("indexed")!, { indexName: "byRank", isConsistent: false }));
+    const page = new Page(selectionOf(tables.catalog.find("indexed")!, { indexName: "byRank", isConsistent: false }));
     const stored = encodeItem(Key);
     for (let kb = 1; kb < 256 * 1024; kb++) page.add(stored);
     expect(page.room).toBe(Infinity);
@@ -156,7 +156,7 @@ describe("single calls", () => {
 
   it("a consistent query of a local index keeps only the entries in memory, unless it fetches", () => {
     const index: Index = { ...byRank, projection: { type: "KEYS_ONLY", attributes: [] } };
-    const table = { ...tables.catalogue.find("indexed")!, localIndexes: [index] };
+    const table = { ...tables.catalog.find("indexed")!, localIndexes: [index] };
     const entry = { ...Key, score: N(1) };
     const item = { ...entry, text: S("not projected") };
     const kept = [false, true].map((isWhole) => {

@@ -128,7 +128,7 @@ it("a batch of small items reads all at once, and passes large batches that wait
 });
 
 it("items that are larger than expected stay unprocessed if there is no room", async () => {
-  tables.reads.learn(tables.catalogue.find("large")?.bucket ?? "", 10);
+  tables.reads.learn(tables.catalog.find("large")?.bucket ?? "", 10);
   const answers = await all(3, () => batch("large", 15));
   const counts = answers.map(({ Responses }) => (Responses as { large: [] } | undefined)?.large.length ?? 0);
   expect(counts[0]).toBe(15);

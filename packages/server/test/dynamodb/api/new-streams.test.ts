@@ -24,7 +24,7 @@ test.each([
   const tables = new VirtualTables();
   const { cluster } = tables;
   if (how === "enabled") tables.define(TABLE);
-  const catalogue = tables.catalogueAt("n3");
+  const catalog = tables.catalogAt("n3");
   for (const other of ["n1", "n2"]) cluster.cut("n3", other);
   // Gossip reaches n3 only some time after the requests.
   const { membership } = cluster.node("n3");
@@ -38,7 +38,7 @@ test.each([
       ? updates(30).map((update) => tables.begin("UpdateItem", update))
       : [tables.begin("TransactWriteItems", { TransactItems: updates(30).map((Update) => ({ Update })) })];
   await tables.pass(500);
-  expect(catalogue.find(TABLE)?.streams ?? []).toEqual([]);
+  expect(catalog.find(TABLE)?.streams ?? []).toEqual([]);
   membership.receive = receive;
   expect(await tables.wait(Promise.all(calls))).toEqual(calls.map(() => ({})));
   await tables.pass(3_000);

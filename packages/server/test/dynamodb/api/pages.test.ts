@@ -4,12 +4,12 @@ import type { AttributeValue, CreateTableInput, QueryInput, ScanInput } from "@a
 import { Rng } from "@kvorum/core";
 import { beforeAll, describe, expect, test } from "vitest";
 import { count } from "../../../../core/test/counts.js";
-import { eventually, useDoors } from "../served.js";
+import { eventually, useServedNodes } from "../served.js";
 
 type Item = Record<string, AttributeValue>;
 type Type = "S" | "N" | "B";
 
-const doors = useDoors({ count: 4 });
+const served = useServedNodes({ count: 4 });
 
 const keys = (hash: string[], range: string[]) => [
   ...hash.map((AttributeName) => ({ AttributeName, KeyType: "HASH" as const })),
@@ -39,8 +39,8 @@ async function allPages(operation: "query" | "scan", input: QueryInput & ScanInp
   return items;
 }
 
-const clients: ReturnType<typeof doors.client>[] = [];
-beforeAll(() => void clients.push(...[0, 1, 2, 3].map((at) => doors.client(at))));
+const clients: ReturnType<typeof served.client>[] = [];
+beforeAll(() => void clients.push(...[0, 1, 2, 3].map((at) => served.client(at))));
 
 describe.each([
   ["S", "N", "consistent"],
@@ -54,7 +54,7 @@ describe.each([
 
   beforeAll(async () => {
     const Projection = { ProjectionType: "ALL" } as const;
-    TableName = await doors.table({
+    TableName = await served.table({
       AttributeDefinitions: defined({ pk: "S", sk: sortType, team: "S", rank: rankType }),
       LocalSecondaryIndexes: [{ IndexName: "local", KeySchema: keys(["pk"], ["rank"]), Projection }],
       GlobalSecondaryIndexes: [{ IndexName: "global", KeySchema: keys(["team"], ["rank"]), Projection }],
@@ -154,7 +154,7 @@ describe("limits, projections and refusals", () => {
   const query = (more: Partial<QueryInput>) => clients[1]!.query({ TableName, ...ofA, ...more });
 
   beforeAll(async () => {
-    TableName = await doors.table(indexes);
+    TableName = await served.table(indexes);
     for (let n = 1; n <= 5; n++) {
       const Item = { ...entryOf(n), team: { S: "x" }, note: { S: `note ${n}` }, text: { S: "t".repeat(300_000) } };
       await clients[0]!.putItem({ TableName, Item });
@@ -203,7 +203,7 @@ describe("limits, projections and refusals", () => {
 
   test("the size of an index key is limited for each of its attributes, not for their sum", async () => {
     const long = { S: "k".repeat(2048) };
-    const own = await doors.table(indexes);
+    const own = await served.table(indexes);
     await clients[0]!.putItem({ TableName: own, Item: { ...entryOf(1), team: long, pk: long } });
     const input = { KeyConditionExpression: "team = :a AND pk = :a", ExpressionAttributeValues: { ":a": long } };
     await eventually(async () =>

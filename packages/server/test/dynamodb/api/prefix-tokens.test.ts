@@ -4,32 +4,32 @@ import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import { connect, text } from "@kvorum/client";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { runCli } from "../../cli/run-cli.js";
-import { tableInput, useDoors } from "../served.js";
+import { tableInput, useServedNodes } from "../served.js";
 
 type Key = Record<"accessKeyId" | "secretAccessKey", string>;
 
-const doors = useDoors({ auth: true });
+const served = useServedNodes({ auth: true });
 const LONG = `staging-${"x".repeat(100)}`;
 const DENIED = { name: "AccessDeniedException" };
 const kvorum = (as: string | undefined, args: string) =>
   runCli(args.split(" "), {
-    env: { KVORUM_URL: `http://${doors.nodes[0]?.httpAddress}`, KVORUM_TOKEN: String(as) },
+    env: { KVORUM_URL: `http://${served.nodes[0]?.httpAddress}`, KVORUM_TOKEN: String(as) },
   });
 const create = (name: string, buckets: string) =>
-  kvorum(doors.token, `token create ${name} --dynamodb --json --bucket ${buckets}`);
+  kvorum(served.token, `token create ${name} --dynamodb --json --bucket ${buckets}`);
 let token: string;
 let key: Key;
 let db: DynamoDB;
 
 beforeAll(async () => {
-  token = (await kvorum(doors.token, "token create plain --right read,list --bucket staging-*")).out.trim();
+  token = (await kvorum(served.token, "token create plain --right read,list --bucket staging-*")).out.trim();
   key = JSON.parse((await create("staging", "staging-*")).out) as Key;
-  db = doors.client(0, { credentials: key });
-  const ofAll = doors.client(0, { credentials: JSON.parse((await create("all", "*")).out) as Key });
+  db = served.client(0, { credentials: key });
+  const ofAll = served.client(0, { credentials: JSON.parse((await create("all", "*")).out) as Key });
   const StreamSpecification = { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } as const;
   await db.createTable({ ...tableInput(LONG), StreamSpecification });
   await ofAll.createTable({ ...tableInput("production"), StreamSpecification });
-  for (const bucket of ["staging-carts", "carts"]) await doors.rest("PUT", `/v1/kv/${bucket}/k`, 1);
+  for (const bucket of ["staging-carts", "carts"]) await served.rest("PUT", `/v1/kv/${bucket}/k`, 1);
 });
 
 test("DynamoDB's API", async () => {
@@ -38,7 +38,7 @@ test("DynamoDB's API", async () => {
   await expect(db.transactWriteItems({ TransactItems: [put(LONG), put("production")] })).rejects.toMatchObject(DENIED);
   await expect(db.createTable(tableInput("staging"))).rejects.toMatchObject(DENIED);
   expect((await db.listTables({})).TableNames).toEqual([LONG]);
-  const streams = new DynamoDBStreams({ ...doors.config(), credentials: key });
+  const streams = new DynamoDBStreams({ ...served.config(), credentials: key });
   onTestFinished(() => streams.destroy());
   expect((await streams.listStreams({})).Streams).toMatchObject([{ TableName: LONG }]);
 });
@@ -55,7 +55,7 @@ test("HTTP and the command line", async () => {
 });
 
 test("the typed client", async () => {
-  const kv = await connect([String(doors.nodes[0]?.peerAddress)], { token });
+  const kv = await connect([String(served.nodes[0]?.peerAddress)], { token });
   onTestFinished(() => kv.close());
   await kv.bucket("staging-carts", { codec: text() }).get("k");
   await expect(kv.bucket("carts", { codec: text() }).get("k")).rejects.toMatchObject({ code: "forbidden" });
@@ -73,7 +73,7 @@ test.each([
 
 test("I120: a program with a valid signature may use any name of the node, and a web page may not", async () => {
   const listWith = (headers: object, credentials = key) => {
-    const client = doors.client(0, { credentials });
+    const client = served.client(0, { credentials });
     client.middlewareStack.add(
       (next) => (args) => {
         Object.assign((args.request as { headers: object }).headers, { host: "kvorum.shop" }, headers);

@@ -1,12 +1,12 @@
 /** The routes through which `kvorum restore --table` copies a table's definition and items, on a real node (I974). */
 import { expect, it } from "vitest";
-import { useDoors } from "../served.js";
+import { useServedNodes } from "../served.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 
 async function send(method: string, path: string, document?: object) {
   const body = document && JSON.stringify(document);
-  const reply = await fetch(`http://${doors.nodes[0]?.httpAddress}/v1/tables/${path}`, { method, body });
+  const reply = await fetch(`http://${served.nodes[0]?.httpAddress}/v1/tables/${path}`, { method, body });
   return { status: reply.status, ...JSON.parse(await reply.text()) };
 }
 
@@ -59,7 +59,7 @@ it.each([
 it.each(["consistent", "available"])(
   "refuses wrong writes alone, and can leave items as they are: %s",
   async (Value) => {
-    const table = await doors.table({ Tags: [{ Key: "kvorum:writes", Value }] });
+    const table = await served.table({ Tags: [{ Key: "kvorum:writes", Value }] });
     const put = (...items: object[]) => ({ versions: items.map((item) => ({ item })) });
     await send("POST", `${table}/restore`, { writes: [put(keyOf("a"))] });
     const writes = [

@@ -37,7 +37,7 @@ describe.each([false, true])("in a table (available: %s)", (isAvailable) => {
     create(0);
     await tables.call("PutItem", put("again", "old"), { id: "old" });
     for (const n of [1, 2]) {
-      const { bucket, revision } = tables.catalogue.find("again")!;
+      const { bucket, revision } = tables.catalog.find("again")!;
       tables.cluster.wait<Outcome<unknown>>((done) =>
         tables.cluster.node("n1").tableBuckets.drop(bucket, revision + 1, done),
       );

@@ -2,9 +2,9 @@
 import type { KeySchemaElement } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocument, type ExecuteStatementCommandInput } from "@aws-sdk/lib-dynamodb";
 import { beforeAll, expect, test } from "vitest";
-import { eventually, useDoors } from "../served.js";
+import { eventually, useServedNodes } from "../served.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 let db: DynamoDBDocument;
 
 const keyOf = (hash: string, range: string): KeySchemaElement[] => [
@@ -13,7 +13,7 @@ const keyOf = (hash: string, range: string): KeySchemaElement[] => [
 ];
 
 beforeAll(async () => {
-  const client = doors.client();
+  const client = served.client();
   db = DynamoDBDocument.from(client);
   const Projection = { ProjectionType: "KEYS_ONLY" } as const;
   await client.createTable({
@@ -70,7 +70,7 @@ test("a SELECT pages through its ranges in order, and Limit counts what is read"
 });
 
 test("a page of whole keys, or of several ranges, ends with the item that passes 1 MB", async () => {
-  const TableName = await doors.table();
+  const TableName = await served.table();
   for (const name of "abcd") await db.put({ TableName, Item: { pk: "p", sk: name, name, text: "x".repeat(400_000) } });
   const select = `SELECT name FROM "${TableName}" WHERE pk = 'p' AND sk IN ['d', 'c', 'b', 'a', 'none']`;
   expect(await pagesOf(select, 10)).toEqual([["a", "b", "c"], ["d"]]);
@@ -85,7 +85,7 @@ test("a NextToken serves only its own statement", async () => {
 });
 
 test("a NextToken is accepted, however long the keys in it are", async () => {
-  const TableName = await doors.table({
+  const TableName = await served.table({
     AttributeDefinitions: ["pk", "sk", "team"].map((AttributeName) => ({ AttributeName, AttributeType: "S" })),
     GlobalSecondaryIndexes: [
       { IndexName: "global", KeySchema: keyOf("team", "sk"), Projection: { ProjectionType: "ALL" } },
@@ -239,7 +239,7 @@ test.each([
 
 test("an index with a key of several attributes cannot be read", async () => {
   const KeySchema = [{ AttributeName: "team", KeyType: "HASH" as const }, ...keyOf("sk", "pk")];
-  const TableName = await doors.table({
+  const TableName = await served.table({
     AttributeDefinitions: ["pk", "sk", "team"].map((AttributeName) => ({ AttributeName, AttributeType: "S" })),
     GlobalSecondaryIndexes: [{ IndexName: "wide", KeySchema, Projection: { ProjectionType: "ALL" } }],
   });
@@ -264,8 +264,8 @@ test("a statement that does not fit its table is neither a read nor a write of i
 });
 
 test("the units of batches and transactions name a table as their statements do", async () => {
-  const arn = (await doors.client().describeTable({ TableName: "songs" })).Table?.TableArn;
-  const other = await doors.table();
+  const arn = (await served.client().describeTable({ TableName: "songs" })).Table?.TableArn;
+  const other = await served.table();
   const metered = { ReturnConsumedCapacity: "TOTAL" } as const;
   for (const verb of ["SELECT *", "DELETE"]) {
     const statements = each(
@@ -287,7 +287,7 @@ test("a transaction is refused for its first wrong statement", async () => {
 test("a parameter whose exponent needs more than 32 bits is no number", async () => {
   const messageFor = async (N: string): Promise<unknown> =>
     (
-      await doors.raw("ExecuteStatement", {
+      await served.raw("ExecuteStatement", {
         Statement: "SELECT * FROM songs WHERE a = ?",
         Parameters: [{ L: [{ N }] }],
       })

@@ -8,20 +8,20 @@ import {
 } from "@aws-sdk/client-dynamodb-streams";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { iteratorText, readIterator } from "../../../src/dynamodb/model/streams/positions.js";
-import { eventually, useDoors } from "../served.js";
+import { eventually, useServedNodes } from "../served.js";
 import { adding, S, VirtualTables } from "../virtual-tables.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 let streams: DynamoDBStreams;
-beforeAll(() => void (streams = new DynamoDBStreams(doors.config())));
+beforeAll(() => void (streams = new DynamoDBStreams(served.config())));
 afterAll(() => streams.destroy());
 
 const keyOf = (pk: string) => ({ pk: { S: pk }, sk: { S: "s" } });
 const itemOf = (pk: string, n: number) => ({ ...keyOf(pk), n: { N: String(n) } });
 
 async function streamed(viewType: StreamViewType = "NEW_AND_OLD_IMAGES") {
-  const TableName = await doors.table({ StreamSpecification: { StreamEnabled: true, StreamViewType: viewType } });
-  const db = doors.client();
+  const TableName = await served.table({ StreamSpecification: { StreamEnabled: true, StreamViewType: viewType } });
+  const db = served.client();
   const StreamArn = (await db.describeTable({ TableName })).Table?.LatestStreamArn;
   const ShardId = (await streams.describeStream({ StreamArn })).StreamDescription?.Shards?.[0]?.ShardId;
   const iterator = async (more: Partial<GetShardIteratorInput> = {}) =>
@@ -191,7 +191,7 @@ it("refuses what names no stream, shard or place", async () => {
   await db.deleteTable({ TableName });
   expect(await errorOf(streams.getRecords({ ShardIterator }))).toBe("ResourceNotFoundException");
   expect(await errorOf(streams.listStreams({ TableName }))).toBe("ResourceNotFoundException");
-  expect(doors.errors).toEqual([]);
+  expect(served.errors).toEqual([]);
 });
 
 it("tells a reader that its record has expired, also if the stream has been quiet since, or has begun again", async () => {
@@ -261,7 +261,7 @@ async function recordsOf(tables: VirtualTables): Promise<unknown> {
 it("I445: has the changes that a member proposes whose disk was full when the stream was enabled", async () => {
   const tables = new VirtualTables();
   tables.define("orders-01");
-  tables.catalogueAt("n3");
+  tables.catalogAt("n3");
   const keys = Array.from({ length: 30 }, (_, n) => `k${n}`);
   for (const key of keys) await tables.call("UpdateItem", adding("orders-01", key));
   tables.cluster.member("n3").storage.full = true;

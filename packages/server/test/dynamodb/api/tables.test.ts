@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import type { CreateTableInput, GlobalSecondaryIndex, UpdateTableInput } from "@aws-sdk/client-dynamodb";
 import { beforeAll, describe, expect, test } from "vitest";
-import { eventually, tableInput, useDoors } from "../served.js";
+import { eventually, tableInput, useServedNodes } from "../served.js";
 
-const doors = useDoors();
+const served = useServedNodes();
 const INVALID = "One or more parameter values were invalid: ";
 const AVAILABLE = [{ Key: "kvorum:writes", Value: "available" }];
 const KEY = { pk: { S: "a" }, sk: { S: "b" } };
@@ -17,10 +17,10 @@ const index = (IndexName: string, ...names: string[]): GlobalSecondaryIndex => (
   ...{ IndexName, KeySchema: keyOf(...names) },
   Projection: { ProjectionType: "ALL" },
 });
-const described = async (TableName: string) => (await doors.client().describeTable({ TableName })).Table;
+const described = async (TableName: string) => (await served.client().describeTable({ TableName })).Table;
 
 test("a description repeats what the table was created with, but claims no encryption", async () => {
-  const TableName = await doors.table({
+  const TableName = await served.table({
     ...{ BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS, SSESpecification: { Enabled: true } },
     AttributeDefinitions: defined("sk", "pk", "at"),
     LocalSecondaryIndexes: [index("local", "pk", "at")],
@@ -94,7 +94,7 @@ const WRONG_TABLES: readonly (readonly [string, Partial<CreateTableInput>])[] = 
 ];
 
 test.each(WRONG_TABLES)("CreateTable refuses: %s", async (message, more) => {
-  const { json } = await doors.raw("CreateTable", { ...tableInput("wrong"), ...more });
+  const { json } = await served.raw("CreateTable", { ...tableInput("wrong"), ...more });
   expect(json).toEqual({
     __type: expect.stringMatching(/#ValidationException$/),
     message: expect.stringContaining(message),
@@ -108,8 +108,8 @@ test("twenty indexes with a hundred projected attributes fit, and a definition t
       Projection: { ProjectionType: "INCLUDE", NonKeyAttributes: many(5, () => randomBytes(bytes).toString("hex")) },
     })),
   });
-  await expect(doors.table({ TableName: "wide", ...withNames(100) })).rejects.toThrow("use shorter names");
-  await doors.table({
+  await expect(served.table({ TableName: "wide", ...withNames(100) })).rejects.toThrow("use shorter names");
+  await served.table({
     TableName: "wide",
     ...withNames(12),
     Tags: many(50, (at) => ({ Key: `k${at}`, Value: "v".repeat(256) })),
@@ -118,7 +118,7 @@ test("twenty indexes with a hundred projected attributes fit, and a definition t
 });
 
 test("an index that is added to a table with items becomes active, and takes its definitions away with it", async () => {
-  const [client, TableName] = [doors.client(), await doors.table()];
+  const [client, TableName] = [served.client(), await served.table()];
   await client.putItem({ TableName, Item: { ...KEY, city: { S: "Oslo" } } });
   const adding = {
     TableName,
@@ -141,7 +141,7 @@ test("an index that is added to a table with items becomes active, and takes its
 });
 
 test("UpdateTable changes billing, streams and protection, and refuses what would change nothing", async () => {
-  const [client, TableName] = [doors.client(), await doors.table({ GlobalSecondaryIndexes: [index("one", "sk")] })];
+  const [client, TableName] = [served.client(), await served.table({ GlobalSecondaryIndexes: [index("one", "sk")] })];
   const update = async (more: Partial<UpdateTableInput>) =>
     (await client.updateTable({ TableName, ...more })).TableDescription;
   await expect(update({})).rejects.toThrow("At least one of");
@@ -170,7 +170,7 @@ test("UpdateTable changes billing, streams and protection, and refuses what woul
 describe("UpdateTable", () => {
   const TableName = "unchanged";
   beforeAll(() =>
-    doors.table({
+    served.table({
       TableName,
       GlobalSecondaryIndexes: [index("one", "sk")],
       LocalSecondaryIndexes: [index("local", "pk", "sk")],
@@ -201,16 +201,16 @@ describe("UpdateTable", () => {
     ["Neither ReadCapacityUnits", { ...adding({ ProvisionedThroughput: UNITS }), AttributeDefinitions: defined("sk") }],
     ["not a GlobalSecondaryIndex: local", deleting("local")],
   ])("refuses: %s", async (message, more) => {
-    await expect(doors.client().updateTable({ TableName, ...more })).rejects.toMatchObject({
+    await expect(served.client().updateTable({ TableName, ...more })).rejects.toMatchObject({
       name: "ValidationException",
       message: expect.stringContaining(message),
     });
   });
 
   test("unlike at Amazon, neither dates nor counts changes of the capacity", async () => {
-    const name = await doors.table({ BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS });
+    const name = await served.table({ BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS });
     const ProvisionedThroughput = { ReadCapacityUnits: 9, WriteCapacityUnits: 1 };
-    await doors.client().updateTable({ TableName: name, ProvisionedThroughput });
+    await served.client().updateTable({ TableName: name, ProvisionedThroughput });
     expect((await described(name))?.ProvisionedThroughput).toEqual({
       ...ProvisionedThroughput,
       NumberOfDecreasesToday: 0,
@@ -219,20 +219,20 @@ describe("UpdateTable", () => {
 
   test("raises the warm throughput with the capacity, and dates a change of class", async () => {
     const provisioned = { BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS } as const;
-    const name = await doors.table({ ...provisioned, WarmThroughput: { ReadUnitsPerSecond: 100 } });
-    await doors.client().updateTable({ TableName: name, BillingMode: "PAY_PER_REQUEST" });
-    await doors.client().updateTable({ TableName: name, TableClass: "STANDARD_INFREQUENT_ACCESS" });
+    const name = await served.table({ ...provisioned, WarmThroughput: { ReadUnitsPerSecond: 100 } });
+    await served.client().updateTable({ TableName: name, BillingMode: "PAY_PER_REQUEST" });
+    await served.client().updateTable({ TableName: name, TableClass: "STANDARD_INFREQUENT_ACCESS" });
     expect(await described(name)).toMatchObject({
       WarmThroughput: { ReadUnitsPerSecond: 12_000 },
       TableClassSummary: { LastUpdateDateTime: expect.any(Date) },
     });
-    const { TableDescription } = await doors.client().createTable(tableInput("cold"));
+    const { TableDescription } = await served.client().createTable(tableInput("cold"));
     expect(TableDescription).not.toHaveProperty("WarmThroughput");
   });
 });
 
 test("a TTL is on one attribute at a time", async () => {
-  const [client, TableName] = [doors.client(), await doors.table()];
+  const [client, TableName] = [served.client(), await served.table()];
   const set = (AttributeName: string, Enabled: boolean) =>
     client.updateTimeToLive({ TableName, TimeToLiveSpecification: { AttributeName, Enabled } });
   await expect(set("a", false)).rejects.toThrow("already disabled");
@@ -245,8 +245,8 @@ test("a TTL is on one attribute at a time", async () => {
 });
 
 test("tags are replaced by key, and the one about writes stays", async () => {
-  const client = doors.client();
-  const ResourceArn = (await described(await doors.table({ Tags: [...AVAILABLE, { Key: "a", Value: "1" }] })))
+  const client = served.client();
+  const ResourceArn = (await described(await served.table({ Tags: [...AVAILABLE, { Key: "a", Value: "1" }] })))
     ?.TableArn;
   await client.tagResource({
     ResourceArn,
@@ -265,47 +265,47 @@ test("tags are replaced by key, and the one about writes stays", async () => {
 });
 
 test("ListTables pages through sorted names, and the calls that tools make are answered", async () => {
-  const client = doors.client();
+  const client = served.client();
   const long = "z".repeat(255);
-  for (const TableName of [long, "zz-b", "zz-a"]) await doors.table({ TableName });
+  for (const TableName of [long, "zz-b", "zz-a"]) await served.table({ TableName });
   const first = await client.listTables({ Limit: 2, ExclusiveStartTableName: "zz-" });
   expect(first).toMatchObject({ TableNames: ["zz-a", "zz-b"], LastEvaluatedTableName: "zz-b" });
   const { TableNames, LastEvaluatedTableName } = await client.listTables({ Limit: 1, ExclusiveStartTableName: "zz-b" });
   expect([TableNames, LastEvaluatedTableName]).toEqual([[long], undefined]);
-  expect((await client.describeEndpoints({})).Endpoints).toMatchObject([{ Address: doors.nodes[0]?.dynamodbAddress }]);
+  expect((await client.describeEndpoints({})).Endpoints).toMatchObject([{ Address: served.nodes[0]?.dynamodbAddress }]);
   expect((await client.describeLimits({})).TableMaxReadCapacityUnits).toBeGreaterThan(0);
   expect((await client.describeContinuousBackups({ TableName: long })).ContinuousBackupsDescription).toMatchObject({
     PointInTimeRecoveryDescription: { PointInTimeRecoveryStatus: "DISABLED" },
   });
 });
 
-describe("I449: the other doors", () => {
+describe("I449: the other APIs", () => {
   async function bucketOf(TableName: string): Promise<string> {
-    const { buckets } = (await (await doors.rest("GET", "/v1/buckets")).json()) as { buckets: { name: string }[] };
+    const { buckets } = (await (await served.rest("GET", "/v1/buckets")).json()) as { buckets: { name: string }[] };
     return buckets.find(({ name }) => name.startsWith(`_table.${TableName}.`))?.name as string;
   }
 
   test.each([[[]], [AVAILABLE]])(
     "can read a table's items, but change neither them nor its bucket (tags %j)",
     async (Tags) => {
-      const TableName = await doors.table({ Tags });
-      await doors.client().putItem({ TableName, Item: KEY });
+      const TableName = await served.table({ Tags });
+      await served.client().putItem({ TableName, Item: KEY });
       const bucket = await bucketOf(TableName);
       const path = `/v1/kv/${bucket}/a?sort=b`;
       const operations = [{ op: "delete", bucket, key: "a", sort: "b" }];
       const answers = await Promise.all([
-        doors.rest("PUT", path, "junk"),
-        doors.rest("DELETE", path),
-        doors.rest("POST", "/v1/transactions", { operations }),
-        doors.rest("PUT", `/v1/buckets/${bucket}`, { ttl: 1 }),
-        doors.rest("DELETE", `/v1/buckets/${bucket}`),
-        doors.rest("POST", `/v1/buckets/${bucket}/empty`, {}),
+        served.rest("PUT", path, "junk"),
+        served.rest("DELETE", path),
+        served.rest("POST", "/v1/transactions", { operations }),
+        served.rest("PUT", `/v1/buckets/${bucket}`, { ttl: 1 }),
+        served.rest("DELETE", `/v1/buckets/${bucket}`),
+        served.rest("POST", `/v1/buckets/${bucket}/empty`, {}),
       ]);
       expect(answers.map(({ status }) => status)).toEqual([403, 403, 403, 403, 403, 403]);
-      expect(await (await doors.rest("POST", "/v1/batch", { operations })).json()).toMatchObject({
+      expect(await (await served.rest("POST", "/v1/batch", { operations })).json()).toMatchObject({
         results: [{ status: 403 }],
       });
-      expect(await (await doors.rest("GET", path)).json()).toEqual(KEY);
+      expect(await (await served.rest("GET", path)).json()).toEqual(KEY);
     },
   );
 });

@@ -4,7 +4,7 @@ import { connect } from "@kvorum/client";
 import { fail, limits } from "@kvorum/core";
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import { runCli } from "../../cli/run-cli.js";
-import { eventually, useDoors } from "../served.js";
+import { eventually, useServedNodes } from "../served.js";
 import { at, N, S, VirtualTables } from "../virtual-tables.js";
 
 const TableName = "orders-01";
@@ -18,7 +18,7 @@ function missingChanges(members: number) {
   const tables = new VirtualTables(members);
   const last = `n${members}`;
   tables.define(TableName);
-  const catalogue = tables.catalogueAt(last);
+  const catalog = tables.catalogAt(last);
   for (let n = 1; n < members; n++) tables.cluster.cut(last, `n${n}`);
   const [key, projection] = [
     { hash: [{ name: "g", type: "S" }], range: [] },
@@ -27,7 +27,7 @@ function missingChanges(members: number) {
   const globalIndexes = [{ name: "byG", id: "g0", status: "ACTIVE", key, projection, capacity: {} }] as const;
   tables.define(TableName, { streams: [STREAM], globalIndexes, ttlAttribute: "until" });
   tables.define("newer");
-  return { tables, catalogue, sent: { at: last } };
+  return { tables, catalog, sent: { at: last } };
 }
 
 test.each([3, 4])("I520: one of %i members that is cut off denies no table, stream or index", async (members) => {
@@ -58,10 +58,10 @@ test.each([3, 4])("I520: one of %i members that is cut off denies no table, stre
 });
 
 test("I520: a member that gossip has not reached yet learns of the stream, and answers", async () => {
-  const { tables, catalogue, sent } = missingChanges(3);
+  const { tables, catalog, sent } = missingChanges(3);
   vi.spyOn(tables.cluster.node("n3").membership, "seemsOf").mockReturnValue("up");
   for (const other of ["n1", "n2"]) tables.cluster.heal("n3", other);
-  expect(catalogue.find(TableName)?.streams).toEqual([]);
+  expect(catalog.find(TableName)?.streams).toEqual([]);
   expect(await tables.call("GetShardIterator", SHARD, sent)).toHaveProperty("ShardIterator");
 });
 
@@ -90,23 +90,23 @@ test("I521: a page has all items, also if its parts together take longer than a 
 });
 
 describe("a member that was down during changes, and starts alone", () => {
-  const doors = useDoors({ count: 3, auth: true });
-  const url = (): string => `http://${doors.nodes[2]?.httpAddress}`;
+  const served = useServedNodes({ count: 3, auth: true });
+  const url = (): string => `http://${served.nodes[2]?.httpAddress}`;
   const kvorum = (args: string) =>
-    runCli(args.split(" "), { env: { KVORUM_URL: url(), KVORUM_TOKEN: doors.token as string } });
+    runCli(args.split(" "), { env: { KVORUM_URL: url(), KVORUM_TOKEN: served.token as string } });
   let missed: { token: string; accessKeyId: string; secretAccessKey: string };
 
   beforeAll(async () => {
-    await doors.rest("PUT", "/v1/kv/carts/ada?w=3", {});
-    await doors.stop(2);
-    await doors.rest("PUT", "/v1/buckets/seats", { consistency: "consistent", ordered: true });
-    const made = await doors.rest("POST", "/v1/tokens", { name: "app", rights: ["read"], dynamodb: true });
+    await served.rest("PUT", "/v1/kv/carts/ada?w=3", {});
+    await served.stop(2);
+    await served.rest("PUT", "/v1/buckets/seats", { consistency: "consistent", ordered: true });
+    const made = await served.rest("POST", "/v1/tokens", { name: "app", rights: ["read"], dynamodb: true });
     missed = (await made.json()) as typeof missed;
-    await Promise.all([doors.stop(0), doors.stop(1)]);
-    await doors.start(2);
-    await eventually(async () => expect((await doors.rest("GET", "/health/ready", undefined, 2)).status).toBe(200));
+    await Promise.all([served.stop(0), served.stop(1)]);
+    await served.start(2);
+    await eventually(async () => expect((await served.rest("GET", "/health/ready", undefined, 2)).status).toBe(200));
     await eventually(async () =>
-      expect(await (await doors.rest("GET", "/v1/cluster", undefined, 2)).text()).toMatch(/"down".*"down"/),
+      expect(await (await served.rest("GET", "/v1/cluster", undefined, 2)).text()).toMatch(/"down".*"down"/),
     );
   }, 120_000);
 
@@ -119,7 +119,7 @@ describe("a member that was down during changes, and starts alone", () => {
     ["GET", "/v1/tables/orders/items"],
     ["GET", "/v1/conflicts"],
   ])("I520: cannot tell at %s %s", async (method, path, body) => {
-    expect(await (await doors.rest(method, path, body, 2)).json()).toMatchObject({
+    expect(await (await served.rest(method, path, body, 2)).json()).toMatchObject({
       status: 503,
       type: "urn:kvorum:quorum-not-met",
     });
@@ -130,7 +130,7 @@ describe("a member that was down during changes, and starts alone", () => {
       { op: "get", bucket: "seats", key: "row", sort: "a" },
       { op: "get", bucket: "carts", key: "ada" },
     ];
-    const answer = await doors.rest("POST", "/v1/batch?r=1", { operations }, 2);
+    const answer = await served.rest("POST", "/v1/batch?r=1", { operations }, 2);
     expect(await answer.json()).toMatchObject({ results: [{ status: 503 }, { status: 200 }] });
   });
 
@@ -139,9 +139,9 @@ describe("a member that was down during changes, and starts alone", () => {
       (await fetch(`${url()}/v1/kv/carts/ada`, { headers: { authorization: `Bearer ${token}` } })).status;
     expect([await statusWith(missed.token), await statusWith("no-token")]).toEqual([503, 401]);
     const { accessKeyId, secretAccessKey, token } = missed;
-    const db = doors.client(2, { credentials: { accessKeyId, secretAccessKey }, maxAttempts: 1 });
+    const db = served.client(2, { credentials: { accessKeyId, secretAccessKey }, maxAttempts: 1 });
     await expect(db.describeLimits({})).rejects.toMatchObject({ name: "ServiceUnavailable" });
-    const connecting = connect([doors.nodes[2]?.peerAddress as string], { token, timeout: 1_000 });
+    const connecting = connect([served.nodes[2]?.peerAddress as string], { token, timeout: 1_000 });
     await expect(connecting).rejects.not.toMatchObject({ code: "unauthorized" });
   });
 

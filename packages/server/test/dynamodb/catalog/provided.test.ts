@@ -3,34 +3,35 @@ import { DynamoDBStreams } from "@aws-sdk/client-dynamodb-streams";
 import type { RiskView } from "@kvorum/core";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { resolveConfig } from "../../../src/config/resolve-config.js";
-import { useDoors } from "../served.js";
+import { useServedNodes } from "../served.js";
 
 const ACCOUNT = "012345678901";
 const [PLAIN, PROVIDING] = [0, 1];
 const warnings: string[] = [];
-const doors = useDoors({
+const served = useServedNodes({
   replicas: 2,
   log: (level, event, about) => void (level === "warn" && warnings.push(`${event} ${JSON.stringify(about)}`)),
 });
 beforeAll(async () => {
-  await doors.start(PROVIDING, { dynamodbProvided: ["encryption", "recovery"], dynamodbAccount: ACCOUNT });
-  await doors.settled();
+  await served.start(PROVIDING, { dynamodbProvided: ["encryption", "recovery"], dynamodbAccount: ACCOUNT });
+  await served.settled();
 }, 120_000);
 
-const described = async (at: number, TableName?: string) => (await doors.client(at).describeTable({ TableName })).Table;
+const described = async (at: number, TableName?: string) =>
+  (await served.client(at).describeTable({ TableName })).Table;
 const risks = async () =>
-  ((await (await doors.rest("GET", "/v1/risk", undefined, PROVIDING)).json()) as RiskView).lines.join("\n");
+  ((await (await served.rest("GET", "/v1/risk", undefined, PROVIDING)).json()) as RiskView).lines.join("\n");
 const recover = (at: number, TableName: string, PointInTimeRecoveryEnabled: boolean, RecoveryPeriodInDays?: number) =>
-  doors.client(at).updateContinuousBackups({
+  served.client(at).updateContinuousBackups({
     TableName,
     PointInTimeRecoverySpecification: { PointInTimeRecoveryEnabled, RecoveryPeriodInDays },
   });
 const recovery = async (at: number, TableName: string) =>
-  (await doors.client(at).describeContinuousBackups({ TableName })).ContinuousBackupsDescription
+  (await served.client(at).describeContinuousBackups({ TableName })).ContinuousBackupsDescription
     ?.PointInTimeRecoveryDescription;
 
 test("recovery is switched on where it is provided, and off everywhere", async () => {
-  const name = await doors.table();
+  const name = await served.table();
   await recover(PLAIN, name, false);
   await expect(recover(PLAIN, name, true)).rejects.toThrow(/--dynamodb-provided recovery.* tainted/);
   await expect(recover(PROVIDING, name, true, 36)).rejects.toThrow("less than or equal to 35");
@@ -49,13 +50,13 @@ test("recovery is switched on where it is provided, and off everywhere", async (
 });
 
 test("the refusal of replicas, which Terraform adds after the table, warns of the taint too", async () => {
-  const request = { TableName: await doors.table(), ReplicaUpdates: [{ Create: { RegionName: "us-west-2" } }] };
-  await expect(doors.client().updateTable(request)).rejects.toThrow("tainted");
+  const request = { TableName: await served.table(), ReplicaUpdates: [{ Create: { RegionName: "us-west-2" } }] };
+  await expect(served.client().updateTable(request)).rejects.toThrow("tainted");
 });
 
 test("encryption is read back where it is provided, and reported for the other members", async () => {
-  const TableName = await doors.table({ SSESpecification: { Enabled: true } });
-  await doors.client().updateTable({ TableName, TableClass: "STANDARD" });
+  const TableName = await served.table({ SSESpecification: { Enabled: true } });
+  await served.client().updateTable({ TableName, TableClass: "STANDARD" });
   expect((await described(PLAIN, TableName))?.SSEDescription).toBeUndefined();
   expect((await described(PROVIDING, TableName))?.SSEDescription).toMatchObject({ Status: "ENABLED", SSEType: "KMS" });
   expect(warnings.filter((line) => line.includes("not encrypted"))).toEqual([expect.stringContaining(TableName)]);
@@ -66,20 +67,20 @@ test("encryption is read back where it is provided, and reported for the other m
     "alias/k": `${own}:alias/k`,
     [foreign]: foreign,
   })) {
-    await doors
+    await served
       .client()
       .updateTable({ TableName, SSESpecification: { Enabled: true, SSEType: "KMS", KMSMasterKeyId } });
     expect((await described(PROVIDING, TableName))?.SSEDescription?.KMSMasterKeyArn).toBe(arn);
   }
-  await doors.client().updateTable({ TableName, SSESpecification: { Enabled: false } });
+  await served.client().updateTable({ TableName, SSESpecification: { Enabled: false } });
   expect((await described(PROVIDING, TableName))?.SSEDescription).toBeUndefined();
   expect(await risks()).not.toContain("not encrypted");
 });
 
 test("ARNs have the chosen account, and those from before the choice stay valid", async () => {
-  const name = await doors.table({ StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } });
+  const name = await served.table({ StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" } });
   const arn = `arn:aws:dynamodb:eu-west-1:${ACCOUNT}:table/${name}`;
-  const streams = new DynamoDBStreams(doors.config(PROVIDING));
+  const streams = new DynamoDBStreams(served.config(PROVIDING));
   onTestFinished(() => streams.destroy());
   for (const table of [await described(PLAIN, name), await described(PROVIDING, name)]) {
     expect((await described(PROVIDING, table?.TableArn))?.TableArn).toBe(arn);

@@ -13,8 +13,8 @@ import { VirtualTables } from "../virtual-tables.js";
 const TAGS = [["team", "shop"]] as const;
 
 function registryOf(world: VirtualTables): Registry {
-  const [node, catalogue] = [world.cluster.node("n1"), world.catalogueAt("n1")];
-  return new Registry({ node, clock: world.clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+  const [node, catalog] = [world.cluster.node("n1"), world.catalogAt("n1")];
+  return new Registry({ node, clock: world.clock, catalog, timeoutMs: limits.requestTimeoutMs });
 }
 
 function create(world: VirtualTables, timeoutMs = 20_000) {
@@ -62,17 +62,17 @@ test("a deletion that was decided, but not yet published at the moment of a cut,
   const world = new VirtualTables();
   const { cluster } = world;
   await world.wait(create(world));
-  const errand = { deadlineAtMs: Infinity };
+  const pending = { deadlineAtMs: Infinity };
   const decided = new Promise<void>((resolve) => (cluster.node("n1").tableBuckets.drop = () => resolve()));
-  void registryOf(world).change("orders", errand, () => ({ table: undefined, tags: [] }));
+  void registryOf(world).change("orders", pending, () => ({ table: undefined, tags: [] }));
   await world.wait(decided);
   const members = [...cluster.members.values()];
   for (const { name } of members) cluster.kill(name);
   for (const { storage } of members) cluster.wait((done) => beginNewCluster(primitives, storage, "new", 0, done));
   for (const { name } of members) cluster.restart(name);
   cluster.settle();
-  const { table } = await world.wait(registryOf(world).change("orders", errand, (before) => before));
-  expect([table, world.catalogueAt("n1").all()]).toEqual([undefined, []]);
+  const { table } = await world.wait(registryOf(world).change("orders", pending, (before) => before));
+  expect([table, world.catalogAt("n1").all()]).toEqual([undefined, []]);
 });
 
 test("a change whose time ends in the pause is told why, and has no effect", async () => {
@@ -82,5 +82,5 @@ test("a change whose time ends in the pause is told why, and has no effect", asy
     problem: { code: "overloaded", effect: "none", detail: expect.stringContaining("a backup") },
   });
   await world.pass(limits.backupPauseMs);
-  expect(world.catalogue.all()).toEqual([]);
+  expect(world.catalog.all()).toEqual([]);
 });

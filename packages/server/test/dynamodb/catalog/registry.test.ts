@@ -7,7 +7,7 @@ import { count } from "../../../../core/test/counts.js";
 import type { Table } from "../../../src/dynamodb/model/table.js";
 import { named, newTable } from "../../../src/dynamodb/model/tables/create.js";
 import type { CreateTable } from "../../../src/dynamodb/model/tables/members.js";
-import { Catalogue, encodeTable } from "../../../src/dynamodb/catalog/catalog.js";
+import { Catalog, encodeTable } from "../../../src/dynamodb/catalog/catalog.js";
 import { activateIndexes } from "../../../src/dynamodb/catalog/index-activation.js";
 import type { Named } from "../../../src/dynamodb/catalog/entry.js";
 import { Registry } from "../../../src/dynamodb/catalog/registry.js";
@@ -24,15 +24,15 @@ function tableOf(name: string): Table {
 const creating = (name: string) => (before: Named) => (before.table ? before : { table: tableOf(name), tags: [] });
 const dropping = (): Named => ({ table: undefined, tags: [] });
 
-/** The registry and the catalogue of one member. */
-function doorOf(world: VirtualTables, member: string) {
+/** The registry and the catalog of one member. */
+function apiOf(world: VirtualTables, member: string) {
   const { clock, cluster } = world;
-  const [node, catalogue] = [cluster.node(member), new Catalogue()];
-  catalogue.follow(node.tableBuckets, () => {});
-  const registry = new Registry({ node, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+  const [node, catalog] = [cluster.node(member), new Catalog()];
+  catalog.follow(node.tableBuckets, () => {});
+  const registry = new Registry({ node, clock, catalog, timeoutMs: limits.requestTimeoutMs });
   const change = (name: string, edit: (before: Named) => Named) =>
     world.wait(registry.change(name, { deadlineAtMs: clock.monotonicMs() + 20_000 }, edit));
-  return { catalogue, change };
+  return { catalog, change };
 }
 
 function keysAt({ cluster }: VirtualTables, member: string) {
@@ -60,49 +60,49 @@ function storedAt(world: VirtualTables, member: string) {
 
 test("I446: what a member has decided but not published, the next change of the name finishes", async () => {
   const world = new VirtualTables();
-  const [first, second] = [doorOf(world, "n1"), doorOf(world, "n2")];
+  const [first, second] = [apiOf(world, "n1"), apiOf(world, "n2")];
   const { tableBuckets } = world.cluster.node("n1");
   tableBuckets.define = tableBuckets.drop = () => {
     throw new Error("died");
   };
   await expect(first.change("orders", creating("orders"))).rejects.toThrow("died");
-  expect(second.catalogue.all()).toEqual([]);
+  expect(second.catalog.all()).toEqual([]);
   const { table } = await second.change("orders", (before) => before);
-  expect(first.catalogue.all()).toEqual([table]);
+  expect(first.catalog.all()).toEqual([table]);
   await expect(first.change("orders", dropping)).rejects.toThrow("died");
   const { table: next } = await second.change("orders", creating("orders"));
   expect(next?.id).not.toBe(table?.id);
-  expect(first.catalogue.allNamed("orders")).toEqual([next]);
+  expect(first.catalog.allNamed("orders")).toEqual([next]);
 });
 
 describe("I446: a change that fails in a split", () => {
-  /** The table `orders` on five members. `split` cuts off two owners of its name, at one of which `door` is. */
+  /** The table `orders` on five members. `split` cuts off two owners of its name, at one of which `api` is. */
   async function ofFive() {
     const world = new VirtualTables(5);
     const { cluster } = world;
     const n1 = cluster.node("n1");
     const few = n1.place(n1.keyOf(SYSTEM_BUCKET, "table/orders", "consistent").id).preferenceList.slice(0, 2);
     const many = [...cluster.members.keys()].filter((name) => !few.includes(name));
-    const [door, other] = [doorOf(world, few[0] as string), doorOf(world, many[0] as string)];
-    await door.change("orders", creating("orders"));
+    const [api, other] = [apiOf(world, few[0] as string), apiOf(world, many[0] as string)];
+    await api.change("orders", creating("orders"));
     const links = (how: "cut" | "heal") => () => few.forEach((a) => many.forEach((b) => cluster[how](a, b)));
     const { tableBuckets } = cluster.node(few[0] as string);
-    return { world, door, other, tableBuckets, split: links("cut"), heal: links("heal") };
+    return { world, api, other, tableBuckets, split: links("cut"), heal: links("heal") };
   }
 
   test("has no effect later, if it says that nothing was changed", async () => {
-    const { world, door, other, split, heal } = await ofFive();
+    const { world, api, other, split, heal } = await ofFive();
     split();
     const refused = { problem: { effect: "none", detail: expect.stringContaining("nothing was changed") } };
-    await expect(door.change("orders", dropping)).rejects.toMatchObject(refused);
+    await expect(api.change("orders", dropping)).rejects.toMatchObject(refused);
     heal();
     await world.pass(5_000);
     await other.change("orders", ({ table }) => ({ table, tags: [["team", "shop"]] }));
-    expect(other.catalogue.find("orders")).toBeDefined();
+    expect(other.catalog.find("orders")).toBeDefined();
   });
 
   test("says so if it may be decided, and then does not wait for the next change of the name", async () => {
-    const { world, door, other, tableBuckets, split, heal } = await ofFive();
+    const { world, api, other, tableBuckets, split, heal } = await ofFive();
     const drop = tableBuckets.drop.bind(tableBuckets);
     tableBuckets.drop = (...all) => {
       tableBuckets.drop = drop;
@@ -110,17 +110,17 @@ describe("I446: a change that fails in a split", () => {
       drop(...all);
     };
     const open = { problem: { effect: "unknown", detail: expect.not.stringContaining("nothing was changed") } };
-    await expect(door.change("orders", dropping)).rejects.toMatchObject(open);
+    await expect(api.change("orders", dropping)).rejects.toMatchObject(open);
     await world.pass(10_000);
     heal();
     await world.pass(10_000);
-    expect(other.catalogue.all()).toEqual([]);
+    expect(other.catalog.all()).toEqual([]);
   });
 });
 
 test("I446: a definition that is published late neither undoes a change nor brings a table back", async () => {
   const world = new VirtualTables();
-  const { change, catalogue } = doorOf(world, "n1");
+  const { change, catalog } = apiOf(world, "n1");
   const { tableBuckets } = world.cluster.node("n1");
   const define = tableBuckets.define.bind(tableBuckets);
   let late = (): unknown => undefined;
@@ -132,16 +132,16 @@ test("I446: a definition that is published late neither undoes a change nor brin
   await change("orders", creating("orders"));
   await change("orders", ({ table, tags }) => ({ table: table && { ...table, isProtected: true }, tags }));
   late();
-  expect(catalogue.find("orders")?.isProtected).toBe(true);
+  expect(catalog.find("orders")?.isProtected).toBe(true);
   await change("orders", dropping);
   late();
-  expect(catalogue.all()).toEqual([]);
+  expect(catalog.all()).toEqual([]);
 });
 
 test("I445: a member that was paused while a table was replaced writes to the new one", async () => {
   const world = new VirtualTables();
   const { cluster } = world;
-  const { change } = doorOf(world, "n2");
+  const { change } = apiOf(world, "n2");
   await change("orders", creating("orders"));
   for (const other of ["n2", "n3"]) cluster.cut("n1", other);
   await change("orders", dropping);
@@ -157,9 +157,9 @@ test("I445: a member that was paused while a table was replaced writes to the ne
 test("I445: a member whose disk is full follows the changes of tables, and takes none back when it has room", async () => {
   const world = new VirtualTables();
   world.define("old");
-  const catalogue = world.catalogueAt("n3");
+  const catalog = world.catalogAt("n3");
   const seen: unknown[] = [];
-  catalogue.watch((table) => seen.push(table?.ttlAttribute));
+  catalog.watch((table) => seen.push(table?.ttlAttribute));
   world.cluster.member("n3").storage.full = true;
   for (const ttlAttribute of ["a", "b"]) world.define("old", { ttlAttribute });
   world.define("new", { ttlAttribute: "c" });
@@ -171,7 +171,7 @@ test("I445: a member whose disk is full follows the changes of tables, and takes
   for (const other of ["n1", "n2"]) world.cluster.kill(other);
   world.cluster.restart("n3");
   await world.pass(2_000);
-  expect(world.catalogueAt("n3").all()).toEqual(catalogue.all());
+  expect(world.catalogAt("n3").all()).toEqual(catalog.all());
 });
 
 test("a new index becomes active while the disk of the first member is full", async () => {
@@ -179,31 +179,31 @@ test("a new index becomes active while the disk of the first member is full", as
   const { clock, cluster } = world;
   world.define("orders");
   for (const member of MEMBERS) {
-    const [node, catalogue] = [cluster.node(member), world.catalogueAt(member)];
-    const registry = new Registry({ node, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
-    activateIndexes({ node, clock, log: () => {}, catalogue, registry });
+    const [node, catalog] = [cluster.node(member), world.catalogAt(member)];
+    const registry = new Registry({ node, clock, catalog, timeoutMs: limits.requestTimeoutMs });
+    activateIndexes({ node, clock, log: () => {}, catalog, registry });
   }
   cluster.member("n1").storage.full = true;
   const key = { hash: [{ name: "n", type: "N" }], range: [] } as const;
   const index = { name: "byN", id: "byN", key, projection: { type: "ALL", attributes: [] }, capacity: {} } as const;
-  const { catalogue, change } = doorOf(world, "n2");
+  const { catalog, change } = apiOf(world, "n2");
   await change("orders", ({ table, tags }) => ({
     table: table && { ...table, globalIndexes: [{ ...index, status: "CREATING" }] },
     tags,
   }));
   await world.pass(10_000);
-  expect(catalogue.find("orders")?.globalIndexes).toMatchObject([{ status: "ACTIVE" }]);
+  expect(catalog.find("orders")?.globalIndexes).toMatchObject([{ status: "ACTIVE" }]);
 });
 
 test("a request is not held for a table or an index that is deleted while it runs", async () => {
   const world = new VirtualTables();
-  const { cluster, catalogue, clock } = world;
+  const { cluster, catalog, clock } = world;
   const key = { hash: [{ name: "g", type: "S" }], range: [] } as const;
   const projection = { type: "ALL", attributes: [] } as const;
   const globalIndexes = [{ name: "byG", id: "g0", status: "ACTIVE", key, projection, capacity: {} }] as const;
   world.define("carts", { isAvailable: true });
   world.define("orders", { globalIndexes });
-  const table = catalogue.find("orders") as Table;
+  const table = catalog.find("orders") as Table;
   const errorOf = async (answer: Promise<Answer>): Promise<unknown> => {
     const startMs = clock.monotonicMs();
     const { error } = await world.wait(answer);
@@ -214,7 +214,7 @@ test("a request is not held for a table or an index that is deleted while it run
   // All members hear of the deletion while the scan's questions are on their way.
   const scan = world.begin("Scan", { TableName: "orders", IndexName: "byG" });
   await new Promise(setImmediate);
-  catalogue.follow({ follow: (tell) => tell(table.bucket, encodeTable({ ...table, globalIndexes: [] })) }, () => {});
+  catalog.follow({ follow: (tell) => tell(table.bucket, encodeTable({ ...table, globalIndexes: [] })) }, () => {});
   expect(await errorOf(scan)).toBe("ValidationException");
 
   // The put has found its table, and reads the item only after the deletion.
@@ -224,7 +224,7 @@ test("a request is not held for a table or an index that is deleted while it run
   functions.run = (...all) => void (late = () => run(...all));
   const put = world.begin("PutItem", { TableName: "carts", Item: ITEM });
   functions.run = run;
-  await doorOf(world, "n2").change("carts", dropping);
+  await apiOf(world, "n2").change("carts", dropping);
   late();
   expect(await errorOf(put)).toBe("ResourceNotFoundException");
 });
@@ -237,7 +237,7 @@ describe("I484: a member that was cut off while a table was replaced", () => {
   async function answersTo(isAvailable: boolean, requests: readonly (readonly [string, object])[]) {
     const world = new VirtualTables();
     const { cluster } = world;
-    const { change } = doorOf(world, "n2");
+    const { change } = apiOf(world, "n2");
     const table = { ...tableOf(TableName), isAvailable };
     await change(TableName, () => ({ table, tags: [] }));
     for (const Item of keys) expect(await world.call("PutItem", { TableName, Item })).toEqual({});
@@ -286,35 +286,35 @@ describe("I484: a member that was cut off while a table was replaced", () => {
 test("a table whose register was lost keeps its items, and can still be deleted", async () => {
   const world = new VirtualTables();
   world.define("orders");
-  const { change, catalogue } = doorOf(world, "n2");
+  const { change, catalog } = apiOf(world, "n2");
   expect((await change("orders", creating("orders"))).table?.id).toBe("orders");
   await change("orders", dropping);
-  expect(catalogue.all()).toEqual([]);
+  expect(catalog.all()).toEqual([]);
 });
 
 describe("I408: in a cluster that is restored from moments before and after a change", () => {
   const tags = [["team", "shop"]] as const;
 
-  /** `apart` changes the register or the facts alone. The door that is returned belongs to a cluster with another id. */
+  /** `apart` changes the register or the facts alone. The API that is returned belongs to a cluster with another id. */
   async function restored(apart: (world: VirtualTables, table: Table) => unknown) {
     const world = new VirtualTables();
-    const { table } = await doorOf(world, "n1").change("orders", () => ({ table: tableOf("orders"), tags }));
+    const { table } = await apiOf(world, "n1").change("orders", () => ({ table: tableOf("orders"), tags }));
     await apart(world, table as Table);
     const node = world.cluster.node("n2");
     const view = node.cluster();
     node.cluster = () => ({ ...view, cluster: "restored" });
-    return { world, table, ...doorOf(world, "n2") };
+    return { world, table, ...apiOf(world, "n2") };
   }
 
   const dropFact = ({ cluster }: VirtualTables, { bucket, revision }: Table) =>
     cluster.wait((done) => cluster.node("n1").tableBuckets.drop(bucket, revision, done));
 
   test.each([0, 300])("the name of a deleted table is free after %i seconds", async (seconds) => {
-    const { world, table, change, catalogue } = await restored(dropFact);
+    const { world, table, change, catalog } = await restored(dropFact);
     world.cluster.timeline.run(seconds * 1_000);
     const { table: next } = await change("orders", creating("orders"));
     expect(next?.id).not.toBe(table?.id);
-    expect(catalogue.all()).toEqual([next]);
+    expect(catalog.all()).toEqual([next]);
   });
 
   test("a table does not have the tags of an earlier one", async () => {
@@ -326,12 +326,12 @@ describe("I408: in a cluster that is restored from moments before and after a ch
   });
 
   test("a table that has come back is not deleted by its next change", async () => {
-    const { table, change, catalogue } = await restored(async (world) => {
+    const { table, change, catalog } = await restored(async (world) => {
       world.cluster.node("n1").tableBuckets.drop = (_bucket, _revision, reply) => reply(ok(true));
-      await doorOf(world, "n1").change("orders", dropping);
+      await apiOf(world, "n1").change("orders", dropping);
     });
     await change("orders", (before) => ({ table: before.table, tags }));
-    expect(catalogue.all()).toEqual([table]);
+    expect(catalog.all()).toEqual([table]);
   });
 
   test("a member that has not heard of a table yet does not take its name for free", async () => {
@@ -342,16 +342,16 @@ describe("I408: in a cluster that is restored from moments before and after a ch
     const [view, receive] = [node.cluster(), membership.receive.bind(membership)];
     node.cluster = () => ({ ...view, cluster: "restored" });
     membership.receive = () => {};
-    const created = await doorOf(world, "n1").change("orders", () => ({ table: tableOf("orders"), tags }));
-    const { change, catalogue } = doorOf(world, "n3");
-    expect(catalogue.all()).toEqual([]);
+    const created = await apiOf(world, "n1").change("orders", () => ({ table: tableOf("orders"), tags }));
+    const { change, catalog } = apiOf(world, "n3");
+    expect(catalog.all()).toEqual([]);
     world.clock.after(500, () => (membership.receive = receive));
     expect(await change("orders", creating("orders"))).toMatchObject({ table: { id: created.table?.id }, tags });
   });
 });
 
 test("a table whose definition has no more room can still lose its protection", async () => {
-  const { change } = doorOf(new VirtualTables(1), "n1");
+  const { change } = apiOf(new VirtualTables(1), "n1");
   const setting = (more: Partial<Table>) =>
     change("full", ({ table = tableOf("full"), tags }) => ({ table: { ...table, ...more }, tags }));
   const noise = Array.from({ length: 300 }, () => randomUUID()).join("");
@@ -366,9 +366,9 @@ test("a table whose definition has no more room can still lose its protection", 
 
 test.each(["dead", "cut off"])("creating and dropping takes well under a second while a member is %s", async (how) => {
   const world = new VirtualTables();
-  const { change } = doorOf(world, "n1");
+  const { change } = apiOf(world, "n1");
   const names = ["one", "two", "three", "four", "five", "six"];
-  for (const name of names) await doorOf(world, "n3").change(name, creating(name));
+  for (const name of names) await apiOf(world, "n3").change(name, creating(name));
   if (how === "dead") world.cluster.kill("n3");
   else for (const other of ["n1", "n2"]) world.cluster.cut(other, "n3");
   // Until the others have noticed a member that is silent, they give it a second.
@@ -383,14 +383,14 @@ test.each(["dead", "cut off"])("creating and dropping takes well under a second 
 
 test("I448: tables that were deleted leave no records, and further ones need no more room", async () => {
   const world = new VirtualTables();
-  const doors = MEMBERS.map((member) => doorOf(world, member));
+  const served = MEMBERS.map((member) => apiOf(world, member));
   const rounds = count(24, 3_000);
   const churn = async (prefix: string) => {
     for (let round = 0; round < rounds; round++) {
       const TableName = `${prefix}-${round % (rounds / 2)}`;
-      await doors[round % 3]?.change(TableName, creating(TableName));
+      await served[round % 3]?.change(TableName, creating(TableName));
       expect(await world.call("PutItem", { TableName, Item: ITEM })).toEqual({});
-      await doors[(round + 1) % 3]?.change(TableName, dropping);
+      await served[(round + 1) % 3]?.change(TableName, dropping);
     }
     world.cluster.timeline.run(15 * 60_000);
     return MEMBERS.map((member) => storedAt(world, member));
@@ -405,27 +405,27 @@ test("I448: tables that were deleted leave no records, and further ones need no 
 test("a change through a member whose disk is full names that disk, and changes nothing", async () => {
   const world = new VirtualTables();
   world.cluster.member("n1").storage.full = true;
-  await expect(doorOf(world, "n1").change("orders", creating("orders"))).rejects.toMatchObject({
+  await expect(apiOf(world, "n1").change("orders", creating("orders"))).rejects.toMatchObject({
     problem: { effect: "none", detail: expect.stringContaining("the disk of n1 is full") },
   });
   world.cluster.member("n1").storage.full = false;
   await world.pass(5_000);
-  expect(doorOf(world, "n2").catalogue.find("orders")).toBeUndefined();
+  expect(apiOf(world, "n2").catalog.find("orders")).toBeUndefined();
 });
 
 test("a change that a member has decided before its disk became full is published when it has room", async () => {
   const world = new VirtualTables();
-  const door = doorOf(world, "n1");
-  await door.change("orders", creating("orders"));
+  const api = apiOf(world, "n1");
+  await api.change("orders", creating("orders"));
   const { storage } = world.cluster.member("n1");
   const { tableBuckets } = world.cluster.node("n1");
   vi.spyOn(tableBuckets, "drop").mockImplementationOnce((...args) => {
     storage.full = true;
     tableBuckets.drop(...args);
   });
-  await expect(door.change("orders", dropping)).rejects.toMatchObject({ problem: { effect: "unknown" } });
+  await expect(api.change("orders", dropping)).rejects.toMatchObject({ problem: { effect: "unknown" } });
   await world.pass(5_000);
   storage.full = false;
   await world.pass(5_000);
-  expect(doorOf(world, "n2").catalogue.find("orders")).toBeUndefined();
+  expect(apiOf(world, "n2").catalog.find("orders")).toBeUndefined();
 });

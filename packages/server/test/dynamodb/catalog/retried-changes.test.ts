@@ -6,7 +6,7 @@ import type { TableChange } from "../../../src/dynamodb/catalog/entry.js";
 import { Registry } from "../../../src/dynamodb/catalog/registry.js";
 import { listedIdOf } from "../../../src/dynamodb/catalog/release-0.2/listed-changes.js";
 import { tableInput } from "../served.js";
-import { ask, type Door } from "../../../src/testing/virtual-api.js";
+import { ask, type VirtualApi } from "../../../src/testing/virtual-api.js";
 import { VirtualTables } from "../virtual-tables.js";
 
 const TableName = "orders";
@@ -15,14 +15,14 @@ const tagging = (Value: string) => ({
   Tags: [{ Key: "team", Value }],
 });
 
-function doorOf(world: VirtualTables, member: string) {
+function apiOf(world: VirtualTables, member: string) {
   const { clock, reads } = world;
-  const parts = { node: world.cluster.node(member), clock, catalogue: world.catalogueAt(member) };
+  const parts = { node: world.cluster.node(member), clock, catalog: world.catalogAt(member) };
   const registry = new Registry({ ...parts, timeoutMs: limits.requestTimeoutMs });
-  const door = { ...parts, primitives, reads, registry, sizes: { of: async () => undefined } } as unknown as Door;
+  const api = { ...parts, primitives, reads, registry, sizes: { of: async () => undefined } } as unknown as VirtualApi;
   return {
     send: (operation: string, request: object, id: string, attempt = 1) =>
-      world.wait(ask(door, operation, request, { id, attempt })),
+      world.wait(ask(api, operation, request, { id, attempt })),
     entry: () => world.wait(registry.read(TableName, { deadlineAtMs: Infinity })),
   };
 }
@@ -35,11 +35,11 @@ test("a retry gets its first answer after 70 further changes", async () => {
     globalIndexes: [{ name: "byG", id: "g0", status: "ACTIVE", key, projection, capacity: {} }],
   });
   const update = { TableName, GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: "byG" } }] };
-  const { send } = doorOf(world, "n1");
+  const { send } = apiOf(world, "n1");
   const first = await send("UpdateTable", update, "update");
   expect(first).toMatchObject({ TableDescription: { GlobalSecondaryIndexes: [{ IndexStatus: "DELETING" }] } });
   for (let at = 0; at < 70; at++) await send("TagResource", tagging(`${at}`), `tag ${at}`);
-  const other = doorOf(world, "n2");
+  const other = apiOf(world, "n2");
   expect(await other.send("UpdateTable", update, "update", 2)).toEqual(first);
   expect(await other.send("TagResource", tagging("0"), "tag 0", 2)).toEqual({});
   expect((await other.entry()).tags).toEqual([["team", "69"]]);
@@ -47,7 +47,7 @@ test("a retry gets its first answer after 70 further changes", async () => {
 
 test("the lists that release 0.2 has stored answer retries, and go when no retry needs them", async () => {
   const world = new VirtualTables();
-  const ahead = doorOf(world, "n1");
+  const ahead = apiOf(world, "n1");
   const listed = (operation: string, request: object, invocationId: string) =>
     listedIdOf({ accessKeyId: "key", invocationId, operation, body: Buffer.from(JSON.stringify(request)) });
   const lists = {
@@ -69,7 +69,7 @@ test("the lists that release 0.2 has stored answer retries, and go when no retry
   spy.mockRestore();
 
   for (const team of ["a", "b"]) await ahead.send("TagResource", tagging(team), team);
-  const { send, entry } = doorOf(world, "n2");
+  const { send, entry } = apiOf(world, "n2");
   expect(await send("CreateTable", tableInput(TableName), "create", 2)).toMatchObject({
     TableDescription: { TableName },
   });

@@ -15,7 +15,7 @@ test("sizes are exact for a small table, estimated for a larger one, and stay wh
   world.define("sized", {
     globalIndexes: [{ name: "some", id: "g0", status: "ACTIVE", key, projection, capacity: {} }],
   });
-  const table = world.catalogue.find("sized") as Table;
+  const table = world.catalog.find("sized") as Table;
   const sizes = new TableSizes(world.cluster.node("n1"), world.clock, primitives);
   const sizeAfter = async (from: number, to: number) => {
     for (let at = from; at < to; at++) {
@@ -48,7 +48,7 @@ test("the sizes of an available table are those of its merged items", async () =
   await world.pass(2_000);
   const sizes = new TableSizes(world.cluster.node("n1"), world.clock, primitives);
   const size = { count: 1, bytes: 6 };
-  expect(await world.wait(sizes.of(world.catalogue.find("merged") as Table))).toEqual({
+  expect(await world.wait(sizes.of(world.catalog.find("merged") as Table))).toEqual({
     ...size,
     indexes: new Map([["byN", size]]),
   });

@@ -19,18 +19,18 @@ const EDITS = {
 };
 const RESULTS = { creation: [{ isProtected: false }], update: [{ isProtected: true }], deletion: [] };
 
-function doorOf(world: VirtualTables, member: string) {
+function apiOf(world: VirtualTables, member: string) {
   const { clock, cluster } = world;
-  const [node, catalogue] = [cluster.node(member), world.catalogueAt(member)];
-  const registry = new Registry({ node, clock, catalogue, timeoutMs: limits.requestTimeoutMs });
+  const [node, catalog] = [cluster.node(member), world.catalogAt(member)];
+  const registry = new Registry({ node, clock, catalog, timeoutMs: limits.requestTimeoutMs });
   const change = (edit: (before: Named) => Named) =>
     registry.change(NAME, { deadlineAtMs: clock.monotonicMs() + 20_000 }, edit);
-  return { catalogue, change };
+  return { catalog, change };
 }
 
 /** Lets a member decide the change, and kills `dying` when it begins to publish. */
 async function decide(world: VirtualTables, member: string, kind: keyof typeof EDITS, dying: readonly string[]) {
-  const { change } = doorOf(world, member);
+  const { change } = apiOf(world, member);
   if (kind !== "creation") await world.wait(change(EDITS.creation));
   const { tableBuckets } = world.cluster.node(member);
   const death = new Promise<void>((resolve) => {
@@ -49,15 +49,15 @@ const cases = MEMBERS.flatMap((member) =>
 
 test.each(cases)("the others publish the %s that %s has decided before its death", async (kind, member) => {
   const world = new VirtualTables();
-  const others = MEMBERS.filter((each) => each !== member).map((each) => doorOf(world, each));
+  const others = MEMBERS.filter((each) => each !== member).map((each) => apiOf(world, each));
   await decide(world, member, kind, [member]);
   await world.pass(8_000);
-  for (const { catalogue } of others) expect(catalogue.all()).toMatchObject(RESULTS[kind]);
+  for (const { catalog } of others) expect(catalog.all()).toMatchObject(RESULTS[kind]);
 });
 
 test("a creation that is held after its decision returns its own table, also if another has the name by then", async () => {
   const world = new VirtualTables();
-  const [held, other] = [doorOf(world, "n1"), doorOf(world, "n2")];
+  const [held, other] = [apiOf(world, "n1"), apiOf(world, "n2")];
   const later = named(newTable(tableInput(NAME) as CreateTable, { nowMs: 0, unique: "1".repeat(36) }).table, NAME);
   vi.spyOn(world.cluster.node("n1").tableBuckets, "define").mockImplementationOnce((_, reply) => {
     void other
@@ -66,7 +66,7 @@ test("a creation that is held after its decision returns its own table, also if 
       .then(() => reply(fail("quorum-not-met", "cut off", "unknown")));
   });
   expect((await world.wait(held.change(EDITS.creation))).table?.id).toBe(TABLE.id);
-  expect(held.catalogue.all()).toMatchObject([{ id: later.id }]);
+  expect(held.catalog.all()).toMatchObject([{ id: later.id }]);
 });
 
 test("a change is published after all members have died and started again, and then needs no more upkeep", async () => {
@@ -75,13 +75,13 @@ test("a change is published after all members have died and started again, and t
   await decide(world, "n1", "update", MEMBERS);
   for (const member of MEMBERS) cluster.restart(member);
   cluster.settle();
-  const doors = MEMBERS.map((member) => doorOf(world, member));
+  const served = MEMBERS.map((member) => apiOf(world, member));
   await world.pass(8_000);
-  for (const { catalogue } of doors) expect(catalogue.all()).toMatchObject(RESULTS.update);
+  for (const { catalog } of served) expect(catalog.all()).toMatchObject(RESULTS.update);
   const node = cluster.node("n1");
   const { id } = node.keyOf(SYSTEM_BUCKET, `table/${NAME}`, "consistent");
   const read = cluster.wait<Outcome<{ readonly content: Content }>>((done) =>
-    node.functions.read(node.request(id, { door: "node", timeoutMs: limits.requestTimeoutMs }), done),
+    node.functions.read(node.request(id, { via: "node", timeoutMs: limits.requestTimeoutMs }), done),
   );
   expect(read).toMatchObject({ value: { content: { intent: undefined } } });
 });

@@ -1,5 +1,5 @@
 // tier: more
-/** I462: the door answers random requests as dynalite does, an emulator whose own tests also run against Amazon. */
+/** I462: the API answers random requests as dynalite does, an emulator whose own tests also run against Amazon. */
 import { once } from "node:events";
 import type { Server } from "node:http";
 import { createRequire } from "node:module";
@@ -7,11 +7,11 @@ import type { AddressInfo } from "node:net";
 import { Rng } from "@kvorum/core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { count } from "../../../../core/test/counts.js";
-import { eventually, useDoors } from "../served.js";
+import { eventually, useServedNodes } from "../served.js";
 import type { Json } from "./random-expressions.js";
 import { RandomRequests, type Request } from "./random-requests.js";
 
-const doors = useDoors({ count: count(1, 3) });
+const served = useServedNodes({ count: count(1, 3) });
 const dynalite = (createRequire(import.meta.url)("dynalite") as (options: object) => Server)({ createTableMs: 0 });
 beforeAll(() => once(dynalite.listen(0, "127.0.0.1"), "listening"));
 afterAll(() => new Promise((resolve) => dynalite.close(resolve)));
@@ -95,22 +95,22 @@ const seeds = Array.from({ length: count(4, 200) }, (_, at) => at + 1);
 
 test.each(seeds)("seed %i", async (seed) => {
   const theirs = `http://127.0.0.1:${(dynalite.address() as AddressInfo).port}`;
-  const ours = doors.nodes.map((_, at) => doors.url(at));
+  const ours = served.nodes.map((_, at) => served.url(at));
   const TableName = `random-${seed}`;
   const random = new RandomRequests(new Rng(seed), TableName);
   const table = random.createTable();
-  for (const url of [theirs, doors.url()]) {
+  for (const url of [theirs, served.url()]) {
     expect(await send(url, ["CreateTable", table])).toHaveProperty("TableDescription.KeySchema", table["KeySchema"]);
     await eventually(async () => {
       expect(await send(url, ["DescribeTable", { TableName }])).toHaveProperty("Table.TableStatus", "ACTIVE");
     });
   }
-  expect(await definitionAt(doors.url(), TableName)).toEqual(await definitionAt(theirs, TableName));
+  expect(await definitionAt(served.url(), TableName)).toEqual(await definitionAt(theirs, TableName));
   let refused = 0;
   for (let at = 0; at < 150; at++) {
     const request = at < 10 ? random.spoiledTable(table) : random.next();
-    const door = ours[at % ours.length] as string;
-    const [expected, found] = await Promise.all([outcome(theirs, request), outcome(door, request)]);
+    const api = ours[at % ours.length] as string;
+    const [expected, found] = await Promise.all([outcome(theirs, request), outcome(api, request)]);
     expect(found, `request ${at}: ${JSON.stringify(request)} on ${JSON.stringify(table)}`).toEqual(expected);
     if ("type" in (expected as Json)) refused++;
   }

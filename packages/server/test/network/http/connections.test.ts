@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { systemClock } from "../../../../client/src/base/system-clock.js";
 import { Connection, CONNECTION_BYTES } from "../../../src/network/http/connections.js";
 import { RequestGroups } from "../../../src/network/http/request-groups.js";
-import { gotOf, openDoor, type Harness } from "../../api/rest/harness.js";
+import { gotOf, serveRest, type Harness } from "../../api/rest/harness.js";
 
 const KIB = 1024;
 /** A generous limit for events that a slow machine delays. */
@@ -15,12 +15,12 @@ const HEADER_BYTES = 32 * KIB;
 const HEAD = "PUT /v1/kv/b/k HTTP/1.1\r\nHost: x\r\n";
 const GET = "GET /v1/kv/b/k HTTP/1.1\r\nHost: x\r\n\r\n";
 
-let door: Harness;
+let api: Harness;
 const sockets: Socket[] = [];
 
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
-  await door.door.close();
+  await api.api.close();
   vi.restoreAllMocks();
 });
 
@@ -28,11 +28,11 @@ afterEach(async () => {
 async function open(
   connections: number,
   bytes: number,
-  more: Parameters<typeof openDoor>[0] = {},
+  more: Parameters<typeof serveRest>[0] = {},
   clock = systemClock,
 ): Promise<void> {
   const httpBytesMax = connections * (CONNECTION_BYTES + HEADER_BYTES) + bytes;
-  door = await openDoor(
+  api = await serveRest(
     { httpBytesMax, httpShareBytesMax: httpBytesMax, httpHeaderBytesMax: HEADER_BYTES, ...more },
     0,
     { clock },
@@ -40,7 +40,7 @@ async function open(
 }
 
 async function say(text: string | Uint8Array): Promise<Socket> {
-  const socket = door.open();
+  const socket = api.open();
   sockets.push(socket);
   socket.on("error", () => undefined);
   socket.write(text);
@@ -49,7 +49,7 @@ async function say(text: string | Uint8Array): Promise<Socket> {
 }
 
 async function statusOf(method: string, path: string, body?: string): Promise<number> {
-  return (await door.ask(method, path, body === undefined ? {} : { body })).status;
+  return (await api.ask(method, path, body === undefined ? {} : { body })).status;
 }
 
 test("a PUT ends if its client has disconnected while it waited for its group", async () => {
@@ -63,7 +63,7 @@ test("a PUT ends if its client has disconnected while it waited for its group", 
   await expect.poll(() => closed, SOON).toHaveBeenCalled();
   begin.mock.lastCall?.[0]();
   expect(answered).toHaveBeenCalledOnce();
-  expect(door.node.puts).toEqual([]);
+  expect(api.node.puts).toEqual([]);
 });
 
 test("a waiting PUT is carried out if its client closes the connection after the whole request", async () => {
@@ -73,7 +73,7 @@ test("a waiting PUT is carried out if its client closes the connection after the
   const socket = await say(`${HEAD}Content-Length: 5\r\n\r\nwhole`);
   await once(socket.end().resume(), "close");
   vi.useRealTimers();
-  expect(door.node.puts).toHaveLength(1);
+  expect(api.node.puts).toHaveLength(1);
 });
 
 test("300 clients that announce a body and do not send it do not prevent other writes", async () => {
@@ -84,16 +84,16 @@ test("300 clients that announce a body and do not send it do not prevent other w
 
 test("a client that sends many GETs at once and does not read gets its answers one after the other", async () => {
   await open(10, 3000 * KIB);
-  door.node.got = ok(gotOf({ value: "v".repeat(1024 * KIB) }));
+  api.node.got = ok(gotOf({ value: "v".repeat(1024 * KIB) }));
   const greedy = await say(GET.repeat(60));
   greedy.pause();
-  await expect.poll(() => door.node.gets.length, SOON).toBeGreaterThan(0);
+  await expect.poll(() => api.node.gets.length, SOON).toBeGreaterThan(0);
   // The system's buffers accept some answers. Then no further request must begin.
   await new Promise((resolve) => setTimeout(resolve, 300));
-  expect(door.node.gets.length).toBeLessThan(30);
+  expect(api.node.gets.length).toBeLessThan(30);
   expect(await statusOf("GET", "/v1/kv/b/k")).toBe(200);
   greedy.resume();
-  await expect.poll(() => door.node.gets.length, SOON).toBe(61);
+  await expect.poll(() => api.node.gets.length, SOON).toBe(61);
 });
 
 test("incomplete requests on every connection do not prevent health checks and writes", async () => {
@@ -112,7 +112,7 @@ test("incomplete requests on every connection do not prevent health checks and w
 
 test("writes that the node holds leave memory for a health check", async () => {
   await open(64, 64 * KIB);
-  const waiting: (() => void)[] = (door.node.waiting = []);
+  const waiting: (() => void)[] = (api.node.waiting = []);
   const answered = vi.spyOn(Connection.prototype, "answered");
   for (let sent = 1; sent <= 64; sent++) {
     await say(`${HEAD}Content-Length: ${KIB}\r\n\r\n${"x".repeat(KIB)}`);
@@ -131,18 +131,18 @@ test("connections whose body stops in the middle are closed if another request n
 
 test("requests that the node is working on are never cut off; new ones get 503 until there is memory again", async () => {
   await open(4, 250 * KIB);
-  door.node.waiting = [];
+  api.node.waiting = [];
   const body = "x".repeat(100 * KIB);
-  const held = [door.ask("PUT", "/v1/kv/b/1", { body }), door.ask("PUT", "/v1/kv/b/2", { body })];
-  await expect.poll(() => door.node.waiting?.length, SOON).toBe(2);
+  const held = [api.ask("PUT", "/v1/kv/b/1", { body }), api.ask("PUT", "/v1/kv/b/2", { body })];
+  await expect.poll(() => api.node.waiting?.length, SOON).toBe(2);
   for (const headers of [{}, { "transfer-encoding": "chunked" }]) {
-    const shed = await door.ask("PUT", "/v1/kv/b/3", { body, headers });
+    const shed = await api.ask("PUT", "/v1/kv/b/3", { body, headers });
     expect(shed.status).toBe(503);
     expect(shed.headers["retry-after"]).toBe("1");
     expect(shed.json()).toMatchObject({ type: "urn:kvorum:overloaded", effect: "none" });
   }
-  for (const answer of door.node.waiting) answer();
-  door.node.waiting = undefined;
+  for (const answer of api.node.waiting) answer();
+  api.node.waiting = undefined;
   expect((await Promise.all(held)).map(({ status }) => status)).toEqual([204, 204]);
   expect(await statusOf("PUT", "/v1/kv/b/3", body)).toBe(204);
 });
@@ -153,7 +153,7 @@ test.each([
 ])("when memory is short, a client that $does a large answer makes the next one get $status", async (each) => {
   let nowMs = 0;
   await open(4, 60 * KIB * KIB, {}, { ...systemClock, monotonicMs: () => nowMs });
-  door.node.got = ok(gotOf({ value: new Uint8Array(48 * KIB * KIB) }));
+  api.node.got = ok(gotOf({ value: new Uint8Array(48 * KIB * KIB) }));
   const socket = await say(GET);
   await once(socket, "readable");
   nowMs += 5_000;
@@ -173,8 +173,8 @@ test.each([
 
 test("an answer that does not fit into the memory limit is replaced by a 503", async () => {
   await open(4, 500 * KIB);
-  door.node.got = ok(gotOf({ value: "v".repeat(1024 * KIB) }));
-  const answer = await door.ask("GET", "/v1/kv/b/k");
+  api.node.got = ok(gotOf({ value: "v".repeat(1024 * KIB) }));
+  const answer = await api.ask("GET", "/v1/kv/b/k");
   expect(answer.status).toBe(503);
   expect(answer.json()).toMatchObject({ type: "urn:kvorum:overloaded" });
 });

@@ -1,4 +1,4 @@
-/** The WebSockets of links, between a real door and a real dialer: who gets in (I652), and what a faulty site can cost (I653). */
+/** The WebSockets of links, between a real API and a real dialer: who gets in (I652), and what a faulty site can cost (I653). */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -13,7 +13,7 @@ import { endingOfError } from "../../../src/network/links/reasons.js";
 import { LinkTransport } from "../../../src/network/links/transport.js";
 import { issueAuthority, issueFor } from "../../../src/network/tls/issue.js";
 import { secureServer } from "../../../src/network/tls/secure-server.js";
-import { openDoor } from "../../api/rest/harness.js";
+import { serveRest } from "../../api/rest/harness.js";
 
 const [TOKEN, OTHER] = ["1f", "2e"].map((byte) => `kvorum_${byte.repeat(26)}`);
 const FRAME = new Uint8Array(linkLimits.frameBytesMax);
@@ -68,15 +68,15 @@ function dial(to: string, more = {}, transport = newTransport()): End {
 
 async function openSite(limits = {}, more = {}) {
   const [report, denied, tokens, ends] = [vi.fn(() => "fault-1"), vi.fn(), [TOKEN], [] as End[]];
-  const door = await openDoor(limits, 0, {
+  const api = await serveRest(limits, 0, {
     linkTransport: newTransport(report),
     access: { ...openAccess, denied },
     ...more,
   });
-  onTestFinished(() => door.door.close());
+  onTestFinished(() => api.api.close());
   const take = (socket) => ends[ends.push(Object.assign(new End(), { socket })) - 1];
-  door.node.links = { admit: (token) => (tokens.includes(token) ? take : undefined) };
-  const url = `http://127.0.0.1:${door.port}`;
+  api.node.links = { admit: (token) => (tokens.includes(token) ? take : undefined) };
+  const url = `http://127.0.0.1:${api.port}`;
   const accepted = (): Promise<End> => vi.waitUntil(() => ends.shift(), { timeout: 30_000, interval: 5 });
   /** A caller that the test controls frame by frame. */
   const faulty = async (perMessageDeflate = false) => {
@@ -85,7 +85,7 @@ async function openSite(limits = {}, more = {}) {
     await once(socket, "open");
     return { socket, end: await accepted() };
   };
-  return { ...door, url, report, denied, tokens, accepted, faulty };
+  return { ...api, url, report, denied, tokens, accepted, faulty };
 }
 
 async function serve(answer) {
@@ -179,7 +179,7 @@ test("a link outlasts idle connections, and does not hold up a stop", async () =
   await end.gets(FRAME.length);
   socket.pause();
   end.send(64 * MIB);
-  await site.door.close();
+  await site.api.close();
   await end.ends(/^offline/);
 });
 
@@ -302,9 +302,9 @@ test("calls that get no answer are explained", async () => {
   const site = await openSite();
   await dial(site.url.replace("http", "https")).ends(/^blocked.*does not respond with TLS/);
   await dial(site.url, { token: "a\nb" }).ends(/^blocked.*can't be called/);
-  // This leads to the same door, but is not written as loopback.
+  // This leads to the same API, but is not written as loopback.
   await dial(`http://[::ffff:127.0.0.1]:${site.port}`).ends(/^blocked.*needs TLS/);
-  await site.door.close();
+  await site.api.close();
   await dial(site.url).ends(/^offline.*nothing listens/);
   const hasty = { after: (_, run) => systemClock.after(20, run) };
   await dial(await serve(() => {}), {}, newTransport(vi.fn(), hasty)).ends(/^offline.*is not responding/);
@@ -329,7 +329,7 @@ test.each([false, true])("certificates are checked, also with --insecure (TLS is
     dial(url, { ca }).send(MIB);
     await (await site.accepted()).gets(MIB);
   }
-  await site.door.close();
+  await site.api.close();
   expect(watcher.handshakeFailed.mock.calls.map(([{ code }]) => code)).not.toContain("ERR_TLS_HANDSHAKE_TIMEOUT");
 });
 

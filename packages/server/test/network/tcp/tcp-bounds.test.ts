@@ -63,7 +63,7 @@ class Stranger {
 const callOn = (endpoint: TcpEndpoint): Stranger => new Stranger(connect(endpoint.port, "127.0.0.1"));
 
 /** A TCP server of the test, to which the tested network connects. */
-async function door(onConnection: (stranger: Stranger) => void): Promise<string> {
+async function api(onConnection: (stranger: Stranger) => void): Promise<string> {
   const server = createServer((socket) => onConnection(new Stranger(socket)));
   servers.push(server);
   await new Promise<void>((done) => void server.listen(0, "127.0.0.1", done));
@@ -283,7 +283,7 @@ test("a reply that does not fit into the queue becomes an error; if these do not
 test("a new connection is opened to a peer that lets a request time out without sending anything", async () => {
   const a = await open();
   const calls: Stranger[] = [];
-  const to = await door((stranger) => {
+  const to = await api((stranger) => {
     calls.push(stranger);
     stranger.say({ kind: "hello", role: "member", name: "b", instance: 1, process: 0 });
   });
@@ -349,7 +349,7 @@ test("frames to an invalid address are refused", async () => {
 
 test("a server that echoes all bytes is not taken for a node", async () => {
   const a = await open();
-  const address = await door(({ socket }) => void socket.pipe(socket));
+  const address = await api(({ socket }) => void socket.pipe(socket));
   a.network.send(address, ask(1));
   await world.until(() => a.losses.length === 1);
   await world.settle();

@@ -29,7 +29,7 @@ export interface Lifetime {
 const ANY_TIME: Expiry = { mayBeOver: ({ ttlSeconds }) => ttlSeconds !== undefined, isOver: () => false };
 
 /** One call's access to the key. */
-interface Step extends Lifetime {
+interface KeyAccess extends Lifetime {
   readonly index: number;
   readonly call: Call;
   readonly access: Access;
@@ -43,7 +43,7 @@ interface Step extends Lifetime {
 /** The content of the key. */
 interface Content {
   /** The last write; undefined if the key is absent. */
-  readonly writer: Step | undefined;
+  readonly writer: KeyAccess | undefined;
   readonly amount: number;
   /** Undefined if no answer shows it. */
   readonly version: string | undefined;
@@ -54,20 +54,20 @@ interface Point {
   readonly content: Content;
   /** How many of the certain steps have started, and which of those have not taken effect yet. */
   readonly started: number;
-  readonly open: readonly Step[];
+  readonly open: readonly KeyAccess[];
   /** How many of the known versions were written. */
   readonly written: number;
   /** The uncertain steps that took effect, one bit each. */
   readonly used: bigint;
   /** The last certain write, and the last step that found the key absent since then: both only to explain a violation. */
-  readonly causes: readonly Step[];
+  readonly causes: readonly KeyAccess[];
 }
 
 const ABSENT: Content = { writer: undefined, amount: 0, version: undefined };
 
 export function linearizable(calls: readonly Call[], time: Expiry | Clocks = ANY_TIME): Contradiction[] {
   const sightings = sightingsOf(calls);
-  const byKey = new Map<string, Step[]>();
+  const byKey = new Map<string, KeyAccess[]>();
   for (const step of stepsOf(calls, sightings)) addTo(byKey, step.access.key, step);
   return [...byKey].flatMap(([key, steps]) => {
     const search = (expiry: Expiry): Contradiction | undefined => new Search(key, steps, expiry).contradiction();
@@ -77,7 +77,7 @@ export function linearizable(calls: readonly Call[], time: Expiry | Clocks = ANY
   });
 }
 
-function* stepsOf(calls: readonly Call[], sightings: Sightings): Iterable<Step> {
+function* stepsOf(calls: readonly Call[], sightings: Sightings): Iterable<KeyAccess> {
   let index = 0;
   for (const call of calls) {
     if (call.isRepeat === true || call.outcome === "not-done") continue;
@@ -96,15 +96,15 @@ function* stepsOf(calls: readonly Call[], sightings: Sightings): Iterable<Step> 
 
 class Search {
   /** In the order of their start. */
-  readonly #certain: readonly Step[];
-  readonly #uncertain: readonly Step[];
+  readonly #certain: readonly KeyAccess[];
+  readonly #uncertain: readonly KeyAccess[];
   /** The known versions in their order, each with its write. Where that is an increment without an answer, with a read instead. */
-  readonly #chain: readonly Step[];
+  readonly #chain: readonly KeyAccess[];
   readonly #visited = new Map<string, bigint[]>();
 
   constructor(
     readonly key: string,
-    steps: readonly Step[],
+    steps: readonly KeyAccess[],
     readonly expiry: Expiry,
   ) {
     const sorted = steps.toSorted((a, b) => a.startMs - b.startMs);
@@ -165,9 +165,9 @@ class Search {
   #settled(point: Point): Point {
     const { content } = point;
     let { started, causes } = point;
-    const open: Step[] = [];
+    const open: KeyAccess[] = [];
     let nowMs = Infinity;
-    const consider = (step: Step): void => {
+    const consider = (step: KeyAccess): void => {
       if (isWrite(step) || !this.#isSatisfied(step, content)) {
         open.push(step);
         nowMs = Math.min(nowMs, step.endMs);
@@ -178,7 +178,7 @@ class Search {
     return { ...point, started, open, causes };
   }
 
-  #isSatisfied({ access, told, startMs }: Step, content: Content): boolean {
+  #isSatisfied({ access, told, startMs }: KeyAccess, content: Content): boolean {
     const { writer, amount, version } = content;
     if (told.hasFailed === true && access.ifAbsent !== true) return !holds(access, content);
     if (writer !== undefined && this.expiry.isOver(writer, startMs)) return false;
@@ -211,14 +211,14 @@ class Search {
     return this.#found(why, [...stuck, ...wanted, ...skipped, ...causes]);
   }
 
-  #found(why: string, steps: readonly Step[]): Contradiction {
+  #found(why: string, steps: readonly KeyAccess[]): Contradiction {
     const calls = new Set(steps.flatMap(({ call, proof }) => [call, proof ?? call]));
     return { invariant: "linearizable", why: `${this.key}: ${why}`, calls: [...calls] };
   }
 }
 
 /** The content after a write; false if its condition or its answer does not fit the content before. */
-function applied(step: Step, content: Content): Content | false {
+function applied(step: KeyAccess, content: Content): Content | false {
   const { access, told } = step;
   if (!holds(access, content)) return false;
   if (access.action === "delete") return ABSENT;
@@ -230,18 +230,18 @@ function holds({ ifAbsent, ifVersion }: Access, { writer, version }: Content): b
   return ifAbsent === true ? writer === undefined : ifVersion === undefined || ifVersion === version;
 }
 
-function isWrite({ access, told }: Step): boolean {
+function isWrite({ access, told }: KeyAccess): boolean {
   return told.hasFailed !== true && access.action !== "get" && access.action !== "check";
 }
 
-function readsAnIncrement({ access, told }: Step): boolean {
+function readsAnIncrement({ access, told }: KeyAccess): boolean {
   return access.action === "get" && told.value !== undefined && told.value.by === undefined;
 }
 
-function firstEnd(steps: readonly Step[]): number {
+function firstEnd(steps: readonly KeyAccess[]): number {
   return steps.reduce((least, { endMs }) => Math.min(least, endMs), Infinity);
 }
 
-function byVersion({ version: a = "" }: Step, { version: b = "" }: Step): number {
+function byVersion({ version: a = "" }: KeyAccess, { version: b = "" }: KeyAccess): number {
   return a < b ? -1 : +(a > b);
 }

@@ -51,7 +51,7 @@ export class Administrators {
     const all = (operation: string): Call[] =>
       this.#calls.filter((call) => call.name === TableName && call.operation === operation);
     const calls = (operation: string): Call[] => all(operation).filter(({ outcome }) => outcome === "done");
-    const views = await Promise.all(sdk.doors.open.map((at) => sdk.doors.ask(at, "DescribeTable", { TableName }, {})));
+    const views = await Promise.all(sdk.apis.open.map((at) => sdk.apis.ask(at, "DescribeTable", { TableName }, {})));
     const [live, ...others] = new Set(views.map((view) => (view?.["Table"] as Description | undefined)?.TableId));
     if (others.length > 0) return ["the members have different tables"];
 

@@ -2,7 +2,7 @@
 import type { Rng } from "@kvorum/core";
 import type { Answer } from "kvorum/internal";
 import { mayHaveLostReceipts, sleep, someOld, type Stage, Unanswered } from "../stage.js";
-import type { Doors } from "./apis.js";
+import type { TableApis } from "./apis.js";
 
 export interface Call {
   readonly id: string;
@@ -34,7 +34,7 @@ export class Sdk {
 
   constructor(
     readonly stage: Stage,
-    readonly doors: Doors,
+    readonly apis: TableApis,
   ) {
     this.rng = stage.world.rng("sdk");
   }
@@ -75,8 +75,8 @@ export class Sdk {
 
   async #send(operation: string, request: object, id: string, attempt: number): Promise<Answer | undefined> {
     const { world, tell, report } = this.stage;
-    const member = this.rng.pick(this.doors.open);
-    const answer = await this.doors.ask(member, operation, request, { id, attempt });
+    const member = this.rng.pick(this.apis.open);
+    const answer = await this.apis.ask(member, operation, request, { id, attempt });
     const { error = "done", message = "" } = (answer ?? { error: "no answer" }) as { error?: string; message?: string };
     const text = `${id} (${operation}), attempt ${attempt} through ${member}: ${error} ${message}`;
     tell(text);

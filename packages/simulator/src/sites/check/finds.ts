@@ -4,7 +4,7 @@ import { order } from "../../check/order.js";
 import { differences, plainFind, problemsOfResults, rowText } from "../../check/plain-find.js";
 import { listDocuments, type Listing, type Wanted } from "../../workload/ordered/pages.js";
 import { INDEXES } from "../buckets.js";
-import { answerOf, sleep, until, type Errand } from "../../workload/routines.js";
+import { answerOf, sleep, until, type Routine } from "../../workload/routines.js";
 import { described, type Ledger, type SiteWrite } from "../ledger.js";
 import type { Site } from "../site.js";
 
@@ -29,7 +29,7 @@ export class SiteFinds {
     site.on((event) => void (event.kind === "fault" && this.#order.event(event)));
   }
 
-  *search(activeMs: number, isActive: () => boolean): Errand {
+  *search(activeMs: number, isActive: () => boolean): Routine {
     const [{ site, ledger }, rng] = [this, this.#rng];
     yield* sleep((rng.float() * activeMs) / 2);
     // A site that begins without buckets gets them from its link.
@@ -56,7 +56,7 @@ export class SiteFinds {
   }
 
   /** Call it when the sites have become equal. */
-  *compare(): Errand {
+  *compare(): Routine {
     const { site, ledger } = this;
     // A site that has gone back to a backup may have lost them.
     yield* this.#addIndexes();
@@ -82,7 +82,7 @@ export class SiteFinds {
     this.#order.end();
   }
 
-  *#addIndexes(): Errand {
+  *#addIndexes(): Routine {
     yield* this.site.insist((node, reply) => node.setBucketConfig(BUCKET, { indexes: INDEXES }, reply));
   }
 
@@ -97,7 +97,7 @@ export class SiteFinds {
     return { ...page, index: "bySum", [rng.pick(["start", "end"])]: rng.below(2 * this.ledger.writes.length + 1) };
   }
 
-  *#find(asked: Find): Errand<Listing> {
+  *#find(asked: Find): Routine<Listing> {
     const listing = yield* this.#list(asked);
     for (const problem of problemsOfResults(listing.rows, INDEXES[asked.index].paths, asked))
       this.ledger.report("finds-are-exact", `${this.site.name}: the find ${JSON.stringify(asked)} ${problem}`);
@@ -105,13 +105,13 @@ export class SiteFinds {
     return listing;
   }
 
-  *#list(asked: Wanted): Errand<Listing> {
+  *#list(asked: Wanted): Routine<Listing> {
     const { site } = this;
     const nodes = [site.anyMember() ?? "n1", site.anyMember() ?? "n1"];
     return yield* answerOf<Listing>((done) => listDocuments(site, nodes, asked, done));
   }
 
-  *#insist(read: () => Errand<Listing>): Errand<Listing> {
+  *#insist(read: () => Routine<Listing>): Routine<Listing> {
     for (let left = AT_REST.tries; ; left--) {
       const listing = yield* read();
       if (listing.failure === undefined) return listing;

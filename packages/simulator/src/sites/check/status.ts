@@ -1,6 +1,6 @@
 /** What any member says about a link is true: `syncedAt` (I651), and `diverged` (I649). */
 import type { Sibling } from "@kvorum/core";
-import { sleep, type Errand } from "../../workload/routines.js";
+import { sleep, type Routine } from "../../workload/routines.js";
 import { described, tagIn, type Ledger, type SiteWrite } from "../ledger.js";
 import type { Line } from "../line.js";
 import type { Site } from "../site.js";
@@ -11,7 +11,7 @@ const LOOK_MS = 500;
 /** Members agree on the time only so closely. */
 const TOLERANCE_MS = 20;
 
-export function* watchStatus(line: Line, ledger: Ledger, disks: DiskWatch): Errand {
+export function* watchStatus(line: Line, ledger: Ledger, disks: DiskWatch): Routine {
   const { caller, host } = line;
   const otherOf = (site: Site): Site => (site === caller ? host : caller);
   let checkedMs = 0;

@@ -53,7 +53,7 @@ export const deletes: readonly LinkedScenario[] = [
       yield* scene.at(b).delete(KEY);
       yield* scene.untilReaped(b);
       missed.drop();
-      line.door = "n3";
+      line.entry = "n3";
       yield* scene.resync(line, b);
       yield* scene.untilSent(line, a, "ready");
       const otherFeeds = a.network.hold({ kind: "link-feed-said" });
@@ -76,7 +76,7 @@ export const deletes: readonly LinkedScenario[] = [
       line.cut()();
       yield* scene.untilReaped(b);
       a.crash("n1", "kill");
-      line.door = "n2";
+      line.entry = "n2";
       yield* scene.resync(line, b);
       yield* sleep(3_000);
       yield* scene.restart(a);

@@ -1,6 +1,6 @@
 /** Sites that go back to old data, and links that are made again (I649, I659). */
 import { backUp, goBack } from "../backups.js";
-import { sleep, type Errand } from "../../workload/routines.js";
+import { sleep, type Routine } from "../../workload/routines.js";
 import { restoreTwin } from "../troubles.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
@@ -13,7 +13,7 @@ export const oldData: readonly LinkedScenario[] = [
     sites: [{ nodes: 2, replicas: 1 }, {}],
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
-      const line = yield* scene.join(b, a, { door: a.ownersOf(KEY)[0] === "n1" ? "n2" : "n1" });
+      const line = yield* scene.join(b, a, { entry: a.ownersOf(KEY)[0] === "n1" ? "n2" : "n1" });
       // Otherwise the echo in the owner's feed would show the rollback too.
       const feed = a.network.hold({ kind: "link-feed-said" });
       const backup = yield* backUp(a);
@@ -48,7 +48,7 @@ export const oldData: readonly LinkedScenario[] = [
     finds: { "remade-link-unchecked": RETURNS },
     *play(scene, a, b) {
       for (const key of [KEY, "carts/other"]) yield* scene.at(a).put(key);
-      function* meanwhile(): Errand {
+      function* meanwhile(): Routine {
         yield* scene.at(b).delete(KEY);
         yield* scene.untilReaped(b);
       }

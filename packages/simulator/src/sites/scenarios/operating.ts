@@ -1,7 +1,7 @@
 /** Links that must come to rest without an operator's help (I666). */
 import { tokenText } from "@kvorum/core";
 import { nameOfId } from "../buckets.js";
-import { sleep, until, type Errand } from "../../workload/routines.js";
+import { sleep, until, type Routine } from "../../workload/routines.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
 export const operating: readonly LinkedScenario[] = [
@@ -35,7 +35,7 @@ export const operating: readonly LinkedScenario[] = [
     *play(scene, a, b, c) {
       yield* scene.at(b).put(KEY);
       yield* scene.join(a, b);
-      function* meanwhile(): Errand {
+      function* meanwhile(): Routine {
         yield* scene.at(b).delete(KEY);
         for (const site of [a, b]) yield* scene.untilReaped(site);
       }
@@ -50,7 +50,7 @@ export const operating: readonly LinkedScenario[] = [
     *play(scene, a, b, c) {
       yield* scene.at(a).put(KEY);
       const line = yield* scene.join(b, a);
-      function* meanwhile(): Errand {
+      function* meanwhile(): Routine {
         yield* scene.at(b).delete(KEY);
         yield* sleep(3_000);
         // This keeps its site from reaping.

@@ -1,6 +1,6 @@
 /** Links on slow lines that break (I1060 to I1064). A rate in bytes per millisecond is one in kbit/s divided by 8. */
 import type { LinkView } from "@kvorum/core";
-import { sleep, until, type Errand } from "../../workload/routines.js";
+import { sleep, until, type Routine } from "../../workload/routines.js";
 import type { Line } from "../line.js";
 import type { Site } from "../site.js";
 import type { LinkedScenario, LinkedScene } from "./scene.js";
@@ -142,7 +142,7 @@ export const poor: readonly LinkedScenario[] = [
     finds: {},
     sites: [{}, { nodes: 4 }],
     *play(scene, a, b) {
-      const counts = (keys: number): Errand =>
+      const counts = (keys: number): Routine =>
         scene.within(15_000, `${keys} unsent keys`, () => says(b, a, (view) => view.keysLeft === keys && !view.via));
       const line = yield* scene.join(b, a);
       yield* fill(scene, a, "received", 10);
@@ -173,7 +173,7 @@ function worsened(line: Line): Line {
 }
 
 /** Returns the keys. */
-function* fill(scene: LinkedScene, site: Site, prefix: string, count: number, bytes = 0): Errand<string[]> {
+function* fill(scene: LinkedScene, site: Site, prefix: string, count: number, bytes = 0): Routine<string[]> {
   const keys = Array.from({ length: count }, (_, at) => `carts/${prefix}${at}`);
   for (const key of keys) yield* scene.at(site).put(key, {}, bytes);
   return keys;

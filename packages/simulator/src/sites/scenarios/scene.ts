@@ -6,7 +6,7 @@ import type { SceneOptions } from "../../scenarios/scene.js";
 import { calmShape, type WorldShape } from "../../world/shape.js";
 import { healSites, judgeSites, linkProblems } from "../check/end.js";
 import { SiteClient } from "../client.js";
-import { answerOf, sleep, until, type Errand } from "../../workload/routines.js";
+import { answerOf, sleep, until, type Routine } from "../../workload/routines.js";
 import type { Line } from "../line.js";
 import { LinkOperator } from "../link-operator.js";
 import { LinkedWorld } from "../linked-world.js";
@@ -22,7 +22,7 @@ export interface LinkedScenario {
   readonly keepDeletesMs?: number;
   /** After this time it has waited in vain. */
   readonly playMs?: number;
-  readonly play: (scene: LinkedScene, ...sites: Site[]) => Errand;
+  readonly play: (scene: LinkedScene, ...sites: Site[]) => Routine;
 }
 
 export const KEY = "carts/k";
@@ -35,17 +35,17 @@ export class LinkedScene extends LinkOperator {
     return new SiteClient(this.world, site, via === undefined ? {} : { via });
   }
 
-  /** Links two sites, and waits until they are in sync. Calls reach the member `door`. */
-  *join(caller: Site, host: Site, { merge = false, door = "n1", narrowing = WIDE } = {}): Errand<Line> {
+  /** Links two sites, and waits until they are in sync. Calls reach the member `entry`. */
+  *join(caller: Site, host: Site, { merge = false, entry = "n1", narrowing = WIDE } = {}): Routine<Line> {
     const line = this.world.addLine(caller, host, DELAY_MS);
-    line.door = door;
+    line.entry = entry;
     line.narrowing = narrowing;
     yield* this.link(line, merge);
     yield* this.wait(line);
     return line;
   }
 
-  *untilSent(line: Line, site: Site, kind: LinkMessage["kind"]): Errand {
+  *untilSent(line: Line, site: Site, kind: LinkMessage["kind"]): Routine {
     yield* answerOf<void>((done) =>
       line.listeners.add(function hear(message, from) {
         if (from === site && message.kind === kind && line.listeners.delete(hear)) done();
@@ -54,7 +54,7 @@ export class LinkedScene extends LinkOperator {
   }
 
   /** Waits for a condition, which must hold in time. */
-  *within(limitMs: number, what: string, holds: () => boolean): Errand {
+  *within(limitMs: number, what: string, holds: () => boolean): Routine {
     const { timeline, ledger } = this.world;
     for (const endMs = timeline.nowMs + limitMs; !holds(); yield* sleep(Math.min(500, limitMs / 10)))
       if (timeline.nowMs >= endMs)
@@ -64,19 +64,19 @@ export class LinkedScene extends LinkOperator {
         );
   }
 
-  *untilReaped(site: Site): Errand {
+  *untilReaped(site: Site): Routine {
     yield* until(() => site.copiesOf(KEY).length === 0);
   }
 
   /** Restarts a site of one member with a bug of its own, or without it again. */
-  *spoil(site: Site, bug: InjectedBug | undefined): Errand {
+  *spoil(site: Site, bug: InjectedBug | undefined): Routine {
     if (bug === undefined) site.plants.clear();
     else site.plants.add(bug);
     yield* this.restart(site);
     this.world.faulty[bug === undefined ? "delete" : "add"](site);
   }
 
-  *restart(site: Site, member = "n1"): Errand {
+  *restart(site: Site, member = "n1"): Routine {
     site.crash(member, "power");
     site.start(member);
     yield* until(() => site.settled);

@@ -13,7 +13,7 @@ import {
   type PutCommand,
 } from "@kvorum/core";
 import type { Ends } from "../../check/ends.js";
-import { judgeReadings, type ItemHistory, type Reading, type Shown } from "../../check/ranges.js";
+import { judgeReadings, type ItemHistory, type PagedRead, type Shown } from "../../check/ranges.js";
 import type { Report } from "../../excuses.js";
 import { indexedBuckets } from "../../world/indexed.js";
 import { BY_COLOUR, colourAt, orderedBuckets, stepIn, valueAt, type OrderedBucket } from "../../world/ordered.js";
@@ -51,7 +51,7 @@ const KINDS = { ...orderedBuckets, ...indexedBuckets };
 
 export class Collections {
   readonly #items = new Map<string, Item>();
-  readonly readings: Reading[] = [];
+  readonly readings: PagedRead[] = [];
   #lostAtMs = -Infinity;
   acknowledged = 0;
 
@@ -173,7 +173,7 @@ function askPage(
 function demandsOf(
   { bucket, key, start = "", colour, reverse, prefix = "", isList }: Asked,
   last: string | undefined,
-): Omit<Reading, "description" | "startMs" | "endMs" | "shown" | "keys"> {
+): Omit<PagedRead, "description" | "startMs" | "endMs" | "shown" | "keys"> {
   const by = key !== undefined ? "range" : colour !== undefined ? "index" : isList === true ? "list" : "scan";
   // In an id, the byte behind the key is greater than any of a text.
   const nameOf = ({ item }: Shown): string => `${item.key}~${item.sort}`;

@@ -1,7 +1,7 @@
 /** Clients that edit and search documents while the faults strike, and an operator who adds the indexes and changes the merge rules. */
 import { isOrderedKind, type BucketChange, type Rng } from "@kvorum/core";
 import type { FindTerms } from "../../check/ranges.js";
-import { answerOf, begin, sleep, type Errand } from "../routines.js";
+import { answerOf, begin, sleep, type Routine } from "../routines.js";
 import { drawFields, drawSearch, indexedBuckets, indexNamesOf, indexSettingsOf } from "../../world/indexed.js";
 import { KEYS, kindSettingsOf, RULES, type Fields, type IndexedBucket, type IndexName } from "../../world/indexed.js";
 import type { Company } from "../company.js";
@@ -25,7 +25,7 @@ export class Finders {
   readonly #late: readonly IndexedBucket[];
   /** The documents that may be written again, and that no client is writing. */
   readonly #open = new Map<IndexedBucket, Item[]>();
-  readonly #errands: (() => boolean)[] = [];
+  readonly #routines: (() => boolean)[] = [];
 
   constructor(
     readonly all: Company,
@@ -41,7 +41,7 @@ export class Finders {
   }
 
   get finished(): boolean {
-    return this.#errands.every((isOver) => isOver());
+    return this.#routines.every((isOver) => isOver());
   }
 
   /** Lets time pass until all members know the buckets. Returns false if they do not. */
@@ -58,7 +58,7 @@ export class Finders {
 
   start(activeMs: number, isOrdering: boolean): void {
     const { world } = this.library;
-    const add = (errand: Errand): void => void this.#errands.push(begin(world.timeline, errand));
+    const add = (routine: Routine): void => void this.#routines.push(begin(world.timeline, routine));
     for (let client = 1; client <= CLIENTS; client++)
       add(this.#work(client, isOrdering ? STEPS.ordering : STEPS.usual, activeMs));
     const rng = world.rng("finders/operator");
@@ -78,7 +78,7 @@ export class Finders {
       world.until(begin(world.timeline, this.#compareUntilDone(bucket, onFailure)), Infinity);
   }
 
-  *#work(client: number, steps: number, activeMs: number): Errand {
+  *#work(client: number, steps: number, activeMs: number): Routine {
     for (let step = 0; step < steps; step++) {
       const rng = this.all.world.rng(`finder/${client}/${step}`);
       yield* sleep(rng.float() * 2 * (activeMs / steps));
@@ -92,12 +92,12 @@ export class Finders {
   }
 
   /** The build of so small a bucket is over within a few flushes, so writes at random times would seldom meet it. */
-  *#writeDuringBuild(rng: Rng, afterMs: number, bucket: IndexedBucket, name: string): Errand {
+  *#writeDuringBuild(rng: Rng, afterMs: number, bucket: IndexedBucket, name: string): Routine {
     yield* sleep(afterMs);
     for (let at = 0; at < WRITES_AT_BUILD; at++) yield* this.#write(rng, `${name}.${at}`, bucket);
   }
 
-  *#write(rng: Rng, name: string, bucket: IndexedBucket): Errand {
+  *#write(rng: Rng, name: string, bucket: IndexedBucket): Routine {
     const { library } = this;
     const [node] = this.#drawNodes(rng);
     if (node === undefined) return;
@@ -108,7 +108,7 @@ export class Finders {
     const drawn = drawFields(rng);
     const edit = (old: Fields | undefined): Fields =>
       old === undefined ? drawn : { ...old, ...rng.pick([{ n: drawn.n }, { s: drawn.s }, {}, drawn]) };
-    const race = (by: string): Errand<boolean> => {
+    const race = (by: string): Routine<boolean> => {
       const { n, s, done } = drawFields(rng);
       return answerOf((end) =>
         library.race(by, item, rng.pick([{ n }, { n }, { n, s }, { s }, { done: done === true }]), end),
@@ -134,13 +134,13 @@ export class Finders {
       : collections.item(bucket, key + name, "");
   }
 
-  *#find(rng: Rng, asked: Find): Errand<Listing & { readonly terms?: FindTerms }> {
+  *#find(rng: Rng, asked: Find): Routine<Listing & { readonly terms?: FindTerms }> {
     const nodes = this.#drawNodes(rng);
     if (nodes.length === 0) return NO_MEMBER;
     return yield* answerOf((done) => this.library.find(nodes, asked, (listing, terms) => done({ ...listing, terms })));
   }
 
-  *#configure(rng: Rng, afterMs: number, bucket: IndexedBucket, change: BucketChange): Errand {
+  *#configure(rng: Rng, afterMs: number, bucket: IndexedBucket, change: BucketChange): Routine {
     yield* sleep(afterMs);
     for (let left = CONFIGURE_TRIES; left > 0; left--) {
       const [node] = this.#drawNodes(rng);
@@ -149,7 +149,7 @@ export class Finders {
     }
   }
 
-  *#compareUntilDone(bucket: IndexedBucket, onFailure: (what: string, failure: string) => void): Errand {
+  *#compareUntilDone(bucket: IndexedBucket, onFailure: (what: string, failure: string) => void): Routine {
     const rng = this.all.world.rng(`finders/last/${bucket}`);
     for (let left = AT_REST.tries; ; left--) {
       const failure = yield* this.#compare(rng, bucket);
@@ -161,7 +161,7 @@ export class Finders {
   }
 
   /** Gives the reason if the bucket is not at rest yet, or a read fails. */
-  *#compare(rng: Rng, bucket: IndexedBucket): Errand<string | undefined> {
+  *#compare(rng: Rng, bucket: IndexedBucket): Routine<string | undefined> {
     const { library } = this;
     const { world } = library;
     const configs = world.standing.flatMap((name) => world.node(name)?.bucketConfig(bucket) ?? []);

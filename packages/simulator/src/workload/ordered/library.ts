@@ -31,7 +31,7 @@ interface Read {
   readonly context: Uint8Array;
 }
 
-interface Step extends Siblings {
+interface ReadSiblings extends Siblings {
   readonly read: Read;
 }
 
@@ -45,7 +45,7 @@ const SIBLINGS_MAX = 3;
 export class Library {
   readonly world: SimulatedWorld;
   /** For each document, what its writes have made of it. */
-  readonly #steps = new Map<ItemHistory, Step[]>();
+  readonly #steps = new Map<ItemHistory, ReadSiblings[]>();
   /** The documents whose owners held different values when {@link noteUnequal} was called. */
   readonly #unequal = new Set<Item>();
 
@@ -95,7 +95,7 @@ export class Library {
 
   /** Writes another edit of what the last write has read, as a client does that has missed that write. */
   race(node: string, item: Item, change: Partial<Omit<Fields, "tags">>, done: Done): void {
-    const last = this.#last(item) as Step;
+    const last = this.#last(item) as ReadSiblings;
     this.#put(node, item, last, { ...(last.base as Fields), ...change }, done, false);
   }
 
@@ -149,7 +149,7 @@ export class Library {
       if (new Set(this.#heldOf(item).map(String)).size > 1) this.#unequal.add(item);
   }
 
-  #put(node: string, item: Item, before: Step, fields: Fields, done: Done, expires: boolean): void {
+  #put(node: string, item: Item, before: ReadSiblings, fields: Fields, done: Done, expires: boolean): void {
     const { primitives } = this.world;
     const { read } = before;
     const document: Document = { ...fields, step: item.writes.length + 1 };
@@ -235,7 +235,7 @@ export class Library {
       .map(({ value }) => (JSON.parse(text.decode(value, 0, value.length)) as Document).step);
   }
 
-  #last(item: Item): Step | undefined {
+  #last(item: Item): ReadSiblings | undefined {
     return this.#steps.get(item)?.[item.writes.length - 1];
   }
 

@@ -5,7 +5,7 @@ import type { Row, Search } from "../../check/plain-find.js";
 import type { SimulatedWorld } from "../../world/simulated-world.js";
 
 export const PAGE_MS = 1_500;
-export const PAGE_OPTIONS = { door: "embedded", timeoutMs: PAGE_MS } as const;
+export const PAGE_OPTIONS = { via: "embedded", timeoutMs: PAGE_MS } as const;
 
 export interface Paging<Page> {
   ask(node: Node, cursor: string | undefined, done: (page: Outcome<Page>) => void): void;

@@ -1,6 +1,6 @@
 /** The attributes of a table's items, which are stored as DynamoDB's JSON, as text for people. */
 import type { KeyName } from "../../../data/names.js";
-import type { Entry, Version } from "../types.js";
+import type { ListedItem, Version } from "../types.js";
 import type { KeyAttribute, Table } from "./types.js";
 
 /** One member, whose name is the type: `{ "N": "4.5" }`. */
@@ -19,7 +19,7 @@ export function itemIn(siblings: readonly Version[]): Item {
 }
 
 /** The item as SDKs see it. Of one that is deleted for them, only its key. */
-export function listedItem({ key }: Table, { siblings, merged }: Entry): Item {
+export function listedItem({ key }: Table, { siblings, merged }: ListedItem): Item {
   if (merged === undefined) return itemIn(siblings);
   if (merged !== null) return new Map(Object.entries(merged));
   return new Map(

@@ -7,7 +7,7 @@ import { keysIn } from "../bucket-view.js";
 import { PAGE_ROWS, Pages, QueryField, ReverseField } from "../paging.js";
 import { usePreviews } from "../previews.js";
 import { VersionsLink } from "../several-versions.js";
-import type { Bucket, Entry, Page } from "../types.js";
+import type { Bucket, ListedItem, Page } from "../types.js";
 import { columnsOf, listedItem, textOf } from "./attributes.js";
 import type { Index, KeySchema, Table } from "./types.js";
 
@@ -25,7 +25,7 @@ export function TableView({ table, counted, of: key }: Props) {
   const { bucket } = table;
   const [prefix, is = "", reverse] = ["prefix", "is", "reverse"].map((each) => route.value.query.get(each) ?? "");
   const [narrowed] = key === "" ? table.key.hash : table.key.range;
-  const load = async (cursor: string | undefined, signal: AbortSignal): Promise<Page<Entry>> => {
+  const load = async (cursor: string | undefined, signal: AbortSignal): Promise<Page<ListedItem>> => {
     const query = { prefix, limit: PAGE_ROWS, cursor };
     if (key === "" && is === "") return readEntries(bucket, query, signal);
     const stored = key || (await storedKey(table.name, is.trim(), signal));
@@ -100,7 +100,7 @@ function indexInWords({ name, key, projection: { type, attributes }, status }: I
   return `${name}: ${keyInWords(key)}, with ${held[type]}${status === "CREATING" ? ". It is being built" : ""}`;
 }
 
-function Items({ table, entries }: { readonly table: Table; readonly entries: readonly Entry[] }) {
+function Items({ table, entries }: { readonly table: Table; readonly entries: readonly ListedItem[] }) {
   const { bucket, key: schema } = table;
   const items = entries.map((entry) => listedItem(table, entry));
   const all = columnsOf(table, items);

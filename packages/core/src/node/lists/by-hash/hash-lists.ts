@@ -4,9 +4,10 @@ import { isRegister, kindOfId } from "../../../base/key-id.js";
 import { ballotIn, expiryIn, hasIntent } from "../../../consensus/register.js";
 import { HASH_MAX, type Storage, type StoredRecord } from "../../../ports/storage.js";
 import type { LocalRecord } from "../../../replication/record.js";
+import { STABLE } from "../../../ring/assignment.js";
 import type { Placement } from "../../../ring/placement.js";
 import type { Message, MessageOf } from "../../../wire/messages.js";
-import type { Suffrage } from "../../consensus/api.js";
+import type { VotingRights } from "../../consensus/api.js";
 import type { Environment } from "../../environment.js";
 import type { Fence } from "../../membership/fence.js";
 import type { Placements } from "../../membership/placements.js";
@@ -20,7 +21,7 @@ export interface HashListsParts extends Pick<Environment, "clock"> {
   readonly replica: Pick<Replica, "scan" | "decode">;
   readonly states: States;
   readonly storage: Pick<Storage, "apply">;
-  readonly suffrage: Suffrage;
+  readonly votingRights: VotingRights;
   readonly deleted: Pick<DeletedBuckets, "remainsOf">;
 }
 
@@ -64,7 +65,7 @@ export class HashLists {
       if (unknown || !wantsRegisters) return say(!unknown);
       // A vote counts when it is on disk.
       this.node.storage.apply({}, (error) =>
-        say(error === undefined && this.node.suffrage.mayPromise(request.partition)),
+        say(error === undefined && this.node.votingRights.mayPromise(request.partition)),
       );
     });
   }
@@ -91,6 +92,6 @@ export class HashLists {
  * present owners. An intent or an expired value leaves the answer to a read.
  */
 function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, nowMs: number): boolean {
-  if (voted !== true || phase !== 3 || ballotIn(body).epoch !== epoch || hasIntent(body)) return false;
+  if (voted !== true || phase !== STABLE || ballotIn(body).epoch !== epoch || hasIntent(body)) return false;
   return (expiryIn(body) ?? Infinity) > nowMs;
 }

@@ -1,7 +1,7 @@
 /** A list in the order of hashes. It asks with the message of release 0.2, one for each partition, and translates the answers. */
 import { hashOfId } from "../../../base/key-id.js";
 import { spanOfPart } from "../../../ordering/item-positions.js";
-import { PagePacker, type Entry } from "../../../ordering/owner-page.js";
+import { PagePacker, type PageEntry } from "../../../ordering/owner-page.js";
 import { cutBehind, within } from "../../../ordering/span.js";
 import type { ListKeys, Message, PartSaid } from "../../../wire/messages.js";
 import type { Asking, Send } from "../../ranges/page-calls.js";
@@ -45,15 +45,15 @@ export class HashWalk extends NameWalk {
     return { ask: { ...ask, limit }, send: this.#send };
   }
 
-  override idOf({ position }: Entry): Uint8Array {
+  override idOf({ position }: PageEntry): Uint8Array {
     return position.subarray(ID_AT);
   }
 
-  override isRepeat(entry: Entry): boolean {
+  override isRepeat(entry: PageEntry): boolean {
     return this.named?.has(this.idOf(entry)) === true;
   }
 
-  override taken(entry: Entry): void {
+  override taken(entry: PageEntry): void {
     this.named?.add(this.idOf(entry));
   }
 

@@ -21,7 +21,7 @@ const WAITING_SHARE = 1 / 2;
 const TICKET_MAX = 2 ** 48 - 1;
 
 /** One round's right to run. */
-export interface Entry {
+export interface RoundPermit {
   /** False if a member was passed over, which may be writing too. */
   readonly isAlone: boolean;
   /** False once the partition has other owners than those that were asked. */
@@ -32,7 +32,7 @@ export interface Entry {
 }
 
 interface Waiter {
-  readonly run: (entry: Entry) => void;
+  readonly run: (entry: RoundPermit) => void;
   deadline: Deadline | undefined;
 }
 
@@ -100,7 +100,7 @@ export class Permits {
   }
 
   /** Only while the partition has a {@link tenureOf tenure}. */
-  enterAlone(partition: number): Entry {
+  enterAlone(partition: number): RoundPermit {
     return this.#entry(this.#deskOf(partition), true);
   }
 
@@ -121,7 +121,7 @@ export class Permits {
     return desk;
   }
 
-  #entry(desk: Desk, isAlone: boolean): Entry {
+  #entry(desk: Desk, isAlone: boolean): RoundPermit {
     const { placements } = this.node;
     const { epoch } = placements.of(desk.partition);
     desk.running++;

@@ -19,12 +19,12 @@ export function readQuorumOrOne<T>(
   read: (request: Request, r: "quorum" | "one", reply: Reply<T>) => void,
   done: (outcome: Outcome<T>, r: "quorum" | "one") => void,
 ): void {
-  const { key, placement, door, deadlineAtMs, slowAtMs } = request;
+  const { key, placement, via, deadlineAtMs, slowAtMs } = request;
   const readOne = (): void => read(request, "one", (outcome) => done(outcome, "one"));
   if (2 * livingOwners(node, request).length <= placement.all.length) return readOne();
   const nowMs = node.clock.monotonicMs();
   const untilMs = nowMs + Math.min(limits.quorumWaitMs, (deadlineAtMs - nowMs) / 2);
-  const brief = new Request(key, placement, door, nowMs, untilMs, slowAtMs, false, () => request.leave());
+  const brief = new Request(key, placement, via, nowMs, untilMs, slowAtMs, false, () => request.leave());
   brief.hangup = request.hangup;
   brief.operation = request.operation;
   request.enter();

@@ -19,7 +19,7 @@ import type { Writes } from "../writes.js";
 import type { Deadline } from "../../rpc/deadlines.js";
 import { RoundQueue, type KeyLine } from "../../rpc/round-queue.js";
 import type { Applied, Call } from "./call.js";
-import type { Entry, Permits } from "./permits.js";
+import type { RoundPermit, Permits } from "./permits.js";
 import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
 import { Settling, type Settled } from "./settling.js";
 import { reviveContexts } from "./new-versions.js";
@@ -91,7 +91,7 @@ export class Rounds {
     lead.deadline?.cancel();
     const { request, needs, sloppy } = lead.call;
     request.enter();
-    const run = (entry: Entry | undefined): void => {
+    const run = (entry: RoundPermit | undefined): void => {
       const next = (): void => {
         if (!lead.isGivenUp) this.#watchDeadline(lead);
         request.leave();
@@ -156,7 +156,7 @@ export class Rounds {
     order: PutOrder,
     round: readonly Waiting[],
     gathered: Gathered,
-    entry: Entry | undefined,
+    entry: RoundPermit | undefined,
     done: (outcome: Outcome<Counted>, hasBegun: boolean) => void,
   ): void {
     const roundOn = (held: Held): VersionsRound =>

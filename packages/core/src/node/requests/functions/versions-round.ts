@@ -22,11 +22,11 @@ import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
 import type { Searched } from "../../receipts/dot-search.js";
 import { refusalIn } from "../../receipts/no-effect.js";
-import { recordOf, type Change, type Displacement, type Held } from "../../replica/held.js";
+import { recordOf, type Change, type Discarding, type Held } from "../../replica/held.js";
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../clock-check.js";
 import type { FunctionParts } from "../collaborators.js";
-import { displacementOf, withMissed } from "../discarded-candidates.js";
+import { discardingOf, withMissed } from "../discarded-candidates.js";
 import { versionsRead } from "../version-metadata.js";
 import { kindRefusal } from "../kind-check.js";
 import type { Writes } from "../writes.js";
@@ -73,7 +73,7 @@ export class VersionsRound {
   #last: { readonly dot: Dot; readonly receipts: readonly PastOperation[] } | undefined;
   /** Those that were searched for, and those in the states that the round began with. */
   readonly #receipts: readonly PastOperation[];
-  #displacements: Displacement[] | undefined;
+  #discardings: Discarding[] | undefined;
   #mustStore = false;
   #weight = 0;
   readonly #local: Omit<Change, "body">;
@@ -171,7 +171,7 @@ export class VersionsRound {
     const before = this.#state;
     const written = isRepeat ? ok(undefined) : this.#write(call, input, made.value);
     if (!written.ok) return written;
-    if (made.value.mayDiscard === true && written.value !== undefined) this.#noteDisplacement(before, input);
+    if (made.value.mayDiscard === true && written.value !== undefined) this.#noteDiscarding(before, input);
     this.#mustStore ||= isRepeat || written.value !== undefined;
     const { result = NOTHING, isPreparation = false, isDraft = false } = made.value;
     if (isPreparation) {
@@ -232,19 +232,19 @@ export class VersionsRound {
   /** What to store and send, if anything. For a retry, that is a state which contains its first attempt. */
   change(): Change | undefined {
     const made = this.#mustStore ? this.#change : undefined;
-    const change = made && this.#displacements ? { ...made, displacements: this.#displacements } : made;
+    const change = made && this.#discardings ? { ...made, discardings: this.#discardings } : made;
     const last = this.#last;
     if (change === undefined || last === undefined || last.receipts.length === 0) return change;
     const state = withReplaced(this.#state, last.dot, encodePast(last.receipts));
     return { ...change, state, body: this.node.states.encode(state) };
   }
 
-  #noteDisplacement(before: KeyState, { seen }: FunctionInput<unknown>): void {
+  #noteDiscarding(before: KeyState, { seen }: FunctionInput<unknown>): void {
     const read = seen?.versions ?? [];
     if ((before.siblings.length < 2 && read.length < 2) || this.#last === undefined) return;
     const write = { before: withMissed(before, read), after: this.#state, dot: this.#last.dot, read };
-    const displacement = displacementOf(this.writes.node, this.key.id, write);
-    if (displacement !== undefined) (this.#displacements ??= []).push(displacement);
+    const discarding = discardingOf(this.writes.node, this.key.id, write);
+    if (discarding !== undefined) (this.#discardings ??= []).push(discarding);
   }
 
   #versionsSeen(

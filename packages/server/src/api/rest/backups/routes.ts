@@ -36,7 +36,7 @@ const NAME_RULE = "16-64 of A-Z a-z 0-9 _ -";
 function takeCut(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   exchange.ask<CutView>(
-    (reply) => exchange.door.node.cuts.take(reply),
+    (reply) => exchange.api.node.cuts.take(reply),
     (cut) => exchange.json(200, cut),
   );
 }
@@ -44,13 +44,13 @@ function takeCut(exchange: Exchange, target: Target): void {
 function pause(exchange: Exchange, target: Target): void {
   const name = pauseNameOf(target);
   exchange.ask<void>(
-    (reply) => exchange.door.node.backupPauses.begin(name, () => reply(ok(undefined))),
+    (reply) => exchange.api.node.backupPauses.begin(name, () => reply(ok(undefined))),
     () => exchange.send(204, {}, undefined),
   );
 }
 
 function resume(exchange: Exchange, target: Target): void {
-  if (exchange.door.node.backupPauses.end(pauseNameOf(target))) return exchange.send(204, {}, undefined);
+  if (exchange.api.node.backupPauses.end(pauseNameOf(target))) return exchange.send(204, {}, undefined);
   throw new ProblemError(
     "not-found",
     `no pause has this name; a pause ends automatically after ${limits.backupPauseMs} ms`,
@@ -75,13 +75,13 @@ function whole(exchange: Exchange, target: Target): void {
 function changed(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   const snapshots = snapshotsOf(exchange);
-  readBody(exchange, exchange.door.limits.valueBytesMax, (body) => {
+  readBody(exchange, exchange.api.limits.valueBytesMax, (body) => {
     const { cut, ...held } = readDocument(backupOrder, body, '{"have":[]}', { ...USUAL_EXTENT, parts: 60_000 });
     take(exchange, snapshots, held, cut);
   });
 }
 
-function snapshotsOf({ door: { snapshots } }: Exchange): Snapshots {
+function snapshotsOf({ api: { snapshots } }: Exchange): Snapshots {
   if (snapshots === undefined) {
     const detail =
       "this node's storage engine cannot take snapshots while it runs: stop the node and copy its data " +
@@ -125,6 +125,6 @@ function send(exchange: Exchange, taken: Awaited<ReturnType<Snapshots["take"]>>,
   exchange.stream(headers, taken.stream, () => {
     taken
       .discard()
-      .catch((error: unknown) => exchange.door.log("warn", "a snapshot was left behind", { why: String(error) }));
+      .catch((error: unknown) => exchange.api.log("warn", "a snapshot was left behind", { why: String(error) }));
   });
 }

@@ -2,7 +2,7 @@
 import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/core";
 import type { Failure, Got, Outcome, PutDone } from "@kvorum/core";
 import type { z } from "zod";
-import { NO_ROOM_TO_READ, type Reading } from "../../../network/http/reading.js";
+import { NO_ROOM_TO_READ, type RequestReads } from "../../../network/http/reading.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
@@ -10,13 +10,13 @@ import { checkDocument } from "../json-body.js";
 import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
 import { documentTypeOf, questionsAfter } from "../keys/document-writes.js";
 import { contextText, itemDocument } from "../keys/envelope.js";
-import { reading, writing, type Question, type Write, type Written } from "../keys/key-calls.js";
+import { reading, writing, type NodeCall, type Write, type Written } from "../keys/key-calls.js";
 import { ItemMerges } from "../keys/merged-reads.js";
 import { valueIn } from "../keys/operation-body.js";
 import { contextOf, type WriteHeaders } from "../keys/write-headers.js";
 import { secondsOf } from "../lifetimes.js";
 import { checkedNames, checkSloppy, mergedFormOf, type QuorumParameters } from "../parameters.js";
-import { Denial, problemDocument, ProblemError } from "../problem.js";
+import { UnconfirmedRefusal, problemDocument, ProblemError } from "../problem.js";
 import type { Query } from "../target.js";
 import { batchOperation } from "./schemas.js";
 
@@ -36,7 +36,7 @@ export class Batch {
   readonly #deadlineAtMs: number;
   /** By id: the last operation on each key, for which the next one waits. */
   readonly #last = new Map<string, Promise<object>>();
-  readonly #reads: Reading;
+  readonly #reads: RequestReads;
   readonly #merges: ItemMerges | undefined;
   #readBytes = 0;
   #wasRefused = false;
@@ -52,9 +52,9 @@ export class Batch {
     operations: readonly unknown[],
   ) {
     const form = mergedFormOf(query);
-    this.#merges = form && new ItemMerges(exchange.door, form);
-    this.#deadlineAtMs = exchange.door.clock.monotonicMs() + quorum.timeoutMs;
-    const { valueBytesMax, batchBytesMax } = exchange.door.limits;
+    this.#merges = form && new ItemMerges(exchange.api, form);
+    this.#deadlineAtMs = exchange.api.clock.monotonicMs() + quorum.timeoutMs;
+    const { valueBytesMax, batchBytesMax } = exchange.api.limits;
     const gets = (operations as readonly (Partial<Fields> | null)[]).filter((each) => each?.op === "get");
     // The operations are not checked yet, so a bucket's name may be anything.
     const buckets = new Set(gets.map((each) => (typeof each?.bucket === "string" ? each.bucket : "")));
@@ -62,7 +62,7 @@ export class Batch {
       (each) =>
         each?.sort !== undefined &&
         typeof each.bucket === "string" &&
-        exchange.door.node.bucketConfig(each.bucket).ordered !== true,
+        exchange.api.node.bucketConfig(each.bucket).ordered !== true,
     );
     this.#reads = exchange.reading({
       source: [...buckets].join().slice(0, SOURCE_LENGTH_MAX),
@@ -87,17 +87,18 @@ export class Batch {
     try {
       const fields = checkDocument(batchOperation, document);
       this.#authorize(fields);
-      const { door } = this.exchange;
-      const { bucket, key, sort } = checkedNames(door, fields);
-      checkSloppy(door, this.query, bucket);
-      const { id } = door.node.keyOf(bucket, key, undefined, sort);
+      const { api } = this.exchange;
+      const { bucket, key, sort } = checkedNames(api, fields);
+      checkSloppy(api, this.query, bucket);
+      const { id } = api.node.keyOf(bucket, key, undefined, sort);
       const work = fields.op === "get" ? this.#reading(id, fields) : this.#writing(id, fields, index);
       const name = Buffer.from(id).toString("latin1");
       const result = this.#last.get(name)?.then(work) ?? work();
       this.#last.set(name, result);
       return await result;
     } catch (error) {
-      if (error instanceof Denial && this.#unheard !== undefined) return problemDocument(this.#unheard, "POST");
+      if (error instanceof UnconfirmedRefusal && this.#unheard !== undefined)
+        return problemDocument(this.#unheard, "POST");
       if (error instanceof ProblemError) return problemDocument(error.problem, "POST");
       throw error;
     }
@@ -108,13 +109,13 @@ export class Batch {
   }
 
   #authorize({ op, bucket, key }: Fields): void {
-    const { caller, door, request } = this.exchange;
+    const { caller, api, request } = this.exchange;
     const right = op === "get" ? "read" : this.#writesDocument(op) ? (["read", "write"] as const) : "write";
     const why = refusalOf(caller, right, bucket, { key });
     if (why === undefined) return;
     const from = request.socket.remoteAddress;
     if (!this.#wasRefused)
-      door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: BATCH_PATH, why });
+      api.access.denied({ door: "http", by: caller.name, from, method: request.method, path: BATCH_PATH, why });
     this.#wasRefused = true;
     throw new ProblemError(why, refusalText(why, right, caller));
   }
@@ -122,7 +123,7 @@ export class Batch {
   #reading(id: Uint8Array, { op: _op, bucket, key: _key, sort: _sort, ...others }: Fields): () => Promise<object> {
     const [other] = Object.keys(others);
     if (other !== undefined) throw new ProblemError("bad-parameter", `a get takes no ${other}`);
-    const { primitives, limits } = this.exchange.door;
+    const { primitives, limits } = this.exchange.api;
     const full = (): object => {
       const detail = `the response already has ${limits.batchBytesMax} bytes of values; read this key in another request`;
       return problemDocument({ code: "too-large", detail, effect: "none" }, "POST");
@@ -151,7 +152,7 @@ export class Batch {
   }
 
   #writing(id: Uint8Array, fields: Fields, index: number): () => Promise<object> {
-    const { limits } = this.exchange.door;
+    const { limits } = this.exchange.api;
     const { op, ifMatch, ifAbsent = false, expires: expiresAtMs } = fields;
     const ttlSeconds = secondsOf(fields.ttl);
     const { value, contentType } = valueIn(fields);
@@ -176,13 +177,13 @@ export class Batch {
       if (!outcome.ok) return problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
       return written(
         outcome.value,
-        document && (await questionsAfter(this.exchange.door, fields.bucket, outcome.value)),
+        document && (await questionsAfter(this.exchange.api, fields.bucket, outcome.value)),
       );
     };
   }
 
-  async #ask<T>(question: (quorum: QuorumParameters) => Question<T>): Promise<Outcome<T>> {
-    const timeoutMs = this.#deadlineAtMs - this.exchange.door.clock.monotonicMs();
+  async #ask<T>(question: (quorum: QuorumParameters) => NodeCall<T>): Promise<Outcome<T>> {
+    const timeoutMs = this.#deadlineAtMs - this.exchange.api.clock.monotonicMs();
     if (timeoutMs < 1) return { ok: false, failure: NOT_BEGUN };
     return new Promise<Outcome<T>>(question({ ...this.quorum, timeoutMs }));
   }

@@ -18,12 +18,12 @@ export const batchRoutes: readonly Route[] = [
 ];
 
 function batch(exchange: Exchange, target: Target): void {
-  const { door, request } = exchange;
-  const { batchOperationsMax, batchBytesMax, batchOperationsAtOnce } = door.limits;
+  const { api, request } = exchange;
+  const { batchOperationsMax, batchBytesMax, batchOperationsAtOnce } = api.limits;
   const query = parseQuery(target.query, ["r", "w", "sloppy", "timeout", "siblings"]);
   const quorum = quorumsOf(exchange, query, "");
   refuseHeadersOfOneKey(request.headers);
-  const headers = writeHeadersOf(request.headers, door.limits);
+  const headers = writeHeadersOf(request.headers, api.limits);
   readInSteps(exchange, batchBytesMax, operationsIn, (operations) => {
     if (operations.length > batchOperationsMax) {
       const detail = `a batch has at most ${batchOperationsMax} operations, not ${operations.length}`;

@@ -34,17 +34,17 @@ export const bucketRoutes: readonly Route[] = [
 ];
 
 function list(exchange: Exchange, { query }: Target): void {
-  const { door } = exchange;
+  const { api } = exchange;
   const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
   exchange.ask<readonly BucketCount[]>(
-    (reply) => door.node.listBuckets(timeoutMs, reply),
+    (reply) => api.node.listBuckets(timeoutMs, reply),
     (all) => {
       const buckets = all
         .filter(({ name }) => exchange.caller.may("list", name))
         // A table that was just deleted may still be counted.
-        .filter(({ name }) => !isTableBucket(name) || door.tables?.catalogue.ofBucket(name) !== undefined)
+        .filter(({ name }) => !isTableBucket(name) || api.tables?.catalog.ofBucket(name) !== undefined)
         .map(({ name, keys, total, estimated }) => {
-          const { consistency, ordered } = door.node.bucketConfig(name);
+          const { consistency, ordered } = api.node.bucketConfig(name);
           return {
             name,
             keys,
@@ -52,7 +52,7 @@ function list(exchange: Exchange, { query }: Target): void {
             estimated,
             consistency,
             ordered,
-            table: door.tables?.catalogue.ofBucket(name)?.name,
+            table: api.tables?.catalog.ofBucket(name)?.name,
           };
         });
       const partial = all[0]?.partial;
@@ -66,14 +66,14 @@ function list(exchange: Exchange, { query }: Target): void {
 function get(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
-  const { node, tables } = exchange.door;
-  const answer = (): void => answerConfig(exchange, node.bucketConfig(bucket), tables?.catalogue.ofBucket(bucket));
+  const { node, tables } = exchange.api;
+  const answer = (): void => answerConfig(exchange, node.bucketConfig(bucket), tables?.catalog.ofBucket(bucket));
   if (node.knowsBucket(bucket)) answer();
   else whenHeard(exchange, (heard) => (heard.ok ? answer() : exchange.fail(heard.failure)));
 }
 
 function put(exchange: Exchange, target: Target): void {
-  const { node, limits } = exchange.door;
+  const { node, limits } = exchange.api;
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
   readBody(exchange, limits.httpDocumentBytesMax, (body) => {
@@ -93,7 +93,7 @@ function remove(exchange: Exchange, target: Target): void {
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
   exchange.ask<BucketConfig>(
-    (reply) => exchange.door.node.deleteBucket(bucket, reply, exchange.requester),
+    (reply) => exchange.api.node.deleteBucket(bucket, reply, exchange.requester),
     () => exchange.send(204, {}, undefined),
   );
 }

@@ -13,11 +13,11 @@ export const clientUpgradeRoutes: readonly Route[] = [
 const OTHER_PROTOCOL = `this node speaks the subprotocol ${CLIENT_PROTOCOL}, which the client does not offer`;
 
 function handle(exchange: Exchange): void {
-  const { door, request, connection } = exchange;
+  const { api, request, connection } = exchange;
   const unfit = upgradeProblem(request, CLIENT_PATH) ?? (offers(request, CLIENT_PROTOCOL) ? undefined : OTHER_PROTOCOL);
   if (unfit !== undefined) throw new ProblemError("bad-parameter", unfit);
-  if (door.webClients === undefined) throw new ProblemError("not-supported", "this node accepts no WebSockets");
-  exchange.awaits(door.webClients.acceptor(), (accept) => {
+  if (api.webClients === undefined) throw new ProblemError("not-supported", "this node accepts no WebSockets");
+  exchange.awaits(api.webClients.acceptor(), (accept) => {
     exchange.refuseIfStopping();
     const problem = accept(request, connection);
     if (problem !== undefined) throw new ProblemError("bad-parameter", problem);

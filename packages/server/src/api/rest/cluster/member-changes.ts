@@ -14,7 +14,7 @@ const changes = ["join", "leave", "remove"] as const;
 export function plan(exchange: Exchange, target: Target): void {
   const change = changeOf(parseQuery(target.query, ["change", "name", "zone", "weight"]));
   exchange.ask<ChangeView>(
-    (reply) => exchange.door.node.planChange(change, reply),
+    (reply) => exchange.api.node.planChange(change, reply),
     (view) => exchange.json(200, view),
   );
 }
@@ -23,7 +23,7 @@ export function plan(exchange: Exchange, target: Target): void {
 export function leave(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   exchange.ask<ChangeView>(
-    (reply) => exchange.door.node.leave(nameOf(target), reply, exchange.requester),
+    (reply) => exchange.api.node.leave(nameOf(target), reply, exchange.requester),
     (view) => exchange.json(202, view),
   );
 }
@@ -31,7 +31,7 @@ export function leave(exchange: Exchange, target: Target): void {
 export function cancelLeave(exchange: Exchange, target: Target): void {
   parseQuery(target.query, []);
   exchange.ask<StayView>(
-    (reply) => exchange.door.node.cancelLeave(nameOf(target), reply, exchange.requester),
+    (reply) => exchange.api.node.cancelLeave(nameOf(target), reply, exchange.requester),
     (view) => exchange.json(202, view),
   );
 }
@@ -40,7 +40,7 @@ export function remove(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["force", "loseWrites"]);
   const flags = { force: flag(query, "force", false), loseWrites: flag(query, "loseWrites", false) };
   exchange.ask<RemovalView>(
-    (reply) => exchange.door.node.remove(nameOf(target), flags, reply, exchange.requester),
+    (reply) => exchange.api.node.remove(nameOf(target), flags, reply, exchange.requester),
     (view) => exchange.json(202, view),
   );
 }

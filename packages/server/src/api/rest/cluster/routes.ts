@@ -50,17 +50,17 @@ export const clusterRoutes: readonly Route[] = [
 
 function cluster(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
-  const view = exchange.door.node.cluster();
+  const view = exchange.api.node.cluster();
   const { oldest } = view.tombstones;
   const mayList = (bucket: string): boolean => exchange.caller.may("list", bucket);
   const tombstones = { ...view.tombstones, oldest: oldest && withKeyHidden(oldest, mayList) };
-  const links = exchange.door.node.links.list().map((link) => linkStatusOf(link, mayList));
-  exchange.json(200, { ...view, tombstones, ...(links.length > 0 && { links }), ...exchange.door.resources?.() });
+  const links = exchange.api.node.links.list().map((link) => linkStatusOf(link, mayList));
+  exchange.json(200, { ...view, tombstones, ...(links.length > 0 && { links }), ...exchange.api.resources?.() });
 }
 
 /** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */
 function ring(exchange: Exchange, target: Target): void {
-  const { node } = exchange.door;
+  const { node } = exchange.api;
   const query = parseQuery(target.query, ["bucket", "key", "sort"]);
   const bucket = query.get("bucket") ?? "";
   const key = query.get("key") ?? "";
@@ -71,35 +71,35 @@ function ring(exchange: Exchange, target: Target): void {
       "give both bucket and key for the replicas of one key, or neither for the ring",
     );
   }
-  const { sort } = checkedNames(exchange.door, { bucket, key, sort: query.get("sort") });
+  const { sort } = checkedNames(exchange.api, { bucket, key, sort: query.get("sort") });
   exchange.json(200, node.place(node.keyOf(bucket, key, undefined, sort).id));
 }
 
 function digests(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
-  exchange.json(200, exchange.door.node.digests());
+  exchange.json(200, exchange.api.node.digests());
 }
 
 function risk(exchange: Exchange, { query }: Target): void {
-  const { node, tables } = exchange.door;
+  const { node, tables } = exchange.api;
   const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
   const answers = Promise.all([
     asked<RiskView>((reply) => node.risk(timeoutMs, reply, (bucket) => exchange.caller.may("list", bucket))),
-    tables && asked<ReadonlyMap<string, string>>((reply) => node.doorReports.ask(STATED_TOPIC, timeoutMs, reply)),
+    tables && asked<ReadonlyMap<string, string>>((reply) => node.apiReports.ask(STATED_TOPIC, timeoutMs, reply)),
   ]);
   work(exchange, answers, ([view, reports]) => {
     if (tables === undefined || reports === undefined) return view;
     const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
     // These lines leave `ok` alone, for which rolling restarts wait. The line about conflicts stays the last.
     const at = view.lines.length - (view.conflicts ? 1 : 0);
-    return { ...view, lines: view.lines.toSpliced(at, 0, ...statedLines(tables.catalogue, up, reports)) };
+    return { ...view, lines: view.lines.toSpliced(at, 0, ...statedLines(tables.catalog, up, reports)) };
   });
 }
 
 function jobs(exchange: Exchange, { query }: Target): void {
   const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
   exchange.ask<JobsView>(
-    (reply) => exchange.door.node.jobs(timeoutMs, reply),
+    (reply) => exchange.api.node.jobs(timeoutMs, reply),
     (view) => exchange.json(200, view),
   );
 }
@@ -107,7 +107,7 @@ function jobs(exchange: Exchange, { query }: Target): void {
 function repairStatus(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   exchange.ask<RepairView>(
-    (reply) => exchange.door.node.repairStatus(reply),
+    (reply) => exchange.api.node.repairStatus(reply),
     (status) => exchange.json(200, status),
   );
 }
@@ -116,18 +116,18 @@ function repairStatus(exchange: Exchange, { query }: Target): void {
 function startRepair(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
   exchange.ask<RepairView>(
-    (reply) => exchange.door.node.repair(reply),
+    (reply) => exchange.api.node.repair(reply),
     (status) => exchange.json(202, status),
   );
 }
 
 function explain(exchange: Exchange, target: Target): void {
-  const { door } = exchange;
-  const { bucket, key, sort } = keyNamesOf(door, target);
+  const { api } = exchange;
+  const { bucket, key, sort } = keyNamesOf(api, target);
   const timeoutMs = onlyTimeoutOf(exchange, target);
-  const { id } = door.node.keyOf(bucket, key, undefined, sort);
+  const { id } = api.node.keyOf(bucket, key, undefined, sort);
   exchange.ask<Explanation>(
-    (reply) => door.node.explain(id, timeoutMs, reply),
+    (reply) => api.node.explain(id, timeoutMs, reply),
     (explanation) => exchange.json(200, explanation),
   );
 }

@@ -8,7 +8,7 @@ import { keyNamesOf, onlyTimeoutOf } from "../parameters.js";
 import type { Target } from "../target.js";
 
 export function exportSiblings(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(exchange.door, target);
+  const name = keyNamesOf(exchange.api, target);
   const keys = keysOf(exchange, onlyTimeoutOf(exchange, target));
   const exported = keys.read(name).then(async ({ state, merging }) => {
     const versions = valued(state).toSorted(compareAge);

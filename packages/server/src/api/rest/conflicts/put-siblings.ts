@@ -14,19 +14,19 @@ import { siblingsOrder } from "./schemas.js";
 const NOT_TAKEN = ["kvorum-context", "kvorum-ttl", "kvorum-expires", "if-match", "if-none-match"];
 
 export function putSiblings(exchange: Exchange, target: Target): void {
-  const { door, request, caller } = exchange;
+  const { api, request, caller } = exchange;
   const { headers } = request;
-  const name = keyNamesOf(door, target);
+  const name = keyNamesOf(api, target);
   const foreign = NOT_TAKEN.find((header) => headers[header] !== undefined);
   if (foreign !== undefined)
     throw new ProblemError(
       "bad-parameter",
       `${foreign} is not accepted here: the body specifies what is replaced, and what expires`,
     );
-  const key = idempotencyKeyOf(headers["idempotency-key"], door.limits);
+  const key = idempotencyKeyOf(headers["idempotency-key"], api.limits);
   const isRetry = attemptOf(headers["kvorum-attempt"]) !== 1 && key !== undefined;
   // One value, the histories of two, and the most that any setting allows beside them, in base64.
-  const bytesMax = Math.ceil(1.5 * (3 * door.limits.valueBytesMax + limits.valueBytesCeiling));
+  const bytesMax = Math.ceil(1.5 * (3 * api.limits.valueBytesMax + limits.valueBytesCeiling));
   order(exchange, target, siblingsOrder, bytesMax, async (keys, { siblings, replace = false }, writer) => {
     if (keys.keepsLastWrite(name.bucket))
       throw new ProblemError("bad-parameter", `the bucket ${name.bucket} keeps only the last write, and no siblings`);
@@ -38,8 +38,8 @@ export function putSiblings(exchange: Exchange, target: Target): void {
     });
     const write = { versions, keepsOthers: !replace };
     const operation = `${caller.name}\n${key ?? randomUUID()}`;
-    await keys.writeSiblings(name, write, { operation, check: checkOf(door.primitives, write), isRetry });
-    const isIgnored = versions.some(({ history }) => history) && withHistories(versions, door.primitives) === undefined;
+    await keys.writeSiblings(name, write, { operation, check: checkOf(api.primitives, write), isRetry });
+    const isIgnored = versions.some(({ history }) => history) && withHistories(versions, api.primitives) === undefined;
     return { stored: versions.length, ...(isIgnored && { historyIgnored: true }) };
   });
 }

@@ -74,7 +74,7 @@ function listed({ query }: Target): Reach {
 }
 
 function list(exchange: Exchange, target: Target): void {
-  const { door } = exchange;
+  const { api } = exchange;
   const names = [
     "bucket",
     "age",
@@ -90,7 +90,7 @@ function list(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, names);
   const scope = scoped(exchange, ["list"], bucketIn(query).bucket);
   const paging: ConflictQuery = {
-    ...pageOf(door, query),
+    ...pageOf(api, query),
     ageMs: ageOf(query),
     deletes: flag(query, "deletes", false),
     ...(query.get("merges") && { merges: flag(query, "merges", false) }),
@@ -126,19 +126,19 @@ function known<Page extends ConflictViews>(page: Page): Page {
 }
 
 function show(exchange: Exchange, target: Target): void {
-  const { door } = exchange;
-  const name = keyNamesOf(door, target);
+  const { api } = exchange;
+  const name = keyNamesOf(api, target);
   const query = parseQuery(target.query, ["reading", "sort", "timeout"]);
   const keys = keysOf(exchange, timeoutOf(exchange, query));
   work(exchange, showConflict(keys, name, flag(query, "reading", false)), (shown) => ({
-    ...documents.conflictDocument(door.primitives, withTable(keys, name), shown),
+    ...documents.conflictDocument(api.primitives, withTable(keys, name), shown),
     mayConfigure: exchange.caller.may("configure", name.bucket),
   }));
 }
 
 function decide(exchange: Exchange, target: Target): void {
-  const { limits } = exchange.door;
-  const name = keyNamesOf(exchange.door, target);
+  const { limits } = exchange.api;
+  const name = keyNamesOf(exchange.api, target);
   // The JSON of a value may be larger than the value: base64 adds a third, and a control character takes six letters.
   const bytesMax = SMALL + 6 * limits.valueBytesMax + STATE_CHARS_MAX;
   order(exchange, target, resolveOrder, bytesMax, async (keys, asked, by) => {
@@ -165,14 +165,14 @@ function resultOf(asked: z.infer<typeof resolveOrder>): Decision["result"] {
 }
 
 function takeBack(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(exchange.door, target);
+  const name = keyNamesOf(exchange.api, target);
   order(exchange, target, undoOrder, SMALL, async (keys, { resolution }, by) => ({
     siblings: await undo(keys, name, resolution, by),
   }));
 }
 
 function note(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(exchange.door, target);
+  const name = keyNamesOf(exchange.api, target);
   order(exchange, target, noteChange, SMALL, async (keys, { postponed, assigned }, by) => {
     const taken = { postponed, assigned, by: by ?? null, at: keys.nowMs() };
     if (await setNote(keys, name, taken)) return documents.noteDocument(taken);
@@ -206,7 +206,7 @@ function applyToMany(exchange: Exchange, target: Target): void {
       scoped(exchange, needs, name === undefined ? undefined : checkedBucket(name));
     const previewed = asked.keys?.map((each) => {
       allowed(each.bucket);
-      return { ...checkedNames(exchange.door, each), seen: each.seen };
+      return { ...checkedNames(exchange.api, each), seen: each.seen };
     });
     const [only, other] = new Set(asked.keys?.map((each) => each.bucket));
     if (bucket !== undefined && only !== undefined && (only !== bucket || other !== undefined)) {
@@ -240,8 +240,8 @@ function takeBackMany(exchange: Exchange, target: Target): void {
   );
 }
 
-function bucketMeant({ door }: Exchange, keys: NodeKeys, scope: Scope): Promise<string | undefined> {
-  return keys.ask((reply) => findBucketMeant(door.node, scope, keys.leftMs(), reply));
+function bucketMeant({ api }: Exchange, keys: NodeKeys, scope: Scope): Promise<string | undefined> {
+  return keys.ask((reply) => findBucketMeant(api.node, scope, keys.leftMs(), reply));
 }
 
 /** Adds the names by which people know an item of a table. */

@@ -36,5 +36,5 @@ function sendFile(exchange: Exchange, path: string): void {
 
 function events(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
-  exchange.door.events.open(exchange);
+  exchange.api.events.open(exchange);
 }

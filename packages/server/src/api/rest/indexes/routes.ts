@@ -22,7 +22,7 @@ function searched({ query }: Target): Reach {
 }
 
 function list(exchange: Exchange, target: Target): void {
-  const { node } = exchange.door;
+  const { node } = exchange.api;
   const bucket = bucketOf(target);
   const query = parseQuery(target.query, ["progress", "timeout"]);
   const showsProgress = flag(query, "progress", false);
@@ -42,7 +42,7 @@ function list(exchange: Exchange, target: Target): void {
 }
 
 function find(exchange: Exchange, target: Target): void {
-  const { door } = exchange;
+  const { api } = exchange;
   const bucket = bucketOf(target);
   const query = parseQuery(target.query, [...PAGE_PARAMETERS, "key", "equal", "start", "end", "reverse"]);
   const form = mergedFormOf(query);
@@ -60,10 +60,10 @@ function find(exchange: Exchange, target: Target): void {
     end: jsonOf(query, "end"),
     reverse: reverseOf(query),
     r,
-    ...pageOf(door, query),
+    ...pageOf(api, query),
   } as FindQuery;
   exchange.ask<FoundPage>(
-    (reply) => door.node.find(search, optionsOf(exchange, timeoutMs), reply),
+    (reply) => api.node.find(search, optionsOf(exchange, timeoutMs), reply),
     (page) => answerPage(exchange, bucket, "entries", page, form),
   );
 }

@@ -39,12 +39,12 @@ interface Wishes {
 }
 
 export function answerRead(exchange: Exchange, names: KeyNames, got: Got, wishes: Wishes): void {
-  const { door } = exchange;
+  const { api } = exchange;
   const { form, asEnvelope } = wishes;
-  const siblings = siblingsOf(door.primitives, got);
+  const siblings = siblingsOf(api.primitives, got);
   const merging =
     form === "merge" || form === "document"
-      ? mergeOf(door, { bucket: names.bucket, got, siblings }, form, asEnvelope ? "envelope" : "value")
+      ? mergeOf(api, { bucket: names.bucket, got, siblings }, form, asEnvelope ? "envelope" : "value")
       : undefined;
   if (merging === undefined) return answerFound(exchange, names, { got, siblings }, wishes);
   exchange.awaits(merging, (merge) => answerFound(exchange, names, { got, siblings, merge }, wishes));
@@ -67,7 +67,7 @@ function answerFound(
   if (siblings.length === 0 || merge?.status === 404)
     return answerNothing(exchange, names, got, { headers, asEnvelope });
 
-  exchange.door.metrics.observeSiblings(siblings.length);
+  exchange.api.metrics.observeSiblings(siblings.length);
   headers["Kvorum-Siblings"] = String(siblings.length);
   if (siblings.length === 1 || merge?.status === 200) {
     const expires = lastExpiry(siblings.map(({ expiresAtMs }) => ({ expires: expiresAtMs })));

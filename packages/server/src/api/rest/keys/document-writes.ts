@@ -4,7 +4,7 @@ import { CURRENT_CONTEXT } from "@kvorum/core";
 import type { Failure, Got, KeyNames, PutDone } from "@kvorum/core";
 import { jsonPieces } from "../../../values/json-pieces.js";
 import { asked, NodeFailure } from "../../../base/node-failure.js";
-import type { DoorContext, Exchange } from "../exchange.js";
+import type { RestContext, Exchange } from "../exchange.js";
 import { ProblemError } from "../problem.js";
 import { answerWrite, causalHeaders, writtenHeaders } from "./answers.js";
 import { ENVELOPE_TYPE, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope.js";
@@ -42,7 +42,7 @@ export function actionOfPut({ quorum, headers, conditions }: Write, changes: Wri
 }
 
 export function submitDocument(exchange: Exchange, names: KeyNames, write: Write, what: Written): void {
-  const { clock } = exchange.door;
+  const { clock } = exchange.api;
   const deadlineAtMs = clock.monotonicMs() + write.quorum.timeoutMs;
   const answer = asked<PutDone>(writing(exchange, write, what)).then(
     (done) => answerDone(exchange, names, done, what),
@@ -56,9 +56,9 @@ export function submitDocument(exchange: Exchange, names: KeyNames, write: Write
 }
 
 /** Undefined if they cannot be counted now: the write has succeeded all the same. */
-export async function questionsAfter(door: DoorContext, bucket: string, done: PutDone): Promise<number | undefined> {
+export async function questionsAfter(api: RestContext, bucket: string, done: PutDone): Promise<number | undefined> {
   try {
-    return (await mergeOf(door, foundIn(door, bucket, done.after as Got), "document", "value"))?.questions ?? 0;
+    return (await mergeOf(api, foundIn(api, bucket, done.after as Got), "document", "value"))?.questions ?? 0;
   } catch (error) {
     if (error instanceof NodeFailure) return undefined;
     throw error;
@@ -70,17 +70,17 @@ export async function questionsAfter(door: DoorContext, bucket: string, done: Pu
  * own value would undo the changes of others with its next write (I637).
  */
 async function answerDone(exchange: Exchange, names: KeyNames, done: PutDone, { document }: Written): Promise<void> {
-  const { door, request } = exchange;
+  const { api, request } = exchange;
   const asEnvelope = wantsEnvelope(request.headers.accept);
   if (!asEnvelope && (document?.action === "put" || document?.action === "update"))
-    return answerWrite(exchange, done, await questionsAfter(door, names.bucket, done));
+    return answerWrite(exchange, done, await questionsAfter(api, names.bucket, done));
 
-  const found = foundIn(door, names.bucket, done.after as Got);
+  const found = foundIn(api, names.bucket, done.after as Got);
   const { got, siblings } = found;
   // The decision was to delete the document.
   if (!asEnvelope && document?.action === "decide" && siblings.length === 0)
     return answerWrite(exchange, { ...done, context: got.context }, 0);
-  const merge = await mergeOf(door, found, "document", asEnvelope ? "envelope" : "value")?.catch(notShown);
+  const merge = await mergeOf(api, found, "document", asEnvelope ? "envelope" : "value")?.catch(notShown);
   const shown = { ...done, context: got.context, value: merge?.bytes ?? siblings.at(-1)?.value ?? MISSING };
   if (!asEnvelope) return answerWrite(exchange, shown, merge?.questions ?? 0);
   const envelope = { ...envelopeOf(names, got, siblings), trace: done.trace };
@@ -96,11 +96,11 @@ function notShown(error: unknown): MergedRead {
 
 /** The refusal has all that the caller needs for its next attempt. */
 async function answerStale(exchange: Exchange, { bucket }: KeyNames, failure: Failure, got: Got): Promise<void> {
-  const merge = await mergeOf(exchange.door, foundIn(exchange.door, bucket, got), "document", "item");
+  const merge = await mergeOf(exchange.api, foundIn(exchange.api, bucket, got), "document", "item");
   const headers: OutgoingHttpHeaders = { ...causalHeaders(got), "Kvorum-Questions": String(merge?.questions ?? 0) };
   exchange.fail({ ...failure, effect: "none", current: merge && mergedFields(merge) }, headers);
 }
 
-function foundIn({ primitives }: DoorContext, bucket: string, got: Got): Found {
+function foundIn({ primitives }: RestContext, bucket: string, got: Got): Found {
   return { bucket, got, siblings: siblingsOf(primitives, got) };
 }

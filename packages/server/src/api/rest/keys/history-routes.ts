@@ -18,7 +18,7 @@ export const historyRoutes: readonly Route[] = [
 ];
 
 function show(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(exchange.door, target);
+  const name = keyNamesOf(exchange.api, target);
   const timeoutMs = onlyTimeoutOf(exchange, target);
   work(exchange, listOverwritten(keysOf(exchange, timeoutMs), name), (versions) => ({
     ...name,
@@ -38,7 +38,7 @@ function pastDocument(version: PastVersion): object {
 }
 
 function restore(exchange: Exchange, target: Target): void {
-  const name = keyNamesOf(exchange.door, target);
+  const name = keyNamesOf(exchange.api, target);
   order(exchange, target, restoreOrder, SMALL, async (keys, { dot, context: shown }, by) => {
     const context = shown === undefined ? undefined : Buffer.from(shown ?? "", "base64url");
     return resolvedDocument(await restoreVersion(keys, name, { dot, context, by }));

@@ -20,14 +20,14 @@ export type Written = Pick<
 >;
 
 /** Gives the request to the node. */
-export type Question<T> = (reply: Reply<T>) => void;
+export type NodeCall<T> = (reply: Reply<T>) => void;
 
-export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParameters): Question<Got> {
-  const { node, metrics } = exchange.door;
+export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParameters): NodeCall<Got> {
+  const { node, metrics } = exchange.api;
   const { r, sloppy, local, explain, timeoutMs } = quorum;
   metrics.hotKeys.saw(id, false);
   const asked = node.request(id, {
-    door: "http",
+    via: "http",
     timeoutMs,
     explain,
     requestId: exchange.id,
@@ -47,10 +47,10 @@ export function writing(
   exchange: Exchange,
   { id, headers, conditions, quorum }: Write,
   what: Written,
-): Question<PutDone> {
+): NodeCall<PutDone> {
   const { value, contentType, ttlSeconds, expiresAtMs } = what;
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
-  const { node, metrics } = exchange.door;
+  const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);
   const { idempotencyKey, attempt, writer } = headers;
   const context = headers.context === "nothing" ? node.contextOfNothing(id) : headers.context;
@@ -79,7 +79,7 @@ export function writing(
   const named =
     idempotencyKey === undefined ? write : node.names.keyedPut(exchange.caller.name, write, idempotencyKey, attempt);
   const asked = node.request(id, {
-    door: "http",
+    via: "http",
     timeoutMs,
     explain,
     requestId: exchange.id,

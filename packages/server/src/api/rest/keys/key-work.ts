@@ -37,9 +37,9 @@ export function order<S extends z.ZodType>(
   );
 }
 
-export function keysOf({ door }: Exchange, timeoutMs: number): NodeKeys {
-  const { node, primitives, clock, log, tables } = door;
-  return new NodeKeys({ node, primitives, clock, log, timeoutMs, tables: tables?.catalogue });
+export function keysOf({ api }: Exchange, timeoutMs: number): NodeKeys {
+  const { node, primitives, clock, log, tables } = api;
+  return new NodeKeys({ node, primitives, clock, log, timeoutMs, tables: tables?.catalog });
 }
 
 /** Answers with what a promise gives; what it is rejected with becomes a problem. */

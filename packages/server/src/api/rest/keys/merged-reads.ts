@@ -4,7 +4,7 @@ import { stateIn } from "../../../dynamodb/model/items/merging.js";
 import { RawJson } from "../../../values/json-pieces.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import { computed } from "../../../base/pacing.js";
-import type { DoorContext } from "../exchange.js";
+import type { RestContext } from "../exchange.js";
 import type { MergedForm } from "../parameters.js";
 import { deletesOf, siblingsOf } from "./envelope.js";
 import { MERGE_READ, mergedFields, type MergedFields, type MergedRead, type MergeOrder } from "./merge-document.js";
@@ -17,12 +17,12 @@ export interface Found {
 
 /** Undefined if there is nothing to merge. @throws NodeFailure */
 export function mergeOf(
-  { node, primitives, tables }: DoorContext,
+  { node, primitives, tables }: RestContext,
   { bucket, got, siblings }: Found,
   form: MergedForm,
   shows: MergeOrder["shows"],
 ): Promise<MergedRead> | undefined {
-  const isItem = (form === "document" || shows === "item") && tables?.catalogue.ofBucket(bucket)?.isAvailable === true;
+  const isItem = (form === "document" || shows === "item") && tables?.catalog.ofBucket(bucket)?.isAvailable === true;
   const ofTable = isItem ? versionsOf(stateIn(primitives, got)) : undefined;
   const deletes = form === "document" && !isItem ? deletesOf(primitives, got) : [];
   if (siblings.length === 0 || (shows === "value" && (ofTable ?? siblings).length + deletes.length === 1))
@@ -47,20 +47,20 @@ export class ItemMerges {
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
-    private readonly door: DoorContext,
+    private readonly api: RestContext,
     private readonly form: MergedForm,
   ) {}
 
   /** One after the other, so that an answer cannot fill the worker's queue. @throws NodeFailure if the node is too busy */
   of(bucket: string, got: Got): Promise<MergedItem> {
-    const item = this.#last.then(() => this.#merge({ bucket, got, siblings: siblingsOf(this.door.primitives, got) }));
+    const item = this.#last.then(() => this.#merge({ bucket, got, siblings: siblingsOf(this.api.primitives, got) }));
     this.#last = item.catch(() => {});
     return item;
   }
 
   async #merge(found: Found): Promise<MergedItem> {
     try {
-      const merge = await mergeOf(this.door, found, this.form, "item");
+      const merge = await mergeOf(this.api, found, this.form, "item");
       if (merge === undefined || merge.status === 404) return NO_VALUE;
       const fields = mergedFields(merge);
       if (merge.questions > 0 && fields.paths.bytes.length > this.#room)

@@ -21,11 +21,11 @@ export function answerPage(
   page: ItemPage,
   form: MergedForm | undefined,
 ): void {
-  const { primitives, tables } = exchange.door;
+  const { primitives, tables } = exchange.api;
   const send = (merged?: readonly Partial<MergedFields>[]): void =>
     exchange.sendPieces(200, pageJson(primitives, name, page, merged));
   if (form !== undefined) return exchange.awaits(mergedPage(exchange, bucket, page, form), send);
-  if (tables?.catalogue.ofBucket(bucket)?.isAvailable !== true) return send();
+  if (tables?.catalog.ofBucket(bucket)?.isAvailable !== true) return send();
   exchange.awaits(tableFields(primitives, page), send);
 }
 
@@ -35,12 +35,12 @@ async function mergedPage(
   { items }: ItemPage,
   form: MergedForm,
 ): Promise<MergedFields[]> {
-  const merges = new ItemMerges(exchange.door, form);
+  const merges = new ItemMerges(exchange.api, form);
   const fields = [];
   for (const { got } of items) if (exchange.open) fields.push((await merges.of(bucket, got)).fields);
   return fields;
 }
 
 export function optionsOf({ id, caller, connection }: Exchange, timeoutMs: number): RequestOptions {
-  return { door: "http", timeoutMs, requestId: id, caller: caller.name, hangup: connection.hangup };
+  return { via: "http", timeoutMs, requestId: id, caller: caller.name, hangup: connection.hangup };
 }

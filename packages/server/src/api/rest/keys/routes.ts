@@ -10,7 +10,7 @@ import { wantsEnvelope } from "./envelope.js";
 import type { Exchange } from "../exchange.js";
 import { reading, writing, type Write, type Written } from "./key-calls.js";
 import { keyNamesOf, quorumParametersOf } from "../parameters.js";
-import { Denial } from "../problem.js";
+import { UnconfirmedRefusal } from "../problem.js";
 import type { Route } from "../routes.js";
 import type { Target } from "../target.js";
 import {
@@ -34,20 +34,20 @@ export const kvRoutes: readonly Route[] = [
 ];
 
 function get(exchange: Exchange, target: Target): void {
-  const { door, request } = exchange;
+  const { api, request } = exchange;
   const names = namesOf(exchange, target);
   const quorum = quorumParametersOf(exchange, target, names.bucket, true);
   const asEnvelope = quorum.explain || wantsEnvelope(request.headers.accept);
-  const { id } = door.node.keyOf(names.bucket, names.key, undefined, names.sort);
+  const { id } = api.node.keyOf(names.bucket, names.key, undefined, names.sort);
   const conditions = conditionsOf(request.headers);
-  if (conditions.ifMatch !== undefined && !isRegister(id)) throw new Denial("bad-parameter", NO_VERSIONS);
+  if (conditions.ifMatch !== undefined && !isRegister(id)) throw new UnconfirmedRefusal("bad-parameter", NO_VERSIONS);
   exchange.ask<Got>(reading(exchange, id, quorum), (got) =>
     answerRead(exchange, names, got, { form: quorum.siblings, asEnvelope, conditions }),
   );
 }
 
 function put(exchange: Exchange, target: Target): void {
-  const { limits } = exchange.door;
+  const { limits } = exchange.api;
   const { headers } = exchange.request;
   const write = writeOf(exchange, target);
   const contentType = contentTypeOf(headers, limits);
@@ -87,13 +87,13 @@ function patch(exchange: Exchange, target: Target): void {
     });
   if (siblings === "document")
     return readDocument(exchange, write, { contentType, document: { action: "patch", r }, ...expiry });
-  readBody(exchange, exchange.door.limits.valueBytesMax, (value) =>
+  readBody(exchange, exchange.api.limits.valueBytesMax, (value) =>
     submit(exchange, write, { value, contentType, patch: { r }, ...expiry }),
   );
 }
 
 function readDocument(exchange: Exchange, write: NamedWrite, what: Omit<Written, "value">): void {
-  const { valueBytesMax } = exchange.door.limits;
+  const { valueBytesMax } = exchange.api.limits;
   readBody(exchange, what.document?.action === "patch" ? valueBytesMax : documentBytesMax(valueBytesMax), (value) =>
     submitDocument(exchange, write.names, write, { value, ...what }),
   );
@@ -107,7 +107,7 @@ function remove(exchange: Exchange, target: Target): void {
 }
 
 function namesOf(exchange: Exchange, target: Target): KeyNames {
-  const names = keyNamesOf(exchange.door, target);
+  const names = keyNamesOf(exchange.api, target);
   exchange.subject = shownNames(names);
   return names;
 }
@@ -118,12 +118,12 @@ interface NamedWrite extends Write {
 
 /** Reads and checks everything except the body. */
 function writeOf(exchange: Exchange, target: Target): NamedWrite {
-  const { door, request } = exchange;
+  const { api, request } = exchange;
   const names = namesOf(exchange, target);
   const { bucket, key, sort } = names;
   const quorum = quorumParametersOf(exchange, target, bucket, false);
-  const headers = writeHeadersOf(request.headers, door.limits);
-  const { id } = door.node.keyOf(bucket, key, undefined, sort);
+  const headers = writeHeadersOf(request.headers, api.limits);
+  const { id } = api.node.keyOf(bucket, key, undefined, sort);
   return { names, id, headers, conditions: conditionsOf(request.headers), quorum };
 }
 

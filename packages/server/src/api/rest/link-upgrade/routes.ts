@@ -19,17 +19,17 @@ const UNKNOWN_TOKEN =
   "no link here has this token: it is wrong or replaced, or the link was removed; `kvorum link invite` gives a new one";
 
 function handle(exchange: Exchange): void {
-  const { door, request, response } = exchange;
+  const { api, request, response } = exchange;
   const { token } = credentialOf(request);
   response.setHeader(LINK_HEADER, LINK_PROTOCOL);
   if (token === undefined) throw refusal(exchange, "unauthorized", NO_TOKEN);
-  if (door.node.isCaughtUp()) authorize(exchange, token);
+  if (api.node.isCaughtUp()) authorize(exchange, token);
   else whenCaughtUp(exchange, () => authorize(exchange, token));
 }
 
 /** Only a member that has heard a majority says that a token is unknown (I520). */
 function authorize(exchange: Exchange, token: string): void {
-  const { links } = exchange.door.node;
+  const { links } = exchange.api.node;
   if (links.admit(token) !== undefined) return upgrade(exchange, token);
   const unknown = refusal(exchange, "unauthorized", UNKNOWN_TOKEN);
   if (tokenIdOf(token) === undefined) throw unknown;
@@ -40,7 +40,7 @@ function authorize(exchange: Exchange, token: string): void {
 }
 
 function upgrade(exchange: Exchange, token: string): void {
-  const { door, request } = exchange;
+  const { api, request } = exchange;
   const unfit = upgradeProblem(request, LINK_PATH);
   if (unfit !== undefined) throw refusal(exchange, "bad-parameter", unfit);
   if (!offers(request, LINK_PROTOCOL))
@@ -49,11 +49,11 @@ function upgrade(exchange: Exchange, token: string): void {
       "link-refused",
       `this site speaks the subprotocol ${LINK_PROTOCOL}, which the caller does not offer`,
     );
-  if (door.linkTransport === undefined) throw new ProblemError("not-supported", "this node accepts no links");
-  exchange.awaits(door.linkTransport.acceptor(), (accept) => {
+  if (api.linkTransport === undefined) throw new ProblemError("not-supported", "this node accepts no links");
+  exchange.awaits(api.linkTransport.acceptor(), (accept) => {
     // The node or the link may have changed during the wait.
     exchange.refuseIfStopping();
-    const take = door.node.links.admit(token);
+    const take = api.node.links.admit(token);
     if (take === undefined) throw refusal(exchange, "unauthorized", UNKNOWN_TOKEN);
     const problem = accept(request, take);
     if (problem !== undefined) throw refusal(exchange, "bad-parameter", problem);
@@ -62,8 +62,8 @@ function upgrade(exchange: Exchange, token: string): void {
 }
 
 /** Writes it to the audit log. */
-function refusal({ door, request }: Exchange, why: ProblemName, detail: string): ProblemError {
-  door.access.denied({
+function refusal({ api, request }: Exchange, why: ProblemName, detail: string): ProblemError {
+  api.access.denied({
     door: "http",
     from: request.socket.remoteAddress,
     method: request.method,

@@ -24,7 +24,7 @@ export const linkRoutes: readonly Route[] = [
 
 function list(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
-  const { links } = exchange.door.node;
+  const { links } = exchange.api.node;
   exchange.json(200, { links: links.list().map((view) => statusOf(exchange, view)), now: Math.ceil(links.nowMs()) });
 }
 
@@ -33,11 +33,11 @@ function changing(change: (exchange: Exchange, name: string, body: Uint8Array) =
   return (exchange, { path, query }) => {
     parseQuery(query, []);
     const name = decodeSegment(path[PLACE_OF_NAME] ?? "", "the link's name");
-    readBody(exchange, exchange.door.limits.httpDocumentBytesMax, (body) => {
+    readBody(exchange, exchange.api.limits.httpDocumentBytesMax, (body) => {
       if (exchange.caller.buckets === undefined) return change(exchange, name, body);
       // Another member may have made the link just now.
       whenHeard(exchange, (heard) => {
-        const known = exchange.door.node.links.list().filter((link) => link.name === name);
+        const known = exchange.api.node.links.list().filter((link) => link.name === name);
         if (!heard.ok && known.length === 0) return exchange.fail(heard.failure);
         for (const { buckets } of known) requireBuckets(exchange, buckets);
         change(exchange, name, body);
@@ -59,7 +59,7 @@ function invite(exchange: Exchange, name: string, document: unknown): void {
   const token = tokenText(randomBytes(TOKEN_BYTES));
   exchange.ask<LinkView>(
     (reply) =>
-      exchange.door.node.linkAdmin.invite(
+      exchange.api.node.linkAdmin.invite(
         name,
         { buckets, prefix, readOnly, token, keepDeletesMs },
         reply,
@@ -73,7 +73,7 @@ function add(exchange: Exchange, name: string, document: unknown): void {
   const asked = checkDocument(linkOrder, document);
   const order = { ...asked, forbids: (buckets: readonly string[]) => denialOf(exchange, buckets) };
   exchange.ask<LinkView>(
-    (reply) => exchange.door.node.linkAdmin.add(name, order, reply, exchange.requester),
+    (reply) => exchange.api.node.linkAdmin.add(name, order, reply, exchange.requester),
     (view) => answer(exchange, view, { change: "add", to: view.to, merge: asked.merge, insecure: asked.insecure }),
   );
 }
@@ -81,24 +81,24 @@ function add(exchange: Exchange, name: string, document: unknown): void {
 function resync(exchange: Exchange, name: string, body: Uint8Array): void {
   const merge = body.length > 0 && readDocument(resyncOrder, body, '{"merge":true}').merge === true;
   exchange.ask<LinkView>(
-    (reply) => exchange.door.node.linkAdmin.resync(name, merge, reply, exchange.requester),
+    (reply) => exchange.api.node.linkAdmin.resync(name, merge, reply, exchange.requester),
     (view) => answer(exchange, view, { change: "resync", merge }),
   );
 }
 
 function remove(exchange: Exchange, name: string): void {
   exchange.ask<true>(
-    (reply) => exchange.door.node.linkAdmin.remove(name, reply, exchange.requester),
+    (reply) => exchange.api.node.linkAdmin.remove(name, reply, exchange.requester),
     () => exchange.send(204, {}, undefined),
   );
 }
 
 /** The request's own audit line has only its path, and so does not tell which data goes where. */
 function answer(exchange: Exchange, view: LinkView, about: object, token?: string): void {
-  const { door, caller } = exchange;
+  const { api, caller } = exchange;
   const { name: link, buckets, prefix, readOnly } = view;
   const narrowing = { ...(prefix !== "" && { prefix }), ...(readOnly && { readOnly }) };
-  door.log("info", "audit", { door: "http", by: caller.name, link, buckets: buckets.join(), ...narrowing, ...about });
+  api.log("info", "audit", { door: "http", by: caller.name, link, buckets: buckets.join(), ...narrowing, ...about });
   exchange.json(200, { ...statusOf(exchange, view), token });
 }
 
@@ -119,10 +119,10 @@ function requireBuckets(exchange: Exchange, buckets: readonly string[]): void {
 }
 
 /** Why the caller may not link these buckets. A denial is also written to the log. */
-function denialOf({ caller, door, request }: Exchange, buckets: readonly string[]): string | undefined {
+function denialOf({ caller, api, request }: Exchange, buckets: readonly string[]): string | undefined {
   const other = buckets.find((bucket) => caller.buckets?.some((entry) => entryCovers(entry, bucket)) === false);
   if (other === undefined) return undefined;
   const [from, { method }] = [request.socket.remoteAddress, request];
-  door.access.denied({ door: "http", by: caller.name, from, method, path: "/v1/links/:name", why: "forbidden" });
+  api.access.denied({ door: "http", by: caller.name, from, method, path: "/v1/links/:name", why: "forbidden" });
   return `the request's token has no permissions on the bucket ${quote(other)}, and so none on its links`;
 }

@@ -17,7 +17,7 @@ function live(exchange: Exchange): void {
 }
 
 function ready(exchange: Exchange): void {
-  const { node, connections } = exchange.door;
+  const { node, connections } = exchange.api;
   if (connections.isLeaving) throw new ProblemError("not-ready", "the node will stop soon; ask another one");
   if (node.ready()) return exchange.json(200, { status: "ready" });
   const aside = node.whyAside?.();
@@ -31,7 +31,7 @@ function ready(exchange: Exchange): void {
 }
 
 function metrics(exchange: Exchange): void {
-  const { metrics } = exchange.door;
+  const { metrics } = exchange.api;
   metrics.text().then(
     (text) => exchange.run(() => exchange.send(200, { "Content-Type": metrics.contentType }, Buffer.from(text))),
     (error: unknown) =>

@@ -1,6 +1,6 @@
 /**
  * The stored names of a table, its items for `import` and `export`, and its definition and items for `restore`. These run DynamoDB's own operations, so the
- * same rules hold. A token is enough for them, and DynamoDB's door need not be open.
+ * same rules hold. A token is enough for them, and the DynamoDB API need not be open.
  */
 import { bucketRights, fail, ok, refusalTexts, type FailureCode, type Outcome, type Right } from "@kvorum/core";
 import { DynamoError } from "../../../dynamodb/model/errors.js";
@@ -13,7 +13,7 @@ import { eachOf } from "../../../conflicts/at-once.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import type { Exchange, RestoredTable, TableItems } from "../exchange.js";
 import { checkDocument, parsing, USUAL_EXTENT } from "../json-body.js";
-import { Denial, ProblemError } from "../problem.js";
+import { UnconfirmedRefusal, ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { decodeSegment, parseQuery, type Target } from "../target.js";
 import { tableDocuments } from "./schemas.js";
@@ -40,7 +40,7 @@ function find(exchange: Exchange, target: Target): void {
   const name = nameOf(target);
   if (!bucketRights.some((right) => exchange.caller.may(right, name)))
     throw new ProblemError("forbidden", refusalTexts.forbidden);
-  const table = exchange.door.tables?.catalogue.find(name);
+  const table = exchange.api.tables?.catalog.find(name);
   if (table === undefined) throw noTable(name);
   exchange.json(200, { name, bucket: table.bucket, ...storedNames(table, query.get("key"), query.get("sort")) });
 }
@@ -66,7 +66,7 @@ function listItems(exchange: Exchange, target: Target): void {
 }
 
 function putItems(exchange: Exchange, target: Target): void {
-  const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
+  const { batchBytesMax, batchOperationsAtOnce } = exchange.api.limits;
   parseQuery(target.query, []);
   const table = tableOf(exchange, target, "PutItem");
   readBody(exchange, batchBytesMax, (body) => {
@@ -100,7 +100,7 @@ function drop(exchange: Exchange, target: Target): void {
 }
 
 function restoreItems(exchange: Exchange, target: Target): void {
-  const { batchBytesMax, batchOperationsAtOnce } = exchange.door.limits;
+  const { batchBytesMax, batchOperationsAtOnce } = exchange.api.limits;
   const table = restoredOf(exchange, target, "write");
   // This refuses an unknown table before the body is read.
   tableOf(exchange, target, "PutItem");
@@ -118,7 +118,7 @@ function restoreItems(exchange: Exchange, target: Target): void {
 function restoredOf(exchange: Exchange, target: Target, right: Right): RestoredTable {
   exchange.needs(right, nameOf(target), "/v1/tables/:name");
   parseQuery(target.query, []);
-  const { tables } = exchange.door;
+  const { tables } = exchange.api;
   if (tables === undefined) throw noTable(nameOf(target));
   return tables.restored(exchange, nameOf(target));
 }
@@ -177,7 +177,7 @@ function withUnknownEffect(error: unknown): unknown {
 function tableOf(exchange: Exchange, target: Target, operation: "Scan" | "PutItem"): TableItems {
   const name = nameOf(target);
   try {
-    const table = exchange.door.tables?.open(exchange, name, operation);
+    const table = exchange.api.tables?.open(exchange, name, operation);
     if (table !== undefined) return table;
   } catch (error) {
     if (problemNameOf(error) !== "not-found") throw asProblem(error);
@@ -190,7 +190,10 @@ function nameOf({ path }: Target): string {
 }
 
 function noTable(name: string): ProblemError {
-  return new Denial("not-found", `there is no table ${name}; create it with CreateTable in the DynamoDB API`);
+  return new UnconfirmedRefusal(
+    "not-found",
+    `there is no table ${name}; create it with CreateTable in the DynamoDB API`,
+  );
 }
 
 function keyIn(cursor: string): unknown {

@@ -44,7 +44,7 @@ export function newToken(
 
 function list(exchange: Exchange, { query }: Target): void {
   parseQuery(query, []);
-  const { access } = exchange.door;
+  const { access } = exchange.api;
   // Also without a majority, because a token can be revoked then.
   whenHeard(exchange, (heard) => {
     const tokens = access.tokens().map(documentOf);
@@ -55,8 +55,8 @@ function list(exchange: Exchange, { query }: Target): void {
 }
 
 /** Each has a token, which belongs to the link and ends with it. */
-function invitedLinks({ door }: Exchange): Pick<LinkView, "name" | "buckets">[] {
-  return door.node.links.list().flatMap(({ name, buckets, to }) => (to === "" ? [{ name, buckets }] : []));
+function invitedLinks({ api }: Exchange): Pick<LinkView, "name" | "buckets">[] {
+  return api.node.links.list().flatMap(({ name, buckets, to }) => (to === "" ? [{ name, buckets }] : []));
 }
 
 function create(exchange: Exchange, target: Target): void {
@@ -73,10 +73,10 @@ function admitMember(exchange: Exchange, target: Target): void {
   }));
 }
 
-function expiryAfter({ door }: Exchange, ttl: number | string): number {
+function expiryAfter({ api }: Exchange, ttl: number | string): number {
   const seconds = secondsOf(ttl);
   if (seconds === 0) throw new ProblemError("bad-parameter", "the ttl of a token is at least a second");
-  return door.clock.wallMs() + 1_000 * seconds;
+  return api.clock.wallMs() + 1_000 * seconds;
 }
 
 function order<S extends z.ZodType>(
@@ -86,7 +86,7 @@ function order<S extends z.ZodType>(
   tokenFor: (asked: z.infer<S>) => Parameters<typeof newToken>[1] & { readonly dynamodb?: boolean | undefined },
 ): void {
   parseQuery(query, []);
-  const { access, primitives, limits } = exchange.door;
+  const { access, primitives, limits } = exchange.api;
   readBody(exchange, limits.httpDocumentBytesMax, (body) => {
     const { dynamodb, ...asked } = tokenFor(readDocument(schema, body));
     const { text, record } = newToken(primitives, asked);
@@ -108,7 +108,7 @@ function revoke(exchange: Exchange, target: Target): void {
     `and \`kvorum link invite ${name}\` replaces it`;
   exchange.ask<number>(
     (reply) =>
-      exchange.door.access.revokeTokens(
+      exchange.api.access.revokeTokens(
         name,
         (outcome) =>
           reply(

@@ -56,8 +56,8 @@ function slowRequests(exchange: Exchange, { query }: Target): void {
   }));
 }
 
-function withTable<T extends Name>({ door }: Exchange, name: T): T {
-  return { ...name, table: tableNameOf(door.tables?.catalogue.ofBucket(name.bucket), name) };
+function withTable<T extends Name>({ api }: Exchange, name: T): T {
+  return { ...name, table: tableNameOf(api.tables?.catalog.ofBucket(name.bucket), name) };
 }
 
 /** Answers with what `documentOf` makes of all members' reports. One that is no valid report counts as none. */
@@ -68,18 +68,18 @@ function gather<S extends z.ZodType>(
   schema: S,
   documentOf: (reports: readonly (readonly [string, z.infer<S>])[], unreached: readonly string[]) => object,
 ): void {
-  const { door } = exchange;
+  const { api } = exchange;
   exchange.ask<ReadonlyMap<string, string>>(
-    (reply) => door.node.doorReports.ask(topic, timeoutOf(exchange, query), reply),
+    (reply) => api.node.apiReports.ask(topic, timeoutOf(exchange, query), reply),
     (texts) => {
       const reports = [...texts].flatMap(([node, text]) => {
         const report = schema.safeParse(parsed(text));
         if (report.success) return [[node, report.data] as const];
-        door.log("warn", "invalid report of a member", { node, topic, why: report.error.message.slice(0, 200) });
+        api.log("warn", "invalid report of a member", { node, topic, why: report.error.message.slice(0, 200) });
         return [];
       });
       const answered = new Set(reports.map(([node]) => node));
-      const names = door.node.cluster().members.map(({ name }) => name);
+      const names = api.node.cluster().members.map(({ name }) => name);
       const unreached = names.filter((name) => !answered.has(name));
       exchange.json(200, documentOf(reports, unreached));
     },

@@ -24,19 +24,19 @@ export const transactionRoutes: readonly Route[] = [
 ];
 
 function transact(exchange: Exchange, target: Target): void {
-  const { caller, door, request } = exchange;
+  const { caller, api, request } = exchange;
   const timeoutMs = timeoutOf(exchange, parseQuery(target.query, ["timeout"]));
-  const idempotencyKey = idempotencyKeyOf(request.headers["idempotency-key"], door.limits);
+  const idempotencyKey = idempotencyKeyOf(request.headers["idempotency-key"], api.limits);
   const maybeRetry = attemptOf(request.headers["kvorum-attempt"]) !== 1;
   const writer = writerOf(request.headers["kvorum-writer"]);
   refuseHeadersOfOneKey(request.headers);
-  const read = (body: Uint8Array): Steps<SentOperation[]> => transactionIn(body, door.limits.transactionKeysMax);
+  const read = (body: Uint8Array): Steps<SentOperation[]> => transactionIn(body, api.limits.transactionKeysMax);
   // Base64 and JSON's escapes make values longer.
-  readInSteps(exchange, 2 * door.limits.clientFrameBytesMax, read, (operations) => {
+  readInSteps(exchange, 2 * api.limits.clientFrameBytesMax, read, (operations) => {
     authorize(exchange, operations);
-    const command = door.node.names.transaction(caller.name, { kind: "transact", operations, idempotencyKey, writer });
+    const command = api.node.names.transaction(caller.name, { kind: "transact", operations, idempotencyKey, writer });
     const run = (leftMs: number, reply: Reply<Transacted>): void =>
-      door.node.transact(command, { door: "http", timeoutMs: leftMs, maybeRetry }, (outcome) => {
+      api.node.transact(command, { via: "http", timeoutMs: leftMs, maybeRetry }, (outcome) => {
         if (outcome.ok || outcome.failure.code !== "kind-fixed") reply(outcome);
         else refuseKind(exchange, operations, outcome.failure.detail, leftMs, reply);
       });
@@ -57,7 +57,7 @@ function inTurn(
 ): void {
   const gets = operations.filter(({ op }) => op === "get");
   if (gets.length === 0) return run(timeoutMs, reply);
-  const { clock, limits } = exchange.door;
+  const { clock, limits } = exchange.api;
   const deadlineAtMs = clock.monotonicMs() + timeoutMs;
   const reading = exchange.reading({
     source: `${gets.length} of ${gets[0]?.bucket.slice(0, 256)}`,
@@ -117,12 +117,12 @@ function versionIn(ifMatch: string): string {
   return versions.find((version) => version !== "*") ?? "";
 }
 
-function authorize({ caller, door, request }: Exchange, operations: readonly Operation[]): void {
+function authorize({ caller, api, request }: Exchange, operations: readonly Operation[]): void {
   const refused = refusalOfTransaction(caller, operations);
   if (refused === undefined) return;
   const { code: why, detail } = refused;
   const from = request.socket.remoteAddress;
-  door.access.denied({ door: "http", by: caller.name, from, method: request.method, path: PATH, why });
+  api.access.denied({ door: "http", by: caller.name, from, method: request.method, path: PATH, why });
   throw new ProblemError(why, detail);
 }
 
@@ -131,16 +131,16 @@ function authorize({ caller, door, request }: Exchange, operations: readonly Ope
  * The node's `detail` advises to make the bucket consistent. With a table's name, that would make an empty bucket beside the table.
  */
 function refuseKind(
-  { door }: Exchange,
+  { api }: Exchange,
   operations: readonly Operation[],
   detail: string,
   timeoutMs: number,
   reply: Reply<never>,
 ): void {
-  const index = operations.findIndex(({ bucket }) => door.node.bucketConfig(bucket).consistency !== "consistent");
+  const index = operations.findIndex(({ bucket }) => api.node.bucketConfig(bucket).consistency !== "consistent");
   const bucket = operations[index]?.bucket;
-  const tableBucket = bucket && door.tables?.catalogue.find(bucket)?.bucket;
-  findBucketMeant(door.node, { bucket, tableBucket }, timeoutMs, (meant) => {
+  const tableBucket = bucket && api.tables?.catalog.find(bucket)?.bucket;
+  findBucketMeant(api.node, { bucket, tableBucket }, timeoutMs, (meant) => {
     const ofTable =
       `operation ${index}: ${bucket} is a table, not a bucket: use TransactWriteItems or TransactGetItems in the ` +
       "DynamoDB API";

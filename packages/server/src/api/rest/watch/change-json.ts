@@ -1,7 +1,7 @@
 /** The data of `change` events. The watchers of a node get the same objects, so each change is merged and printed once. */
 import type { KeyChange, Primitives } from "@kvorum/core";
 import { jsonBytes } from "../../../values/json-pieces.js";
-import type { DoorContext } from "../exchange.js";
+import type { RestContext } from "../exchange.js";
 import { itemDocument } from "../keys/envelope.js";
 import { ItemMerges, type MergedItem } from "../keys/merged-reads.js";
 import type { MergedForm } from "../parameters.js";
@@ -25,18 +25,18 @@ export function changeJson(primitives: Primitives, change: KeyChange): ChangeJso
 
 /** @throws NodeFailure if the node is too busy */
 export async function mergedChangesJson(
-  door: DoorContext,
+  api: RestContext,
   bucket: string,
   changes: readonly KeyChange[],
   form: MergedForm,
 ): Promise<ChangeJson[]> {
-  const merges = new ItemMerges(door, form);
+  const merges = new ItemMerges(api, form);
   const known = merged[form];
   const all = [];
   for (const change of changes) {
     let json = known.get(change);
     if (json === undefined) {
-      json = merges.of(bucket, change.got).then((item) => printed(door.primitives, change, item));
+      json = merges.of(bucket, change.got).then((item) => printed(api.primitives, change, item));
       known.set(change, json);
       json.catch(() => known.delete(change));
     }

@@ -21,7 +21,7 @@ function watched({ query }: Target): Reach {
 }
 
 function watch(exchange: Exchange, target: Target): void {
-  const { door, request, caller } = exchange;
+  const { api, request, caller } = exchange;
   const query = parseQuery(target.query, ["key", "prefix", "cursor", "siblings"]);
   const form = mergedFormOf(query);
   const scope = { bucket: bucketOf(target), key: query.get("key") ?? "", prefix: query.get("prefix") ?? "" };
@@ -31,14 +31,14 @@ function watch(exchange: Exchange, target: Target): void {
     caller.isGrant === true
       ? caller.isValid
       : refusalOf(
-          door.access.identify(credentialOf(request)),
+          api.access.identify(credentialOf(request)),
           rightsToWatch(scope),
           scope.bucket,
           keysToWatch(scope),
         ) === undefined;
   if (request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
-  const { connections, watching } = door;
-  if (watching.size >= door.limits.httpWatchersMax || !connections.beginLasting(exchange.connection))
+  const { connections, watching } = api;
+  if (watching.size >= api.limits.httpWatchersMax || !connections.beginLasting(exchange.connection))
     throw new ProblemError(
       "overloaded",
       "too many watchers are connected to this node already; ask another one, or raise a small --memory",
@@ -58,7 +58,7 @@ function watch(exchange: Exchange, target: Target): void {
         const waits = !outcome.ok && cursor !== "" && isPassing(outcome.failure);
         reply(waits ? ok({ kind: "client-watched", isReset: false, changes: [], cursor }) : outcome);
       };
-      door.node.watches.watch({ ...scope, cursor, waitMs: 0 }, answer, exchange.connection.hangup);
+      api.node.watches.watch({ ...scope, cursor, waitMs: 0 }, answer, exchange.connection.hangup);
     },
     (page) => {
       const stream = new WatchStream(exchange, scope, isAllowed, form);

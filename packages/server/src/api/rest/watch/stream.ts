@@ -57,10 +57,10 @@ export class WatchStream extends Readable {
   }
 
   #ask(): void {
-    const { door, connection } = this.exchange;
+    const { api, connection } = this.exchange;
     if (this.#isOver) return;
-    const query = { ...this.scope, cursor: this.#cursor, waitMs: door.limits.watchWaitMs };
-    door.node.watches.watch(query, (outcome) => this.#take(outcome), connection.hangup);
+    const query = { ...this.scope, cursor: this.#cursor, waitMs: api.limits.watchWaitMs };
+    api.node.watches.watch(query, (outcome) => this.#take(outcome), connection.hangup);
   }
 
   #take(outcome: Outcome<ClientWatched>): void {
@@ -69,18 +69,18 @@ export class WatchStream extends Readable {
     if (outcome.ok) return this.#show(outcome.value);
     if (!isPassing(outcome.failure)) return this.#end();
     if (this.readableLength === 0) this.push(":\n\n");
-    this.exchange.door.clock.after(RETRY_MS, () => this.#ask());
+    this.exchange.api.clock.after(RETRY_MS, () => this.#ask());
   }
 
   /** If the node is too busy to merge, the cursor stays, and the page is asked for again. */
   #show(page: ClientWatched): void {
-    const { door } = this.exchange;
+    const { api } = this.exchange;
     if (this.form === undefined)
       return this.#send(
         page,
-        page.changes.map((change) => changeJson(door.primitives, change)),
+        page.changes.map((change) => changeJson(api.primitives, change)),
       );
-    mergedChangesJson(door, this.scope.bucket, page.changes, this.form).then(
+    mergedChangesJson(api, this.scope.bucket, page.changes, this.form).then(
       (documents) => (this.#isOver ? undefined : this.#send(page, documents)),
       (error: unknown) =>
         error instanceof NodeFailure ? this.#take({ ok: false, failure: error.problem }) : this.destroy(error as Error),
@@ -110,8 +110,8 @@ export class WatchStream extends Readable {
   }
 
   #look(): void {
-    const { door, response, connection } = this.exchange;
-    const { connections, clock } = door;
+    const { api, response, connection } = this.exchange;
+    const { connections, clock } = api;
     const unreadBytes = this.readableLength + response.writableLength;
     connection.account.release(this.#countedBytes);
     this.#countedBytes = connection.account.take(unreadBytes, clock.monotonicMs()) ? unreadBytes : 0;

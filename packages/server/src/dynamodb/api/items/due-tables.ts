@@ -11,18 +11,18 @@ const UNKNOWN = Number.NEGATIVE_INFINITY;
 const STEP_BACK_MS = 60_000;
 
 export class DueTables {
-  readonly #context: Pick<Context, "node" | "catalogue">;
+  readonly #context: Pick<Context, "node" | "catalog">;
   /** By bucket: no item of its table expires earlier. A table without items that will expire is missing. */
   readonly #earliestMs = new Map<string, number>();
   readonly #watches: readonly (() => void)[];
-  #setbacks: number | undefined;
+  #retryReasons: number | undefined;
   #latestMs = 0;
 
-  constructor(context: Pick<Context, "node" | "catalogue">) {
+  constructor(context: Pick<Context, "node" | "catalog">) {
     this.#context = context;
     this.#watches = [
       context.node.indexes.own.watch((bucket) => this.#doubt(bucket)),
-      context.catalogue.watch((table) => table && this.#doubt(table.bucket)),
+      context.catalog.watch((table) => table && this.#doubt(table.bucket)),
     ];
   }
 
@@ -32,12 +32,12 @@ export class DueTables {
 
   /** The buckets for which {@link isDue} may be true. */
   candidates(): string[] {
-    const { node, catalogue } = this.#context;
-    const [nowMs, { setbacks }] = [node.functions.earliestMs(), node.indexes.own];
+    const { node, catalog } = this.#context;
+    const [nowMs, { retryReasons }] = [node.functions.earliestMs(), node.indexes.own];
     // A clock that was years ahead has passed over items as too old to count.
-    if (setbacks !== this.#setbacks || nowMs < this.#latestMs - STEP_BACK_MS)
-      for (const { bucket } of catalogue.all()) this.#doubt(bucket);
-    [this.#setbacks, this.#latestMs] = [setbacks, nowMs];
+    if (retryReasons !== this.#retryReasons || nowMs < this.#latestMs - STEP_BACK_MS)
+      for (const { bucket } of catalog.all()) this.#doubt(bucket);
+    [this.#retryReasons, this.#latestMs] = [retryReasons, nowMs];
     const buckets: string[] = [];
     for (const [bucket, atMs] of this.#earliestMs) if (atMs <= nowMs) buckets.push(bucket);
     return buckets;
@@ -45,9 +45,9 @@ export class DueTables {
 
   /** Whether the node's own index has an entry that has expired. */
   async isDue(bucket: string): Promise<boolean> {
-    const { node, catalogue } = this.#context;
+    const { node, catalog } = this.#context;
     this.#earliestMs.delete(bucket);
-    const attribute = catalogue.ofBucket(bucket)?.ttlAttribute;
+    const attribute = catalog.ofBucket(bucket)?.ttlAttribute;
     if (attribute === undefined) return false;
     const nowMs = node.functions.earliestMs();
     const { equal, start } = expiredAt(attribute, nowMs).range;
@@ -62,6 +62,6 @@ export class DueTables {
   }
 
   #doubt(bucket: string): void {
-    if (this.#context.catalogue.ofBucket(bucket)?.ttlAttribute !== undefined) this.#earliestMs.set(bucket, UNKNOWN);
+    if (this.#context.catalog.ofBucket(bucket)?.ttlAttribute !== undefined) this.#earliestMs.set(bucket, UNKNOWN);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the door, and
+ * Deletes the expired items of tables in the background (I472). Every node runs it, also one without the API, and
  * searches only its own index, and only in tables that have something due (I577, I981). An item's first live owner
  * deletes it; the others step in when it is overdue. Two nodes that both delete it do no harm.
  */
@@ -15,7 +15,7 @@ import { DueTables } from "./due-tables.js";
 import { type Calling, held } from "./holding.js";
 import { writeItem } from "./single.js";
 
-export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "clock" | "catalogue" | "log"> {
+export interface ExpirerOptions extends Pick<Context, "node" | "primitives" | "clock" | "catalog" | "log"> {
   readonly timeoutMs: number;
 }
 
@@ -55,12 +55,12 @@ export class Expirer {
   }
 
   async #look(): Promise<void> {
-    const { node, catalogue } = this.#options;
+    const { node, catalog } = this.#options;
     this.#hasAdvanced = false;
     const cursors = new Map<string, string>();
     for (const bucket of this.#due.candidates()) {
       if (this.#isStopped || !node.canCoordinate() || !(await this.#due.isDue(bucket))) continue;
-      const table = catalogue.ofBucket(bucket);
+      const table = catalog.ofBucket(bucket);
       if (table?.ttlAttribute === undefined) continue;
       for (const own of ["first", "others"] as const) {
         const search = `${own} ${bucket}`;
@@ -79,8 +79,8 @@ export class Expirer {
   }
 
   #report({ bucket, name }: Table, error: unknown): void {
-    const { catalogue, log } = this.#options;
-    const level = error instanceof NodeFailure || catalogue.ofBucket(bucket) === undefined ? "debug" : "error";
+    const { catalog, log } = this.#options;
+    const level = error instanceof NodeFailure || catalog.ofBucket(bucket) === undefined ? "debug" : "error";
     log(level, "expired items wait for the next attempt", { table: name, why: (error as Error).message });
   }
 
@@ -90,7 +90,7 @@ export class Expirer {
     own: IndexQuery["own"],
     cursor: string | undefined,
   ): Promise<string | null> {
-    const { node, catalogue } = this.#options;
+    const { node, catalog } = this.#options;
     const { range, condition } = expiredAt(attribute, node.functions.earliestMs() - (own === "first" ? 0 : OVERDUE_MS));
     const index = expiryIndexId(attribute);
     // From the other end, so that they don't race a first owner that works through a backlog.
@@ -107,7 +107,7 @@ export class Expirer {
     };
     const search = this.#calling();
     const page = await held<ItemPage>(search, (reply) => node.indexes.query(query, search.options(), reply));
-    if (catalogue.ofBucket(table.bucket)?.ttlAttribute !== attribute) return null;
+    if (catalog.ofBucket(table.bucket)?.ttlAttribute !== attribute) return null;
     const calling = this.#calling();
     const outcomes = await Promise.allSettled(
       page.items.map((names) => {
@@ -125,10 +125,10 @@ export class Expirer {
   }
 
   #calling(): Calling {
-    const { node, primitives, clock, catalogue, timeoutMs } = this.#options;
-    const options = (): RequestOptions => ({ door: "node", timeoutMs });
+    const { node, primitives, clock, catalog, timeoutMs } = this.#options;
+    const options = (): RequestOptions => ({ via: "node", timeoutMs });
     const sender = { accessKeyId: "", invocationId: undefined, attempt: undefined, operation: "", body: NO_BODY };
-    return { node, primitives, clock, catalogue, deadlineAtMs: clock.monotonicMs() + timeoutMs, options, ...sender };
+    return { node, primitives, clock, catalog, deadlineAtMs: clock.monotonicMs() + timeoutMs, options, ...sender };
   }
 }
 

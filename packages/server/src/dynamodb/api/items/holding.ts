@@ -1,6 +1,6 @@
 /**
  * Holds a request through a failover or contention. An SDK uses up its retries within 0.2 s, which is before a dead
- * member is noticed. So the door repeats the call itself, until the request's deadline.
+ * member is noticed. So the API repeats the call itself, until the request's deadline.
  */
 import type { Failure, FailureCode, Outcome, Reply } from "@kvorum/core";
 import { noSuchIndex, noSuchTable } from "../../model/errors.js";
@@ -14,7 +14,7 @@ export type Calling = Pick<
   | "node"
   | "primitives"
   | "clock"
-  | "catalogue"
+  | "catalog"
   | "hotKeys"
   | "deadlineAtMs"
   | "obstacle"
@@ -78,7 +78,7 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obsta
  */
 export function heldFor<T>(context: Calling, table: Table, index: Index | undefined, call: Call<T>): Promise<T> {
   const checkIsThere = (): void => {
-    const now = context.catalogue.ofBucket(table.bucket);
+    const now = context.catalog.ofBucket(table.bucket);
     if (now === undefined) throw noSuchTable();
     if (index && isGlobal(index) && !now.globalIndexes.some(({ id }) => id === index.id)) throw noSuchIndex(index.name);
   };

@@ -4,7 +4,7 @@ import { limits, type OperationName } from "@kvorum/core";
 import { DynamoError } from "../../model/errors.js";
 import type { Calling } from "./holding.js";
 
-/** The same for all attempts of a call. A call without an invocation id gets a new one, for the door's own retries. */
+/** The same for all attempts of a call. A call without an invocation id gets a new one, for the API's own retries. */
 function invocationOf(context: Calling): bigint {
   if (context.invocation !== undefined) return context.invocation;
   const { primitives, accessKeyId, invocationId = randomUUID(), operation, body } = context;
@@ -12,7 +12,7 @@ function invocationOf(context: Calling): bigint {
   return (context.invocation = primitives.hash64(body, seed));
 }
 
-/** `step` tells the writes of one request apart, which may be of the same item. The door's own retries must keep the result. */
+/** `step` tells the writes of one request apart, which may be of the same item. The API's own retries must keep the result. */
 export function operationName(context: Calling, step: number): OperationName {
   const isNewCall = context.hasFixedId === true && earlierAttemptsMs(context) === undefined;
   return context.node.functions.nameOfCall(invocationOf(context) ^ BigInt(step), isNewCall);

@@ -2,7 +2,7 @@
 import { ITEM_BYTES_MAX } from "../../model/limits.js";
 import type { Table } from "../../model/table.js";
 import type { Item } from "../../model/values/value.js";
-import { NO_ROOM_TO_READ, type Reading } from "../../../network/http/reading.js";
+import { NO_ROOM_TO_READ, type RequestReads } from "../../../network/http/reading.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import type { Context } from "../operation.js";
 import { inStep } from "../steps.js";
@@ -19,7 +19,7 @@ export const noRoom = (): NodeFailure => new NodeFailure(NO_ROOM_TO_READ);
 export const sourceOf = (tables: readonly Table[]): string => [...new Set(tables.map(({ bucket }) => bucket))].join();
 
 /** `tables`: that of each item. */
-export function readingOf(context: Context, tables: readonly Table[], answerBytesMax: number): Reading {
+export function readingOf(context: Context, tables: readonly Table[], answerBytesMax: number): RequestReads {
   const { deadlineAtMs } = context;
   const source = sourceOf(tables);
   return context.reading({ source, count: tables.length, eachBytesMax: ITEM_BYTES_MAX, answerBytesMax, deadlineAtMs });
@@ -28,7 +28,7 @@ export function readingOf(context: Context, tables: readonly Table[], answerByte
 /** Undefined if the earlier items have filled the answer. @throws NodeFailure, also if there is no room */
 export async function fetchInTurn<T extends Kept>(
   context: Context,
-  reading: Reading,
+  reading: RequestReads,
   { table, key }: { readonly table: Table; readonly key: Item },
   keep: (stored: Uint8Array | undefined) => T,
 ): Promise<T | undefined> {

@@ -1,4 +1,4 @@
-/** The operations that the door serves. All others are answered with `UnknownOperationException`. */
+/** The operations that the API serves. All others are answered with `UnknownOperationException`. */
 import { confirmed, type Operation } from "../operation.js";
 import { batchGetItem, batchWriteItem } from "./batches.js";
 import { deleteItem, getItem, putItem, updateItem } from "./items.js";

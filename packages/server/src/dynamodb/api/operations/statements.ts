@@ -1,5 +1,5 @@
 /** PartiQL's operations: ExecuteStatement, BatchExecuteStatement and ExecuteTransaction. */
-import { DynamoError, invalid, rewording, Denial } from "../../model/errors.js";
+import { DynamoError, invalid, rewording, UnconfirmedRefusal } from "../../model/errors.js";
 import { consumedByTable, consumedCapacity, isMetered, readUnits, unitsOf } from "../../model/items/capacity.js";
 import type { Metering, Usage } from "../../model/items/capacity.js";
 import { checkKey } from "../../model/items/keys.js";
@@ -17,7 +17,7 @@ import type { Structure } from "../../model/shapes.js";
 import type { Table } from "../../model/table.js";
 import { Allowance } from "../../model/values/read.js";
 import type { AttributeValue, Item } from "../../model/values/value.js";
-import type { Reading } from "../../../network/http/reading.js";
+import type { RequestReads } from "../../../network/http/reading.js";
 import { NodeFailure } from "../../../base/node-failure.js";
 import { rightsToWrite, printed, shownItem, shownRow } from "../items/answers.js";
 import { checkDistinct } from "../items/ids.js";
@@ -122,23 +122,23 @@ export const executeStatement: Operation = async (json, context) => {
 };
 
 /** A statement of a batch that has passed its checks. */
-interface Step {
+interface CheckedStatement {
   readonly table: Table;
   readonly key: Item;
-  run(reading: Reading): Promise<Written>;
+  run(reading: RequestReads): Promise<Written>;
 }
 
-function writeStep(context: Context, planned: PlannedWrite): Step {
+function writeStep(context: Context, planned: PlannedWrite): CheckedStatement {
   return { table: planned.table, key: planned.key, run: () => inStep(context, () => write(context, planned)) };
 }
 
-function readStep(context: Context, table: Table, key: Item, select: Select, given: Given): Step {
+function readStep(context: Context, table: Table, key: Item, select: Select, given: Given): CheckedStatement {
   checkKey(table.key, key);
   const keep = (stored: Uint8Array | undefined) => {
     const usage = unitsOf(readUnits(storedSize(stored), given.ConsistentRead === true));
     return { attributes: stored && shownRow(select, stored), usage, bytes: stored?.length ?? 0, size: 0 };
   };
-  const run = async (reading: Reading): Promise<Written> =>
+  const run = async (reading: RequestReads): Promise<Written> =>
     (await fetchInTurn(context, reading, { table, key }, keep)) as Written;
   return { table, key, run };
 }
@@ -166,7 +166,7 @@ export const batchExecuteStatement: Operation = async (json, context) => {
   const steps = await mapInSteps(
     context,
     Statements,
-    (given): (Step & { readonly name: string }) | { readonly refusal: object } => {
+    (given): (CheckedStatement & { readonly name: string }) | { readonly refusal: object } => {
       // Amazon names the table once a statement has become the request of an item operation.
       let TableName: string | undefined;
       try {
@@ -181,7 +181,7 @@ export const batchExecuteStatement: Operation = async (json, context) => {
           : writeStep(context, plan(table, statement, given, metering));
         return { ...step, name: statement.table };
       } catch (error) {
-        if (error instanceof Denial && context.isConfirmed !== true) throw error;
+        if (error instanceof UnconfirmedRefusal && context.isConfirmed !== true) throw error;
         return { refusal: { TableName, Error: shownError(ownError(error)) } };
       }
     },
@@ -225,7 +225,7 @@ function checkInTransaction(context: Context, statement: Statement): void {
     return;
   }
   // A missing table is reported after the faults of all statements.
-  const table = context.catalogue.find(context.allowed(statement.table, "read"));
+  const table = context.catalog.find(context.allowed(statement.table, "read"));
   if (table === undefined) return;
   if (isSelect(statement)) keyOfSelect(table, statement, context.operation);
   else checkExists(table, statement);

@@ -1,7 +1,7 @@
 /** The four operations of DynamoDB Streams. */
 import { firstPageAt, limits, refusalOf, type StreamPosition, type StreamRead } from "@kvorum/core";
 import { parseArn, tableArn, type Arn } from "../../model/arn.js";
-import { DynamoError, invalid, invalidParameter, Denial } from "../../model/errors.js";
+import { DynamoError, invalid, invalidParameter, UnconfirmedRefusal } from "../../model/errors.js";
 import { tableName } from "../../model/members.js";
 import { double, integer, oneOf, readRequest, required, structure, text } from "../../model/shapes.js";
 import { iteratorText, positionOf, readIterator, sequenceNumberOf } from "../../model/streams/positions.js";
@@ -65,12 +65,12 @@ interface Found extends Stream {
 export const listStreams: Operation = async (json, context) => {
   const { TableName, Limit = STREAMS_MAX, ExclusiveStartStreamArn: after = "" } = readRequest(LIST, json);
   if (after !== "") streamArnIn(after);
-  const { catalogue, caller } = context;
+  const { catalog, caller } = context;
   const only = TableName && context.allowed(TableName, RIGHTS);
   const tables =
     only === undefined
-      ? catalogue.all().filter(({ name }) => refusalOf(caller, RIGHTS, name) === undefined)
-      : [found(catalogue.find(only), only)];
+      ? catalog.all().filter(({ name }) => refusalOf(caller, RIGHTS, name) === undefined)
+      : [found(catalog.find(only), only)];
   const streams = tables
     .flatMap((table) => streamsOf(context, table))
     .filter(({ arn }) => arn > after)
@@ -238,9 +238,9 @@ function streamArnIn(text: string): Arn {
 
 function find(context: Context, arn: string): Found {
   const { table: name, part, account } = streamArnIn(arn);
-  const table = context.accounts.includes(account) ? context.catalogue.find(context.allowed(name, RIGHTS)) : undefined;
+  const table = context.accounts.includes(account) ? context.catalog.find(context.allowed(name, RIGHTS)) : undefined;
   const stream = table && streamsOf(context, table).find(({ label }) => part === `stream/${label}`);
-  if (stream === undefined) throw new Denial(notFound(`Stream: ${arn} not found`));
+  if (stream === undefined) throw new UnconfirmedRefusal(notFound(`Stream: ${arn} not found`));
   return stream;
 }
 

@@ -49,8 +49,8 @@ export const createTable: Operation = async (json, context) => {
   return { TableDescription: description(created, context, { status: "CREATING" }) };
 };
 
-export function refuseFurtherTable({ catalogue }: Context): void {
-  if (catalogue.size < TABLES_MAX) return;
+export function refuseFurtherTable({ catalog }: Context): void {
+  if (catalog.size < TABLES_MAX) return;
   throw new DynamoError(
     "LimitExceededException",
     `Subscriber limit exceeded: There is a limit of ${TABLES_MAX} tables`,
@@ -83,16 +83,16 @@ export const deleteTable: Operation = async (json, context) => {
 };
 
 export const describeTable: Operation = async (json, context) => {
-  const known = context.catalogue.find(visible(context, readRequest(OF_TABLE, json).TableName));
+  const known = context.catalog.find(visible(context, readRequest(OF_TABLE, json).TableName));
   // Libraries describe a table before they use it, and an available one must work on every side of a split (I470).
   if (known?.isAvailable !== true) await confirm(context);
   const table = described(json, context);
   return { Table: description(table, context, { status: "ACTIVE", size: await context.sizes.of(table) }) };
 };
 
-export const listTables: Operation = async (json, { catalogue, caller }) => {
+export const listTables: Operation = async (json, { catalog, caller }) => {
   const { Limit: limit = 100, ExclusiveStartTableName: after = "" } = readRequest(LIST_TABLES, json);
-  const names = catalogue.all().map(({ name }) => name);
+  const names = catalog.all().map(({ name }) => name);
   const shown = names.filter((name) => name > after && bucketRights.some((right) => caller.may(right, name)));
   return {
     TableNames: shown.slice(0, limit),
@@ -128,7 +128,7 @@ export const updateContinuousBackups: Operation = async (json, context) => {
 
 export const describeContinuousBackups: Operation = async (json, context) => {
   const name = visible(context, readRequest(OF_TABLE, json).TableName);
-  const table = foundForRecovery(context.catalogue.find(name), name);
+  const table = foundForRecovery(context.catalog.find(name), name);
   return { ContinuousBackupsDescription: describeRecovery(table, context) };
 };
 
@@ -174,7 +174,7 @@ function redefine(context: Context, name: string, edit: (table: Table) => Table)
 
 function described(json: unknown, context: Context): Table {
   const name = visible(context, readRequest(OF_TABLE, json).TableName);
-  return found(context.catalogue.find(name), name);
+  return found(context.catalog.find(name), name);
 }
 
 export function found(table: Table | undefined, name: string): Table {

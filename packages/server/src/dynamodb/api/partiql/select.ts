@@ -11,7 +11,7 @@ import { endsRange } from "../../model/partiql/reads.js";
 import type { Select } from "../../model/partiql/statement.js";
 import { readItem } from "../../model/values/read.js";
 import type { Item } from "../../model/values/value.js";
-import type { Reading } from "../../../network/http/reading.js";
+import type { RequestReads } from "../../../network/http/reading.js";
 import { RawJson } from "../../../values/json-pieces.js";
 import { shownRow } from "../items/answers.js";
 import { advancing } from "../items/holding.js";
@@ -97,7 +97,7 @@ function keyIn({ table, index, range }: Selection): Item | undefined {
 }
 
 /** Unlike a Query, it leaves no empty page behind the last key that a range of the table can hold. Undefined if earlier keys have filled the page. */
-async function readRange(context: Context, reading: Reading, selection: Selection): Promise<PageRead | undefined> {
+async function readRange(context: Context, reading: RequestReads, selection: Selection): Promise<PageRead | undefined> {
   const { table, index, range, isReverse } = selection;
   const key = keyIn(selection);
   if (key === undefined) {

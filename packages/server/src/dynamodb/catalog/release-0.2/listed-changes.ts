@@ -2,9 +2,9 @@
 import { createHash } from "node:crypto";
 import { limits } from "@kvorum/core";
 import { decodeTable } from "../catalog.js";
-import type { Answer, Entry } from "../entry.js";
+import type { Answer, CatalogEntry } from "../entry.js";
 
-interface Listing extends Entry {
+interface Listing extends CatalogEntry {
   /** The ids of the changes, the oldest first. */
   readonly receipts?: readonly string[];
   /** By these ids, the encoded tables to answer with. */

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { besideConflicts, compareAge, decodeState, EMPTY_STATE, mergeVersions, Reader } from "@kvorum/core";
 import type { Counting, NewVersion } from "@kvorum/core";
-import type { Got, Hashing, Held, Json, KeyState, MergeRules, OpenPath, Sibling, Step } from "@kvorum/core";
+import type { Got, Hashing, Held, Json, KeyState, MergeRules, OpenPath, Sibling, PathStep } from "@kvorum/core";
 import { type Action, type Path, type Update, valueAt } from "../expressions/tree.js";
 import { readItem, Allowance, readValue } from "../values/read.js";
 import { type AttributeValue, type Item, membersOf, type SetType, attributeOf } from "../values/value.js";
@@ -10,7 +10,7 @@ import { decodeItem, encodeItem, ITEM_TYPE } from "./stored.js";
 import { meaningOf } from "./update-meaning.js";
 import type { WriteRules } from "./write.js";
 
-/** Of an available table's bucket. So the conflict inbox merges as the door does. */
+/** Of an available table's bucket. So the conflict inbox merges as the API does. */
 export const ITEM_RULES: MergeRules = { "": "attributes" };
 
 export interface Merged {
@@ -42,7 +42,7 @@ export function merged({ text, keyedHash }: Hashing, siblings: readonly Sibling[
   const newest = newestOf(siblings);
   if (newest === undefined || newest.deleted) return { bytes: undefined, open: NONE };
   if (siblings.every((each) => each === newest || each.deleted)) return { bytes: newest.value, open: NONE };
-  const places: (readonly Step[])[] = [];
+  const places: (readonly PathStep[])[] = [];
   const blended: OpenPath[] = [];
   const overflowed: string[] = [];
   const decide = (path: OpenPath): Held | undefined => {
@@ -124,7 +124,7 @@ export function versionsAfter(
     ...counting,
     isIncremented,
     receipt: hasIncrements ? counting.receipt : undefined,
-    isRelative: (steps: readonly Step[]) => !isAssigned(steps),
+    isRelative: (steps: readonly PathStep[]) => !isAssigned(steps),
     decides: (question: OpenPath) => question.path === "" || isAssigned(question.steps) || decides(question),
     encode: (item: Json) => encodeItem(item as Item),
   };

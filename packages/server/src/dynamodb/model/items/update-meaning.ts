@@ -1,13 +1,13 @@
 /** Tells an update's assignments, which decide conflicts, from its edits, which reach every candidate (I928). */
-import type { Step } from "@kvorum/core";
+import type { PathStep } from "@kvorum/core";
 import { type Action, isSamePath, type Path, type Term, type Update } from "../expressions/tree.js";
 
 /** Steps lead through the item's JSON, so they name the types too. */
 export interface UpdateMeaning {
   /** Whether the update replaces or removes what is at these steps, or something around it. */
-  readonly isAssigned: (steps: readonly Step[]) => boolean;
+  readonly isAssigned: (steps: readonly PathStep[]) => boolean;
   /** Whether it adds to the number, or edits the list, at exactly these steps. */
-  readonly isIncremented: (steps: readonly Step[]) => boolean;
+  readonly isIncremented: (steps: readonly PathStep[]) => boolean;
   readonly hasIncrements: boolean;
 }
 

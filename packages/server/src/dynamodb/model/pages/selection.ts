@@ -1,5 +1,5 @@
 /** What a Query or a Scan asks for, checked against its table. PartiQL's SELECT asks the same way. */
-import { invalid, invalidParameter, noSuchIndex, Denial } from "../errors.js";
+import { invalid, invalidParameter, noSuchIndex, UnconfirmedRefusal } from "../errors.js";
 import { keyRangeOf, type KeyRange } from "../expressions/key-condition.js";
 import { pathsOf, type Condition, type KeyCondition, type Path, type Projection } from "../expressions/tree.js";
 import { attributesOf, checkKeysAreScalars } from "../items/keys.js";
@@ -57,11 +57,11 @@ export function selectionOf(table: Table, asked: Asked): Selection {
 function readableIndex(table: Table, { indexName, isConsistent }: Asked): Index | undefined {
   if (indexName === undefined) return undefined;
   const index = indexNamed(table, indexName);
-  if (index === undefined) throw new Denial(noSuchIndex(indexName));
+  if (index === undefined) throw new UnconfirmedRefusal(noSuchIndex(indexName));
   if (!isGlobal(index)) return index;
   if (isConsistent) throw invalid("Consistent reads are not supported on global secondary indexes");
   if (index.status === "CREATING")
-    throw new Denial(invalid(`Cannot read from backfilling global secondary index: ${indexName}`));
+    throw new UnconfirmedRefusal(invalid(`Cannot read from backfilling global secondary index: ${indexName}`));
   return index;
 }
 

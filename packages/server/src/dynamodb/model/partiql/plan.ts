@@ -1,5 +1,5 @@
 /** Checks a statement against its table, and turns it into the reads or the write of the item operations. */
-import { invalid, Denial } from "../errors.js";
+import { invalid, UnconfirmedRefusal } from "../errors.js";
 import type { KeyRange } from "../expressions/key-condition.js";
 import { type Condition, type Path, pathsOf, valueAt } from "../expressions/tree.js";
 import { attributesOf, keyMismatch } from "../items/keys.js";
@@ -32,7 +32,7 @@ function checkKeyTypes(table: Table, item: Item): void {
 function indexOf(table: Table, { index: name }: Select): Index | undefined {
   if (name === undefined) return undefined;
   const index = indexNamed(table, name);
-  if (index === undefined) throw new Denial(invalid("The table does not have the specified index"));
+  if (index === undefined) throw new UnconfirmedRefusal(invalid("The table does not have the specified index"));
   if (index.key.hash.length === 1 && index.key.range.length <= 1) return index;
   throw invalid(
     "PartiQL statements cannot be executed on tables with multi-attribute HASH keys or multi-attribute RANGE keys.",
