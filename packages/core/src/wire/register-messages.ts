@@ -93,10 +93,10 @@ export interface Propose {
 export type Ending =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Uint8Array }
   | { readonly kind: "blocked" | "shown"; readonly seen: Uint8Array }
-  | { readonly kind: "refused" | "setback" | "outranked"; readonly failure: Failure }
+  | { readonly kind: "refused" | "failed" | "outranked"; readonly failure: Failure }
   | { readonly kind: "elsewhere"; readonly proposer: string };
 
-const endingKinds = ["done", "blocked", "shown", "refused", "setback", "outranked", "elsewhere"] as const;
+const endingKinds = ["done", "blocked", "shown", "refused", "failed", "outranked", "elsewhere"] as const;
 
 export interface Proposed {
   readonly kind: "proposed";
@@ -265,7 +265,7 @@ function writeEnding(writer: Writer, ending: Ending): void {
     case "shown":
       return writer.blob(ending.seen);
     case "refused":
-    case "setback":
+    case "failed":
     case "outranked":
       return writeFailure(writer, ending.failure);
     case "elsewhere":

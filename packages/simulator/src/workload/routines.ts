@@ -6,7 +6,7 @@ export type Routine<T = void> = Generator<(resume: () => void, timeline: Timelin
 
 const LOOK_MS = 150;
 
-/** The returned function tells whether the errand has ended. */
+/** The returned function tells whether the routine has ended. */
 export function begin(timeline: Timeline, routine: Routine<unknown>): () => boolean {
   let isOver = false;
   // In an event of its own, so that it never runs inside a member's process.

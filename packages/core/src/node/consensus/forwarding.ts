@@ -177,7 +177,7 @@ export class Forwarding {
   #endingOf(result: Answer | RetryReason, isProposed: boolean): Ending {
     if (!("kind" in result))
       return {
-        kind: result.isOutranked ? "outranked" : "setback",
+        kind: result.isOutranked ? "outranked" : "failed",
         failure: { ...result.failure, effect: isProposed ? "unknown" : "none" },
       };
     if (result.kind === "refused") return result;

@@ -244,7 +244,7 @@ function applyWaiting(
     weights += weight;
     const answer = round.apply(job, isFirst ? computed : undefined);
     job.isProposed = answer.kind === "done";
-    // As after a higher term, the errand pauses and then asks the same owner again.
+    // As after a higher term, the pending operation pauses and then asks the same owner again.
     const mustWait = answer.kind === "refused" && isForLackOfRoom(answer.failure);
     answers.push(mustWait ? { failure: answer.failure, isOutranked: true } : answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;

@@ -33,7 +33,7 @@ export const registerMessages = {
     ending: fc.oneof(
       fc.record({ kind: fc.constant("done"), ballot, result: bytes(), seen: bytes() }),
       fc.record({ kind: fc.constantFrom("blocked", "shown"), seen: bytes() }),
-      fc.record({ kind: fc.constantFrom("refused", "setback", "outranked"), failure }),
+      fc.record({ kind: fc.constantFrom("refused", "failed", "outranked"), failure }),
       fc.record({ kind: fc.constant("elsewhere"), proposer: text }),
     ),
   }),
