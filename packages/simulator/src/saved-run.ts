@@ -1,14 +1,13 @@
 /** A failing run that `--shrink` has made small, as the file that `--replay` plays again while a developer looks for the cause. */
 import type { Script } from "./run/script.js";
-import type { Plant } from "./world/plants.js";
 
 export interface SavedRun {
   /** One sentence: what went wrong. */
   readonly name: string;
   /** The invariant that it violated. */
   readonly invariant: string;
-  /** The injected bug with which it was found. */
-  readonly plant?: Plant;
+  /** The planted bug with which it was found. */
+  readonly plant?: string;
   readonly script: Script;
 }
 

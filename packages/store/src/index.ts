@@ -4,7 +4,6 @@ export { checkStore, type CheckReport, type DamagedRecord } from "./check.js";
 export { isOrderFile } from "./format/order-manifest.js";
 export { LogStorage, type LogSnapshot, type LogStats } from "./log-storage.js";
 export type { Pace } from "./merge-output.js";
-export { storeMistakes, type StoreMistake } from "./mistakes.js";
 export { openLog, type LogOptions, type OpenLog } from "./open-log.js";
 export { factPlaceOf, placeOf, type FactPlace, type RecordPlace } from "./record-place.js";
 export { readFacts } from "./read-facts.js";

@@ -28,7 +28,6 @@ import type { Compactor } from "./compactor.js";
 import { nameAt, type KeyIndex, type Name } from "./index/key-index.js";
 import { ENTRY_WORDS, isDamaged, word, type IsWanted } from "./index/entry-table.js";
 import type { LogWriter } from "./log-writer.js";
-import type { StoreMistake } from "./mistakes.js";
 import type { Order, OrderStats } from "./order/order.js";
 import { ABSENT, DAMAGED, outcomeOf, type ReadFor, type ReadRecord, type RecordReader } from "./record-reader.js";
 import { placeIn, type RecordPlace } from "./record-place.js";
@@ -79,7 +78,6 @@ export interface LogParts {
   readonly losses: Losses;
   readonly report: RecoveryReport;
   readonly unlock: Unlock;
-  readonly mistake: StoreMistake | undefined;
 }
 
 /** How many records a scan reads at once: enough to keep the disk busy, few enough to hold in memory. */
@@ -369,7 +367,7 @@ export class LogStorage implements Storage {
     purpose: ReadFor,
     done: (page: readonly StoredRecord[]) => void,
   ): void {
-    const { index, mistake } = this.#parts;
+    const { index } = this.#parts;
     const page: StoredRecord[] = [];
     let waiting = 1;
     const one = (): void => {
@@ -382,7 +380,6 @@ export class LogStorage implements Storage {
       // Since the scan began, the record may have been moved, replaced or removed.
       const entry = index.find(partition, name);
       if (entry === undefined || this.#isInDoubt(partition, name)) continue;
-      if (mistake === "scan-misses-moved-records" && !index.isAs(partition, entries, at)) continue;
       const hash = joined(name.high, name.low);
       waiting++;
       const take = (record: ReadRecord | undefined): void => {

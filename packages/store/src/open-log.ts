@@ -9,7 +9,6 @@ import { KeyIndex } from "./index/key-index.js";
 import { LogStorage } from "./log-storage.js";
 import { LogWriter } from "./log-writer.js";
 import type { Pace } from "./merge-output.js";
-import type { StoreMistake } from "./mistakes.js";
 import { Order } from "./order/order.js";
 import { RecordCache } from "./record-cache.js";
 import { RecordReader } from "./record-reader.js";
@@ -44,7 +43,6 @@ export interface LogOptions {
   readonly reserveBytes: number;
   /** If the disk has no room for the writes of a start, the store opens for reads, and takes writes as soon as there is room. */
   readonly opensWhenFull?: boolean;
-  readonly mistake?: StoreMistake | undefined;
 }
 
 /** `locked`: another process uses the folder. */
@@ -114,7 +112,7 @@ function compose(
   reserve: ReserveFile,
   unlock: Unlock,
 ): Log {
-  const { primitives, disk, pace, segmentBytes, spaceTarget, reserveBytes, defer, onBatch, mistake } = options;
+  const { primitives, disk, pace, segmentBytes, spaceTarget, reserveBytes, defer, onBatch } = options;
   const { index, segments, salt } = state;
   const hash64 = seededHash(primitives, salt);
   const fingerprint = fingerprintOf(primitives, salt);
@@ -125,7 +123,7 @@ function compose(
   };
   const budget: SpaceBudget = new SpaceBudget({ disk, reserve, reserveBytes, use: () => compactor.spaceUse() });
   const order: Order = new Order({
-    ...{ disk, hash64, mistake, pause: files.pause },
+    ...{ disk, hash64, pause: files.pause },
     roomBytes: () => compactor.roomForRuns(),
     memoryBytes: options.orderBytes ?? segmentBytes / 2,
     logEnd: () => ({ segment: writer.active.id, offset: writer.active.end, sequence: writer.counts.sequence }),
@@ -173,7 +171,6 @@ function compose(
     losses,
     report,
     unlock,
-    mistake,
   });
   return { storage, order, mending };
 }

@@ -20,7 +20,6 @@ export interface Occasion {
   /** The timestamp of the versions that the round makes. */
   readonly stamp: Stamp;
   readonly primitives: Primitives;
-  readonly injectedBugs: ReadonlySet<string>;
   /** The outcome of the function's `workOn` for this content, if it was computed ahead. */
   readonly computed?: Outcome<unknown> | undefined;
 }

@@ -43,7 +43,6 @@ export interface RoundSetting extends Now {
   /** A length that the shard has had a moment ago. */
   readonly floorOf?: (shard: string) => number | undefined;
   readonly primitives: Primitives;
-  readonly injectedBugs: ReadonlySet<string>;
 }
 
 type Refused = Extract<Answer, { kind: "refused" }>;
@@ -110,7 +109,7 @@ export class Round {
     this.#content = base.content;
     this.#outbox = setting.floorOf === undefined ? base.outbox : withFloors(base.outbox, setting.floorOf);
     this.#stamp = base.stamp || setting.stamp;
-    this.#mayDrop = setting.isBaseChosen || setting.injectedBugs.has("first-round-drops-receipts");
+    this.#mayDrop = setting.isBaseChosen;
     this.#isCrowded = !this.#mayDrop && countOf(base.receipts) + countOf(base.refusals) >= CROWDED_RECEIPTS;
   }
 
@@ -155,13 +154,13 @@ export class Round {
   apply(attempt: Attempt, computed?: Outcome<unknown>): Answer {
     const { operation } = attempt;
     const { name } = operation;
-    const { wallMs: nowMs, earliestMs, latestMs, stamp, primitives, injectedBugs } = this.setting;
+    const { wallMs: nowMs, earliestMs, latestMs, stamp, primitives } = this.setting;
     if (hasExpired(this.#content, earliestMs)) {
       const refusal = this.#change({ version: this.#next(), value: undefined, intent: undefined }, true);
       if (refusal !== undefined) return refusal;
     }
     const ballot = this.#next();
-    const occasion = { ballot, nowMs, stamp, primitives, injectedBugs, computed };
+    const occasion = { ballot, nowMs, stamp, primitives, computed };
     const earlier = this.#earlier(attempt);
     if (earlier.kind === "unknown") return UNSETTLED;
     if (earlier.kind !== "new") {
@@ -251,14 +250,13 @@ export class Round {
     const { name } = attempt.operation;
     if (name === undefined) return NEW;
     const { id, check } = name;
-    const { base, setting } = this;
+    const { base } = this;
     const hasId = (receipt: Receipt): boolean => receipt.id === id;
     const done = this.#receipts.find(hasId) ?? findReceipt(base.receipts, id);
     const own = done ?? this.#refusals.find(hasId) ?? findReceipt(base.refusals, id, true);
     const searched = own === undefined ? (given ?? this.#searched(attempt)) : { receipts: [own], isComplete: true };
     // Another owner's state may be a proposal that was never chosen.
-    const isCovered = (receipt: Receipt): boolean =>
-      receipt === own || covers(base.spans, receipt.ballot) || setting.injectedBugs.has("uncovered-receipt-counts");
+    const isCovered = (receipt: Receipt): boolean => receipt === own || covers(base.spans, receipt.ballot);
     return earlierAttempt(searched.receipts.filter(hasId), {
       // The refusal of a call's retry also holds for its first attempt.
       isSame: (receipt) =>

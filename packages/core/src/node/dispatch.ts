@@ -308,12 +308,11 @@ export class Dispatcher {
    * accepted, so that it learns of the removal, and so are the markers ahead of that gossip.
    */
   #isRemoved({ name, instance }: Hello, message: Message): boolean {
-    const { environment, membership } = this.#options;
+    const { membership } = this.#options;
     if (
       message.kind === "gossip" ||
       message.kind === "facts-kept" ||
       (message.kind === "cut" && message.step === "take") ||
-      environment.injectedBugs.has("stale-ring-accepted") ||
       membership.memberTable.nameOf(instance) !== undefined
     )
       return false;

@@ -9,7 +9,6 @@ import type { Clock } from "../ports/clock.js";
 import type { Faults } from "../ports/faults.js";
 import type { Log } from "../ports/log.js";
 import type { Identity } from "./api/identity.js";
-import type { InjectedBug } from "./api/injected-bugs.js";
 import type { NodeSettings } from "./api/settings.js";
 
 export type { Log } from "../ports/log.js";
@@ -27,6 +26,4 @@ export interface Environment {
   readonly faults: Faults;
   /** Who may use the cluster. */
   readonly access: AccessControl;
-  /** Only the simulator injects bugs. */
-  readonly injectedBugs: ReadonlySet<InjectedBug>;
 }

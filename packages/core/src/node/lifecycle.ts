@@ -14,7 +14,6 @@ import type { LinkingParts } from "./links/compose.js";
 import { Namesake } from "./membership/namesake.js";
 import { oldMemberRefusal } from "./membership/old-members.js";
 import { settleOwnZone } from "./membership/own-zone.js";
-import { refusals } from "./membership/refusals.js";
 import { encodeBoot } from "./replica/actors.js";
 import type { Intake } from "./requests/intake.js";
 import { STOPPING } from "./rpc/serve.js";
@@ -159,7 +158,6 @@ export class Lifecycle {
     // A member that could not ask for its permits would write beside the requests that still run here (I912).
     const isNeeded = hello.role === "member" && this.#services.intake.count > 0;
     if (this.#stopping && !isNeeded) return "this node is stopping";
-    if (this.#parts.environment.injectedBugs.has("stale-ring-accepted")) return undefined;
     return this.#parts.membership.admit(hello);
   }
 
@@ -170,11 +168,8 @@ export class Lifecycle {
   refused(address: Address, reason: string, kind: RefusalKind): void {
     const { environment, rebalancing, boot, facts } = this.#parts;
     const { departure } = rebalancing;
-    const { log, clock, settings, injectedBugs } = environment;
-    if (kind === "own-process") {
-      if (injectedBugs.has("own-echo-believed")) boot.disown(refusals.copied(environment.self));
-      return this.#parts.membership.metItself(address);
-    }
+    const { log, clock, settings } = environment;
+    if (kind === "own-process") return this.#parts.membership.metItself(address);
     log("warn", "refused by a peer", { address, reason });
     const isFinal = kind === "removed" || kind === "replaced" || kind === "name-taken" || kind === "copied";
     if (departure.isRemoved) return isFinal ? departure.refused() : undefined;

@@ -478,7 +478,6 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   lost(address: Address, sent: boolean, lastRead?: number): void {
-    const isIgnored = this.#parts.environment.injectedBugs.has("unread-request-doubted");
-    this.#parts.calls.lost(address, sent, isIgnored ? undefined : lastRead);
+    this.#parts.calls.lost(address, sent, lastRead);
   }
 }

@@ -93,33 +93,25 @@ export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): bo
   );
 }
 
-export interface MergeRules {
-  /** Whether a tombstone is only believed if all pages have it. A register's may be a proposal that is never chosen. */
-  readonly areRegisters: boolean;
-  /** Injected bugs. */
-  readonly ignoresCuts?: boolean;
-  readonly ignoresTombstones?: boolean;
-}
-
 export interface Merged {
   /** The items that may have a value. Those on which the owners differ are in doubt. */
   readonly candidates: readonly PageEntry[];
   readonly cut: Uint8Array | undefined;
 }
 
-/** Merges up to the first cut: behind it, a missing entry would not mean that the owner lacks the item. */
-export function mergePages(span: Span, pages: readonly OwnerPage[], rules: MergeRules): Merged {
+/**
+ * Merges up to the first cut: behind it, a missing entry would not mean that the owner lacks the item.
+ * `areRegisters`: a tombstone is only believed if all pages have it, because it may be a proposal that is never chosen.
+ */
+export function mergePages(span: Span, pages: readonly OwnerPage[], areRegisters: boolean): Merged {
   const cuts = pages.map(({ packed }) => packed.cut);
-  const cut = rules.ignoresCuts === true ? cuts.find((each) => each !== firstCut(span, cuts)) : firstCut(span, cuts);
+  const cut = firstCut(span, cuts);
   const full = pages.find(({ packed }) => packed.states.length > 0) ?? (pages[0] as OwnerPage);
   if (pages.every(({ entries, packed }) => entries === full.entries || equalBytes(packed.entries, full.packed.entries)))
     return { candidates: full.entries.filter(({ holding }) => holding !== "tombstone"), cut };
   const all = pages
     .flatMap(({ entries }) => entries)
-    .filter(
-      ({ position, holding }) =>
-        isBeforeCut(span, position, cut) && (!rules.ignoresTombstones || holding !== "tombstone"),
-    )
+    .filter(({ position }) => isBeforeCut(span, position, cut))
     .sort((a, b) => compareIn(span, a.position, b.position));
   const candidates: PageEntry[] = [];
   for (let at = 0, end = 1; at < all.length; at = end++) {
@@ -127,9 +119,9 @@ export function mergePages(span: Span, pages: readonly OwnerPage[], rules: Merge
     while (end < all.length && equalBytes((all[end] as PageEntry).position, first.position)) end++;
     const said = all.slice(at, end);
     const isAgreed =
-      (said.length === pages.length || rules.ignoresTombstones === true) &&
+      said.length === pages.length &&
       said.every(({ holding, digest }) => holding === first.holding && digest === first.digest);
-    if (said.every(({ holding }) => holding === "tombstone") && (isAgreed || !rules.areRegisters)) continue;
+    if (said.every(({ holding }) => holding === "tombstone") && (isAgreed || !areRegisters)) continue;
     if (isAgreed) candidates.push(said.find(({ state }) => state !== undefined) ?? first);
     else candidates.push({ position: first.position, holding: "doubt", digest: 0n, state: undefined });
   }

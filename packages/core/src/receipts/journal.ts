@@ -20,7 +20,6 @@ export interface JournalOptions {
   readonly clock: Pick<Clock, "wallMs" | "monotonicMs" | "after">;
   readonly partitions: number;
   readonly settings: { readonly journalBytesMax: number; readonly journalMemoryBytes: number };
-  readonly injectedBugs: ReadonlySet<string>;
 }
 
 /**
@@ -125,14 +124,12 @@ export class Journal {
 
   /** Reads all records, and builds the index. `hasLosses`: the store has lost records, and does not know which. */
   load(past: { readonly hasLosses: boolean; readonly isFirstStart: boolean }, done: () => void): void {
-    const { injectedBugs } = this.#options;
-    const take = (record: JournalRecord): void =>
-      injectedBugs.has("journal-lost-at-restart") ? undefined : this[record.kind].load(record);
+    const take = (record: JournalRecord): void => this[record.kind].load(record);
     this.records.load(take, (damaged) => {
       for (const volume of this.volumes) volume.endLoad();
       this.wasDamaged = damaged !== undefined;
-      const isDamaged = (past.hasLosses || damaged !== undefined) && !injectedBugs.has("damage-leaves-horizon");
-      const isForgotten = !past.isFirstStart && (!this.isOnDisk || injectedBugs.has("start-raises-horizon"));
+      const isDamaged = past.hasLosses || damaged !== undefined;
+      const isForgotten = !past.isFirstStart && !this.isOnDisk;
       if (isDamaged || isForgotten) for (const volume of this.volumes) volume.lose();
       if (damaged === undefined) done();
       else this.records.storage.apply({ records: damaged }, () => done());
@@ -141,7 +138,6 @@ export class Journal {
 
   /** A state is damaged, and with it receipts that have not reached the journal. `kind`: theirs, if it is known. */
   loseStates(kind?: ReceiptKind): void {
-    if (this.#options.injectedBugs.has("damage-leaves-horizon")) return;
     for (const volume of kind === undefined ? [this.dot, this.ballot] : [this[kind]]) volume.lose();
   }
 

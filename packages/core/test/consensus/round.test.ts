@@ -34,7 +34,7 @@ class Key {
     const { nowMs, register: before } = this;
     const round = new Round(before, {
       ...{ wallMs: nowMs, monotonicMs: 0, earliestMs: nowMs, latestMs: nowMs, stamp: stampAt(nowMs) },
-      ...{ receiptsMax: 3, primitives, injectedBugs: new Set() },
+      ...{ receiptsMax: 3, primitives },
       nextBallot: () => ({ epoch: 1, round: this.term, n: ++this.#n }),
       isBaseChosen: before.ballot.round === this.term,
       searched: () => ({ receipts: this.journal ?? [], isComplete: true }),

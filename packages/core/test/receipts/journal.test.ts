@@ -100,7 +100,7 @@ class Member {
       monotonicMs: () => timeline.nowMs,
       after: timeline.after.bind(timeline),
     };
-    this.journal = new Journal({ primitives, storage, clock, settings, partitions, injectedBugs: new Set() });
+    this.journal = new Journal({ primitives, storage, clock, settings, partitions });
     this.journal.load(
       { isFirstStart, hasLosses },
       () => (this.#stop = new Scope(clock).start(this.journal.run((level) => void this.logged.push(level)))),

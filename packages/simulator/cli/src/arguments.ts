@@ -1,6 +1,7 @@
 /** Parses the command line of the simulator. */
 import { parseArgs } from "node:util";
-import { LARGE_NODES_MIN, NODES_MAX, allPlants, type Plant, type Retried, retriedKinds } from "@kvorum/simulator";
+import { LARGE_NODES_MIN, NODES_MAX, type Retried, retriedKinds } from "@kvorum/simulator";
+import { readBugs, ROOT } from "./bugs/bug.js";
 import { ownWorlds, type OwnWorld } from "./own-worlds.js";
 
 export interface Arguments {
@@ -14,7 +15,7 @@ export interface Arguments {
   /** The key that a story follows; undefined for all. */
   readonly key: string | undefined;
   readonly json: boolean;
-  readonly plant: Plant | undefined;
+  readonly plant: string | undefined;
   /** The size of every cluster at its founding. Undefined: each seed draws its own. */
   readonly nodes: number | undefined;
   /** In every run one member sends invalid messages. */
@@ -201,7 +202,8 @@ function positive(name: string, text: string): number {
   throw new UsageError(`--${name} is a number above 0, not ${text}`);
 }
 
-function knownPlant(name: string): Plant {
-  if (name in allPlants) return name as Plant;
-  throw new UsageError(`no plant is named ${name}; there are ${Object.keys(allPlants).join(", ")}`);
+function knownPlant(name: string): string {
+  const names = readBugs(ROOT).map((bug) => bug.name);
+  if (names.includes(name)) return name;
+  throw new UsageError(`no plant is named ${name}; there are ${names.join(", ")}`);
 }

@@ -1,7 +1,7 @@
 /** The simulator's command line: `npm run sim -- …`. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { createPrimitives } from "@kvorum/client/internal";
 import {
   decodeSavedRun,
@@ -23,22 +23,27 @@ import {
   TRACES_CHECKED,
   TRACES_HIDDEN,
   WITH_LULL,
-  allPlants,
-  type Plant,
 } from "@kvorum/simulator";
-import type { ExcuseName, Played, RunConfig, RunSummary, Scenario, Script } from "@kvorum/simulator";
+import type { ExcuseName, Played, RunConfig, RunSummary, Script } from "@kvorum/simulator";
 import { readArguments, USAGE, UsageError, type Arguments } from "./arguments.js";
+import { PatchError, readBugs, ROOT, type Bug } from "./bugs/bug.js";
 import { ownWorlds, type OwnWorld } from "./own-worlds.js";
 import { runSeeds } from "./pool.js";
 import { jsonReport, textReport, type Spent } from "./report.js";
 import { Totals } from "./totals.js";
 
 /** In the root of the repository, where git ignores it. */
-const REPLAYS = new URL("../../../../.kvorum/replays/", import.meta.url);
+const REPLAYS = join(ROOT, ".kvorum/replays");
 const SHRINK_RUNS_MAX = 400;
 
 async function main(argv: readonly string[]): Promise<number> {
   const given = readArguments(argv);
+  const bug = bugOf(given);
+  // The bundle with the bug has this variable built in.
+  if (bug !== undefined && process.env["KVORUM_PLANTED"] === undefined) {
+    const { runPlanted } = await import("./bugs/planted.js");
+    return runPlanted(bug, argv);
+  }
   switch (given.mode) {
     case "help":
       console.log(USAGE);
@@ -63,7 +68,7 @@ async function main(argv: readonly string[]): Promise<number> {
 }
 
 function listPlants(isJson: boolean): void {
-  const list = Object.entries(allPlants).map(([name, what]) => ({ name, what }));
+  const list = readBugs(ROOT).map(({ name, what }) => ({ name, what }));
   console.log(isJson ? JSON.stringify(list) : list.map(({ name, what }) => `${name}\n    ${what}`).join("\n"));
 }
 
@@ -89,7 +94,7 @@ async function tell(given: Arguments, script: Script | OwnWorld): Promise<number
     console.log(`seed ${script.seed}: ${JSON.stringify(script.config)}`);
     for (const planned of script.plan.faults) console.log(`  planned: ${JSON.stringify(planned)}`);
   }
-  const options = { primitives, plants: planted(given.plant), ...(!given.json && { story }) };
+  const options = { primitives, ...(!given.json && { story }) };
   const result = await (typeof script === "string"
     ? ownWorlds[script].run(given.first, options)
     : run(script, options));
@@ -102,7 +107,7 @@ async function tell(given: Arguments, script: Script | OwnWorld): Promise<number
 async function saveSmallest(given: Arguments): Promise<number> {
   const { first, plant } = given;
   const primitives = await createPrimitives();
-  const shrunk = await shrink(scriptOf(given), { primitives, plants: planted(plant), runsMax: SHRINK_RUNS_MAX });
+  const shrunk = await shrink(scriptOf(given), { primitives, runsMax: SHRINK_RUNS_MAX });
   if (shrunk === undefined) {
     console.error(`seed ${first} violates nothing`);
     return 1;
@@ -110,12 +115,12 @@ async function saveSmallest(given: Arguments): Promise<number> {
   const { script, invariant, runs } = shrunk;
   const name = `${plant === undefined ? "" : `${plant}-`}${invariant}-seed-${first}`;
   const saved = { name, invariant, script, ...(plant !== undefined && { plant }) };
-  const file = new URL(`${name}.json`, REPLAYS);
+  const file = join(REPLAYS, `${name}.json`);
   mkdirSync(REPLAYS, { recursive: true });
   writeFileSync(file, encodeSavedRun(saved));
   const steps = script.workload.clients.reduce((sum, client) => sum + client.steps.length, 0);
   console.log(`${invariant}: ${script.plan.faults.length} faults and ${steps} steps are left after ${runs} runs`);
-  const replay = `npm run sim -- --replay ${fileURLToPath(file)}${plant === undefined ? "" : ` --plant ${plant}`}`;
+  const replay = `npm run sim -- --replay ${file}${plant === undefined ? "" : ` --plant ${plant}`}`;
   console.log(`saved for debugging: ${replay} --trace`);
   console.log("No test replays this file. Keep the finding as a scenario in packages/simulator/src/scenarios/.");
   return 0;
@@ -126,7 +131,6 @@ async function runMany(given: Arguments): Promise<number> {
   const before = spending();
   const endsAt = given.minutes === undefined ? undefined : Date.now() + given.minutes * 60_000;
   await runSeeds({
-    plants: [...planted(given.plant)],
     given: configOf(given),
     world: given.world,
     workers: given.workers,
@@ -135,13 +139,13 @@ async function runMany(given: Arguments): Promise<number> {
     take: (result) => {
       totals.add(result);
       if (!given.json) sayAtOnce(result, totals);
-      // With an injected bug, stop at the first seed that finds it.
+      // With a planted bug, stop at the first seed that finds it.
       return given.plant === undefined || totals.violations.length === 0;
     },
   });
-  // Some bugs are too rare for random runs. If no seed has found the injected bug, play the scenarios written for it.
+  // Some bugs are too rare for random runs. If no seed has found the planted bug, play the scenarios written for it.
   if (totals.plant !== undefined && totals.violations.length === 0)
-    await playScenarios(totals, given, (each) => each.finds);
+    await playScenarios(totals, given, { isAimed: true });
   return finish(totals, given, before());
 }
 
@@ -152,36 +156,28 @@ async function playAll(given: Arguments): Promise<number> {
   return finish(totals, given, before());
 }
 
-/** Plays the selected scenarios; with `aims`, only those written for the injected bug. */
-async function playScenarios(
-  totals: Totals,
-  { plant, scenario, json, world, trace }: Arguments,
-  aims?: (scenario: Scenario) => readonly Plant[],
-): Promise<void> {
+/** Plays the selected scenarios; with `isAimed`, only those that the patch of the planted bug names. */
+async function playScenarios(totals: Totals, given: Arguments, { isAimed = false } = {}): Promise<void> {
+  const { scenario, json, world, trace } = given;
+  const aimed = bugOf(given)?.finders.flatMap((finder) => (finder.kind === "scenario" ? finder.name : [])) ?? [];
+  const isWanted = ({ name }: { name: string }): boolean =>
+    name.includes(scenario) && (!isAimed || aimed.includes(name));
+  // A bug may show with only some seeds of its scenario.
+  const seedsOf = (name: string): number => (aimed.includes(name) ? SCENARIO_SEEDS : 1);
   const primitives = await createPrimitives();
-  const wanted = scenarios.filter(({ name }) => world !== "links" && name.includes(scenario));
   const add = (name: string, playWith: (excused: Tally<ExcuseName>) => Played): void => {
     const excused = new Tally<ExcuseName>();
     const played = playWith(excused);
     totals.addScenario(name, played, excused.counts);
     if (!json) console.log(`${played.violations.length === 0 ? "holds" : "FAILS"}: ${name}`);
   };
-  for (const each of wanted) {
-    if (plant !== undefined && aims?.(each).includes(plant) === false) continue;
-    // An injected bug may show with only some seeds of its scenario.
-    const seeds = plant !== undefined && each.finds.includes(plant) ? SCENARIO_SEEDS : 1;
-    add(each.name, (excused) => playSeeds(each, { primitives, plants: planted(plant), excused }, seeds));
-  }
+  for (const each of world === "links" ? [] : scenarios.filter(isWanted))
+    add(each.name, (excused) => playSeeds(each, { primitives, excused }, seedsOf(each.name)));
   const story = trace && !json && { story: new Story((line) => console.log(line), { isDetailed: true }) };
-  for (const each of linkedScenarios.filter(({ name }) => name.includes(scenario))) {
-    if (plant !== undefined && aims !== undefined && !(plant in each.finds)) continue;
-    const seeds = plant !== undefined && plant in each.finds ? SCENARIO_SEEDS : 1;
+  for (const each of linkedScenarios.filter(isWanted))
     add(each.name, (excused) =>
-      firstViolating(seeds, (seed) =>
-        playLinked(each, seed, { primitives, plants: planted(plant), excused, ...story }),
-      ),
+      firstViolating(seedsOf(each.name), (seed) => playLinked(each, seed, { primitives, excused, ...story })),
     );
-  }
 }
 
 function scriptOf(given: Arguments): Script {
@@ -215,8 +211,8 @@ function optionsOf(given: Arguments): string[] {
   return options.filter((option) => option !== false);
 }
 
-function planted(plant: Plant | undefined): ReadonlySet<Plant> {
-  return new Set(plant === undefined ? [] : [plant]);
+function bugOf({ plant }: Arguments): Bug | undefined {
+  return plant === undefined ? undefined : readBugs(ROOT).find(({ name }) => name === plant);
 }
 
 /** During a long run, prints each violation at once and a sign of progress every 500 seeds. */
@@ -260,7 +256,7 @@ function commit(): string {
 try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  console.error(`${error.message}\n\n${USAGE}`);
+  if (!(error instanceof UsageError || error instanceof PatchError)) throw error;
+  console.error(error instanceof UsageError ? `${error.message}\n\n${USAGE}` : error.message);
   process.exitCode = 2;
 }

@@ -1,4 +1,5 @@
 /** Runs seeds on worker threads. A thread gets a new seed whenever it finishes one; results are delivered in the order of the seeds. */
+import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import type { RunSummary } from "@kvorum/simulator";
 import type { WorkerSetup } from "./worker.js";
@@ -28,11 +29,12 @@ class Pool {
     readonly resolve: () => void,
     readonly reject: (error: unknown) => void,
   ) {
-    const { workers, plants, given, world } = options;
-    const url = new URL("worker.js", import.meta.url);
+    const { workers, given, world } = options;
+    // With a planted bug, the program is a bundle in another folder.
+    const program = join(process.argv[1] ?? "", "../worker.js");
     this.#workers = Array.from(
       { length: workers },
-      () => new Worker(url, { workerData: { plants, given, world } satisfies WorkerSetup }),
+      () => new Worker(program, { workerData: { given, world } satisfies WorkerSetup }),
     );
     for (const worker of this.#workers) {
       worker.on("error", (error) => this.#end(() => reject(error)));

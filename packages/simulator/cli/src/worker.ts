@@ -2,19 +2,17 @@
 import { on } from "node:events";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { createPrimitives } from "@kvorum/client/internal";
-import { drawScript, run, type RunConfig, type Plant } from "@kvorum/simulator";
+import { drawScript, run, type RunConfig } from "@kvorum/simulator";
 import { ownWorlds, type OwnWorld } from "./own-worlds.js";
 
 export interface WorkerSetup {
-  readonly plants: readonly Plant[];
   /** The part of the configuration that is fixed on the command line instead of drawn. */
   readonly given: Partial<RunConfig>;
   readonly world: OwnWorld | undefined;
 }
 
-const { plants, given, world } = workerData as WorkerSetup;
-const primitives = await createPrimitives();
-const options = { primitives, plants: new Set(plants) };
+const { given, world } = workerData as WorkerSetup;
+const options = { primitives: await createPrimitives() };
 for await (const [seed] of on(parentPort as MessagePort, "message") as AsyncIterable<[number]>) {
   try {
     const running = world === undefined ? run(drawScript(seed, given), options) : ownWorlds[world].run(seed, options);

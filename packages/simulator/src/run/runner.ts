@@ -37,12 +37,9 @@ import type { RunResult } from "./result.js";
 import { hasTables } from "./retrying.js";
 import { isSloppy, leastCopies, type Script } from "./script.js";
 import { Violations } from "./violations.js";
-import type { Plant } from "../world/plants.js";
 
 export interface RunOptions {
   readonly primitives: Primitives;
-  /** Bugs to inject. */
-  readonly plants?: ReadonlySet<Plant>;
   /** Receives the events, to print them. */
   readonly story?: Story;
 }
@@ -92,10 +89,10 @@ class Run {
     readonly options: RunOptions,
   ) {
     const { seed, config, workload, plan } = script;
-    const { primitives, plants = new Set() } = options;
+    const { primitives } = options;
     const apis = new TableApis(primitives);
     const extend = hasTables(config.retrying) ? apis.extend : undefined;
-    this.world = new SimulatedWorld({ seed, primitives, plants, extend, shape: config });
+    this.world = new SimulatedWorld({ seed, primitives, extend, shape: config });
     watchForBugs(this.world, ({ invariant, what }) => this.violations.report(invariant, what));
     this.#isFounded = this.world.found();
     options.story?.follow(this.world);

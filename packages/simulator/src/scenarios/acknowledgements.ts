@@ -6,7 +6,6 @@ import type { Scenario } from "./scenario.js";
 export const acknowledgements: readonly Scenario[] = [
   {
     name: "the power goes at the moment of an acknowledgement, and nothing acknowledged goes with it",
-    finds: ["ack-before-flush"],
     play: (scene) => {
       scene.at("acknowledged", "n1", () => {
         for (const name of scene.world.names) scene.world.crash(name, "power");
@@ -21,7 +20,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "the power goes before a coordinator's own flush, and what it then writes are new versions",
-    finds: ["reused-dot"],
     shape: { flushMs: 20 },
     play: (scene) => {
       scene.put("n1", "k");
@@ -35,7 +33,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "a coordinator alone is no quorum",
-    finds: ["quorum-counts-twice"],
     play: (scene) => {
       scene.world.partition(["n1"], ["n2", "n3"], "both");
       scene.put("n1", "k");
@@ -43,7 +40,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "who writes after its own blind write replaces that one only",
-    finds: ["context-covers-unseen", "blind-replaces"],
     play: (scene) => {
       scene.put("n1", "k", { by: "c1" });
       scene.put("n1", "k", { by: "c2" });
@@ -53,7 +49,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "two writes that begin at once through two members stand side by side on all",
-    finds: ["short-way-takes-newer-in-part"],
     play: (scene) => {
       const writes = ["n1", "n2"].map((node, i) => scene.begin("put", node, "k", { by: `c${i + 1}` }));
       scene.until("both writes are answered", () => writes.every((ended) => ended() !== undefined));
@@ -62,7 +57,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "a write that was acknowledged and is sent again through another node is one version",
-    finds: ["retry-mints-second-dot"],
     play: (scene) => {
       scene.put("n1", "k", { attempts: 2, again: true });
       scene.get("n3", "k");
@@ -70,7 +64,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "a coordinator freezes in the middle of a put, its client tries elsewhere, and one version stands",
-    finds: ["retry-mints-second-dot"],
     play: (scene) => {
       scene.at("merging", "n2", () => scene.world.pause("n1", 3_000));
       scene.put("n1", "k", { attempts: 3, timeoutMs: 500 });
@@ -80,7 +73,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "an owner replaces a write of which it holds neither dot: the second does not come back after a restart",
-    finds: ["unheld-not-named"],
     shape: { healers: { hints: false, readRepair: false, antiEntropy: false } },
     play: (scene) => {
       const { world } = scene;
@@ -97,7 +89,6 @@ export const acknowledgements: readonly Scenario[] = [
   },
   {
     name: "read repair merges with what was written while it was on its way",
-    finds: ["repair-copies"],
     shape: {
       delayMinMs: 1,
       delayMaxMs: 1.2,

@@ -12,7 +12,6 @@ function changePlaces(scene: Scene, names: readonly string[]): void {
 export const addresses: readonly Scenario[] = [
   {
     name: "members that return at each other's addresses keep their identity, however often",
-    finds: ["own-echo-believed"],
     play: (scene) => {
       for (const names of [
         ["n1", "n2", "n3"],
@@ -29,7 +28,6 @@ export const addresses: readonly Scenario[] = [
   },
   {
     name: "two members that exchange addresses while the third is down find each other at their former addresses",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k");
       scene.world.crash("n3", "kill");
@@ -44,7 +42,6 @@ export const addresses: readonly Scenario[] = [
   },
   {
     name: "a founder and its first joiner that exchange addresses before any gossip find each other",
-    finds: [],
     shape: { nodes: 1 },
     play: (scene) => {
       const gossip = scene.hold({ kind: "gossip" });

@@ -39,7 +39,6 @@ const errors = [2 * HOUR_MS, -2 * HOUR_MS, YEAR_MS, -YEAR_MS];
 export const clocks: readonly Scenario[] = [
   {
     name: "one clock that is hours or a year wrong hides no live value, shows no expired one and does not give a held lock away",
-    finds: ["machine-clock-believed"],
     play: (scene) => {
       for (const [i, errorMs] of errors.entries()) {
         const node = `n${1 + (i % 3)}`;
@@ -51,7 +50,6 @@ export const clocks: readonly Scenario[] = [
   },
   {
     name: "a member that is started with a wrong clock knows the time before it answers",
-    finds: ["machine-clock-believed"],
     play: (scene) => {
       lookThroughAll(scene, () => {
         scene.world.crash("n3", "kill");
@@ -63,7 +61,6 @@ export const clocks: readonly Scenario[] = [
   },
   {
     name: "after a restart of all, two members whose clocks disagree write nothing that ends early when the third comes",
-    finds: ["unproven-time-believed"],
     play: (scene) => {
       const { world } = scene;
       for (const name of world.names) world.crash(name, "kill");
@@ -83,7 +80,6 @@ export const clocks: readonly Scenario[] = [
   },
   {
     name: "if one of two clocks is set wrong, both members keep the time that they had, also after a restart of that member",
-    finds: [],
     shape: { nodes: 2, replicas: 2 },
     play: (scene) => {
       scene.put("n1", "lock", { ...ALL, ttlSeconds: 600 });

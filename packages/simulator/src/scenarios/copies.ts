@@ -42,7 +42,6 @@ function moveAndDamage(scene: Scene, keys: Pick<Scene, "owners" | "damage">): vo
 export const copies: readonly Scenario[] = [
   {
     name: "a fallback replaces the owner that has a write's other copy, and then loses its disk",
-    finds: ["copy-given-up-unchecked", "leaves-with-copies"],
     shape: four,
     play: (scene) => {
       const { owner, fallback, delivery } = putOnOwnerAndFallback(scene);
@@ -56,7 +55,6 @@ export const copies: readonly Scenario[] = [
   },
   {
     name: "an old hint goes to the owner that has the write's other copy, which then loses its disk",
-    finds: ["one-holder-is-enough"],
     shape: { ...four, hintRedirectAfterMs: 2_000 },
     play: (scene) => {
       const { owner, fallback, others, delivery } = putOnOwnerAndFallback(scene);
@@ -71,7 +69,6 @@ export const copies: readonly Scenario[] = [
   },
   {
     name: "a transferred record is damaged on all new owners, which still have it in their caches",
-    finds: ["copy-given-up-unchecked", "copy-verified-in-cache"],
     shape: { ...four, replicas: 2, engine: "log", logSizes: { cacheBytes: 8 * 1024 } },
     play: (scene) => {
       scene.put("n1", "k");
@@ -82,7 +79,6 @@ export const copies: readonly Scenario[] = [
   },
   {
     name: "a transferred register is damaged on all new owners",
-    finds: ["copy-given-up-unchecked"],
     shape: { ...four, replicas: 2 },
     play: (scene) => {
       const { registers } = scene;
@@ -94,7 +90,6 @@ export const copies: readonly Scenario[] = [
   },
   {
     name: "a former owner offers its copy long after the key was deleted: the value stays deleted, and the tombstone is reaped",
-    finds: ["reaped-early"],
     shape: four,
     play: (scene) => {
       const [former = "", stays = ""] = scene.owners("k");

@@ -5,7 +5,6 @@ import type { Scenario } from "./scenario.js";
 export const damage: readonly Scenario[] = [
   {
     name: "a damaged record that only a transfer has met is repaired",
-    finds: [],
     // The log leaves a damaged record out of a scan, and names it only in the scan's result.
     shape: { engine: "log", healers: { hints: false, readRepair: false, antiEntropy: false } },
     play: (scene) => {

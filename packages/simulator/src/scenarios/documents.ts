@@ -69,7 +69,6 @@ function remembered(scene: Scene): { owners: [string, string, string]; last: Got
 export const documents: readonly Scenario[] = [
   {
     name: "of the updates of one read of a document, all but the first run again, through any member",
-    finds: ["update-not-rebased"],
     play: (scene) => {
       const first = read(scene, "n1");
       const taken = scene.world.names.filter((node) => !write(scene, node, "update", { node }, first));
@@ -78,7 +77,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "an update of a document that only a dead owner has taken does not run again",
-    finds: ["doubtful-retry-refused"],
     play: (scene) => {
       const [owner, other, third] = scene.clients.lens.owners(PATCHED, "k") as [string, string, string];
       const first = read(scene, owner);
@@ -94,7 +92,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "an update from a remembered value whose refusal was lost runs again, although its owner is dead",
-    finds: ["stale-becomes-sibling"],
     play: (scene) => {
       const {
         owners: [owner, other],
@@ -111,7 +108,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "an update from a remembered value that only a dead owner has taken does not run again",
-    finds: ["unconfirmed-runs-again"],
     play: (scene) => {
       const {
         owners: [owner, other, third],
@@ -130,7 +126,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "owners that each create a document alone count from its initial value",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       const merge = { "/seats": "sum" } as const;
@@ -154,7 +149,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "a question of a document outlives a write of another field",
-    finds: ["candidates-not-carried"],
     play: (scene) => {
       write(scene, "n1", "update", { title: "old" }, read(scene, "n1"));
       const form = read(scene, "n1");
@@ -167,7 +161,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "an edit that has expired on its side of a split stays in the document that the other side has renewed",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       const [alone, ...others] = scene.clients.lens.owners(PATCHED, "k") as [string, string, string];
@@ -193,7 +186,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "a delete that has raced a change of a document stays a question through writes at each member",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       const questions = (): number | undefined =>
@@ -216,7 +208,6 @@ export const documents: readonly Scenario[] = [
   },
   {
     name: "a member that restarts before it has heard a new member's facts still takes writes of documents",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       // Without gossip from n4, nothing says which release it runs.

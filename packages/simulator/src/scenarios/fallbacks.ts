@@ -83,7 +83,6 @@ function askFormerOwnerAsFallback(scene: Scene, isLate: boolean): void {
 export const fallbacks: readonly Scenario[] = [
   {
     name: "a write that learns of a new owner which it cannot call is refused once",
-    finds: [],
     shape: { nodes: 4, healers, fastPath: false, queueBytesMax: 2_048 },
     play: (scene) => {
       const { world } = scene;
@@ -108,7 +107,6 @@ export const fallbacks: readonly Scenario[] = [
   },
   {
     name: "a member is no fallback for an owner whose join it has not heard of",
-    finds: [],
     shape: { nodes: 2, replicas: 1, healers },
     play: (scene) => {
       const { world } = scene;
@@ -129,7 +127,6 @@ export const fallbacks: readonly Scenario[] = [
   },
   {
     name: "a write that needs a fallback among the new owners only says so in its answer",
-    finds: [],
     shape: { nodes: 4, healers },
     play: (scene) => {
       const { world } = scene;
@@ -150,7 +147,6 @@ export const fallbacks: readonly Scenario[] = [
   },
   {
     name: "a coordinator that loses the key before it applies a strict write does not count its own copy",
-    finds: [],
     shape: { healers },
     play: (scene) => {
       const { key, former, pause } = joinUntilPhase2(scene, "n4");
@@ -172,19 +168,16 @@ export const fallbacks: readonly Scenario[] = [
   },
   {
     name: "what a former owner has confirmed does not count when it is asked to be a fallback",
-    finds: [],
     shape: { healers },
     play: (scene) => askFormerOwnerAsFallback(scene, false),
   },
   {
     name: "a former owner's late reply does not count as that of the fallback that it is now",
-    finds: [],
     shape: { healers },
     play: (scene) => askFormerOwnerAsFallback(scene, true),
   },
   {
     name: "a call to a fallback that becomes an owner ends, and leaves no state in flight",
-    finds: [],
     shape: { nodes: 4, healers },
     play: (scene) => {
       const [coordinator = "", leaver = "", other = ""] = scene.owners("k");
@@ -201,7 +194,6 @@ export const fallbacks: readonly Scenario[] = [
   },
   {
     name: "a member that has recorded its own removal takes no hint any more",
-    finds: [],
     shape: { nodes: 4, healers },
     play: (scene) => {
       const { world } = scene;

@@ -77,7 +77,6 @@ class Issues {
 export const finds: readonly Scenario[] = [
   {
     name: "a find shows a document at its sum and at no sibling's place, also after its conflict is resolved",
-    finds: ["found-at-sibling", "index-misses-sum"],
     shape,
     play: (scene) => {
       const issues = new Issues(scene, { ...INDEXED, ...SUM });
@@ -89,7 +88,6 @@ export const finds: readonly Scenario[] = [
   },
   {
     name: "a find follows a changed merge rule, and the index of the old rule goes",
-    finds: ["index-outlives-rule"],
     shape,
     play: (scene) => {
       const issues = new Issues(scene, INDEXED);
@@ -101,7 +99,6 @@ export const finds: readonly Scenario[] = [
   },
   {
     name: "a find during which a merge rule changes shows no document by the old rule",
-    finds: [],
     shape,
     play: (scene) => {
       const issues = new Issues(scene, { ...INDEXED, ...SUM });
@@ -118,7 +115,6 @@ export const finds: readonly Scenario[] = [
   },
   {
     name: "an index that is added to a bucket has the documents that were written during its build",
-    finds: ["build-loses-write"],
     shape: { ...shape, nodes: 1, slowReads: true },
     play: (scene) => {
       const issues = new Issues(scene, {});
@@ -130,7 +126,6 @@ export const finds: readonly Scenario[] = [
   },
   {
     name: "a find sorts numbers by their values, and its pages skip none of several equal ones",
-    finds: ["numbers-as-text", "negative-zero-apart", "cursor-skips-equals"],
     shape,
     play: (scene) => {
       const issues = new Issues(scene, INDEXED);
@@ -140,7 +135,6 @@ export const finds: readonly Scenario[] = [
   },
   {
     name: "a find at a sibling's place brings together the siblings that different owners have",
-    finds: [],
     shape: { ...shape, healers: { ...shape.healers, readRepair: true } },
     play: (scene) => {
       const issues = new Issues(scene, { ...INDEXED, ...SUM });

@@ -22,7 +22,6 @@ function mustBeDone(operation: Operation): void {
 export const hints: readonly Scenario[] = [
   {
     name: "a write on fallbacks alone reaches its owners, though the first handover is lost",
-    finds: ["hint-dropped-early"],
     shape: five,
     play: (scene) => {
       const { owners } = killOwners(scene, "k");
@@ -46,7 +45,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a hint that is older than its lifetime is kept while no owner can take it",
-    finds: ["hint-dropped-for-age"],
     shape: { ...five, hintRedirectAfterMs: 2_000 },
     play: (scene) => {
       const { owners, left } = killOwners(scene, "k");
@@ -58,7 +56,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a fallback that has what it keeps for others restarts, and still hands it over",
-    finds: [],
     shape: five,
     play: (scene) => {
       const { owners, left } = killOwners(scene, "k");
@@ -70,7 +67,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a write is acknowledged in time although its owners have fallen silent only just now",
-    finds: [],
     shape: five,
     play: (scene) => {
       const owners = scene.owners("k");
@@ -81,7 +77,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a fallback replaces a write that only another one holds: its second dot does not come back",
-    finds: ["fallback-keeps-what-it-knows"],
     shape: five,
     play: (scene) => {
       const { world } = scene;
@@ -101,7 +96,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a hint whose renewal finds the disk full is still delivered",
-    finds: [],
     shape: { ...five, nodes: 4 },
     play: (scene) => {
       const { left } = killOwners(scene, "k");
@@ -112,7 +106,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "an old hint that a write has renewed goes to no other owner while that write may count it",
-    finds: [],
     shape: { ...five, nodes: 4, hintRedirectAfterMs: 4_000 },
     play: (scene) => {
       const { world } = scene;
@@ -132,7 +125,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a hint brings a deleted value to an owner that has just told the reaper that it has nothing",
-    finds: [],
     shape: { ...five, nodes: 4 },
     play: (scene) => {
       const { world } = scene;
@@ -164,7 +156,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a strict write counts no fallback",
-    finds: ["fallback-counts-as-primary"],
     shape: five,
     play: (scene) => {
       const [first = "", ...others] = scene.owners("k");
@@ -175,7 +166,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a fallback that has handed its copy over and gets the key again uses a new actor",
-    finds: [],
     shape: five,
     play: (scene) => {
       const { owners, left } = killOwners(scene, "k");
@@ -191,7 +181,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "both sides of a partition accept writes, and afterwards all of them are there",
-    finds: [],
     shape: five,
     play: (scene) => {
       const heal = scene.world.partition(["n1", "n2"], ["n3", "n4", "n5"], "both");
@@ -212,7 +201,6 @@ export const hints: readonly Scenario[] = [
   },
   {
     name: "a whole zone fails, and every key can still be read and written at a strict quorum",
-    finds: [],
     shape: { ...five, nodes: 6, zones: 3 },
     play: (scene) => {
       const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);

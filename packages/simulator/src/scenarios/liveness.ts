@@ -7,7 +7,6 @@ const HANGS = 20_000;
 export const liveness: readonly Scenario[] = [
   {
     name: "a disk that hung for a moment is trusted again, also by a member that was slow to store the news",
-    finds: ["disk-reports-out-of-order"],
     play: (scene) => {
       const { world } = scene;
       const seems = (by: string): string | undefined => world.node(by)?.membership.seemsOf("n3");

@@ -21,7 +21,6 @@ function putBackOldCopy(scene: Scene): void {
 export const losses: readonly Scenario[] = [
   {
     name: "a session refuses the answer of a member that missed its write",
-    finds: ["session-takes-less"],
     shape: noHints,
     play: (scene) => {
       scene.world.partition(["n3"], ["n1", "n2"], "both");
@@ -31,7 +30,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "two of three owners with damaged records do not wait for each other for ever",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k", { quorum: "all" });
       scene.damage("n1", "k");
@@ -41,7 +39,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "an old copy of a data folder proves no absence, and is refused",
-    finds: ["old-copy-believed"],
     shape: noHints,
     play: (scene) => {
       putBackOldCopy(scene);
@@ -52,7 +49,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "an old copy is refused although its second start gossips before it asks",
-    finds: [],
     shape: noHints,
     play: (scene) => {
       const { world } = scene;
@@ -77,7 +73,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "a member returns although the last thing that its disk stored was damaged, its number of starts",
-    finds: [],
     shape: { engine: "log" },
     play: (scene) => {
       scene.put("n1", "k");
@@ -95,7 +90,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "a write through a coordinator that was wiped is a new write",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k");
       scene.put("n1", "k", { context: "last" });
@@ -107,7 +101,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "a write through a wiped coordinator that is still empty is a new write",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k");
       const cut = scene.world.partition(["n1"], ["n2"], "both");
@@ -121,7 +114,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "a write through a coordinator whose record is damaged is a new write",
-    finds: ["reused-dot"],
     play: (scene) => {
       scene.put("n1", "k");
       scene.damage("n1", "k");
@@ -131,7 +123,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "an empty instance proves no absence until it has merged the data of every other owner",
-    finds: ["notfound-is-absence", "one-source-is-enough"],
     shape: noHints,
     play: (scene) => {
       scene.putWithout("n3", "n1", "k");
@@ -146,7 +137,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "a damaged record is not absence",
-    finds: ["notfound-is-absence"],
     shape: noHints,
     play: (scene) => {
       scene.putWithout("n3", "n1", "k");
@@ -157,7 +147,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "a replica that was wiped and refilled creates new versions when it coordinates",
-    finds: [],
     play: (scene) => {
       for (const node of ["n1", "n2", "n3"]) scene.put(node, "k", { context: "last" });
       scene.replace("n2");
@@ -169,7 +158,6 @@ export const losses: readonly Scenario[] = [
   },
   {
     name: "the dot of a write that found no space is not used again",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k");
       scene.world.fillDisk("n1", true);

@@ -15,7 +15,6 @@ function restartWithoutFounderFacts(scene: Scene, name: string): void {
 export const lostFacts: readonly Scenario[] = [
   {
     name: "a member that has lost the joins of the other owners does not take their partitions",
-    finds: [],
     shape: { nodes: 2 },
     play: (scene) => {
       const { world } = scene;
@@ -34,7 +33,6 @@ export const lostFacts: readonly Scenario[] = [
   },
   {
     name: "a member that has lost the joins of the owners admits no node, which would take all partitions for empty",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       // n2 misses the write. Otherwise it would hand its copy to n4.
@@ -50,7 +48,6 @@ export const lostFacts: readonly Scenario[] = [
   },
   {
     name: "a member that has lost assignments asks for them without any news, and asks the next member if one is silent",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       // With a setting of each, n3 stores their last reports about the ring. So gossip has nothing new for it after its start.
@@ -69,7 +66,6 @@ export const lostFacts: readonly Scenario[] = [
   },
   {
     name: "a member whose flush of an assignment fails starts again, and the change of owners goes on",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       const { disk } = world.member("n3");

@@ -17,7 +17,6 @@ export function repair(scene: Scene, name: string, key: string): void {
 export const lostVotes: readonly Scenario[] = [
   {
     name: "an empty instance and an owner that has missed a write are no majority",
-    finds: ["votes-before-refill"],
     shape: noRepair,
     play: (scene) => {
       const { world, registers } = scene;
@@ -34,7 +33,6 @@ export const lostVotes: readonly Scenario[] = [
   },
   {
     name: "a proposal is not chosen with a vote that a damaged record has lost",
-    finds: ["refill-copies-promise"],
     shape: noRepair,
     play: (scene) => {
       const { world, registers } = scene;
@@ -58,7 +56,6 @@ export const lostVotes: readonly Scenario[] = [
   },
   {
     name: "an old copy of a data folder does not vote while too few members can confirm its start",
-    finds: ["unconfirmed-folder-votes"],
     shape: { ...noRepair, nodes: 5 },
     play: (scene) => {
       const { world, registers } = scene;

@@ -12,7 +12,6 @@ const BUILDS = 12;
 export const order: readonly Scenario[] = [
   {
     name: "a damaged or missing run hides no item, though the other owner is behind",
-    finds: ["damaged-block-reads-empty"],
     shape,
     play: (scene) => {
       const { world } = scene;
@@ -31,7 +30,6 @@ export const order: readonly Scenario[] = [
   },
   {
     name: "a new index has the items that a merge of the log moves during its build",
-    finds: ["scan-misses-moved-records"],
     shape: { ...shape, nodes: 1 },
     play: (scene) => {
       const { indexes } = scene.world.member("n1");
@@ -51,7 +49,6 @@ export const order: readonly Scenario[] = [
   },
   {
     name: "an index that is dropped while a member is down leaves no entry, though its build had saved nothing",
-    finds: [],
     shape: { ...shape, nodes: 1 },
     play: (scene) => {
       const { indexes } = scene.world.member("n1");
@@ -65,7 +62,6 @@ export const order: readonly Scenario[] = [
   },
   {
     name: "power cuts leave the order whole and equal to the records",
-    finds: ["manifest-before-run-flush", "removal-dropped-early"],
     shape: { ...shape, nodes: 1, logSizes: { orderBytes: 2_048 } },
     play: (scene) => {
       const shelf = new Shelf(scene, "orders");

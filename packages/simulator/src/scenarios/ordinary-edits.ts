@@ -70,7 +70,6 @@ class Split<T> {
 export const ordinaryEdits: readonly Scenario[] = [
   {
     name: "an append to a document's plain list keeps the appends of both sides of a split",
-    finds: [],
     play: (scene) => {
       const cart = new Split(scene, "items", ["book"]);
       cart.update(cart.a, (items) => [...items, "pen"]);
@@ -82,7 +81,6 @@ export const ordinaryEdits: readonly Scenario[] = [
   },
   {
     name: "a sale counts for both candidates of a document whose stock was set while the till was cut off",
-    finds: ["candidates-not-carried"],
     play: (scene) => {
       const product = new Split(scene, "stock", 100);
       product.replace(product.a, 500);
@@ -94,7 +92,6 @@ export const ordinaryEdits: readonly Scenario[] = [
   },
   {
     name: "a new line reaches both candidates of a document whose first line is disputed",
-    finds: ["candidates-not-carried"],
     play: (scene) => {
       const note = new Split(scene, "text", "one\ntwo\n");
       note.update(note.a, (text) => text.replace("one", "uno"));
@@ -106,7 +103,6 @@ export const ordinaryEdits: readonly Scenario[] = [
   },
   {
     name: "the autosaves of different lines of a document merge after a long split",
-    finds: [],
     play: (scene) => {
       const note = new Split(scene, "text", "first\nmiddle\nlast");
       for (let save = 1; save <= 20; save++) {

@@ -8,7 +8,6 @@ const healers = { hints: false, readRepair: false, antiEntropy: false };
 export const outsiders: readonly Scenario[] = [
   {
     name: "while one member is down, a join and a removal go on for all partitions in which it plays no part",
-    finds: ["step-waits-for-all"],
     shape: { nodes: 6 },
     play: (scene) => {
       const { world } = scene;
@@ -30,7 +29,6 @@ export const outsiders: readonly Scenario[] = [
   },
   {
     name: "a former owner that has missed the last phase lists nothing for a member that has missed two",
-    finds: ["previous-epoch-served", "list-without-epoch"],
     shape: { nodes: 2, replicas: 1, healers },
     play: (scene) => {
       const { world } = scene;
@@ -55,7 +53,6 @@ export const outsiders: readonly Scenario[] = [
   },
   {
     name: "a new instance whose seed has missed a change merges from today's owners, not from former ones",
-    finds: ["index-without-epoch", "unheard-owner-is-removed"],
     shape: { nodes: 4, replicas: 2, healers },
     play: (scene) => {
       const { world } = scene;
@@ -86,7 +83,6 @@ export const outsiders: readonly Scenario[] = [
   },
   {
     name: "a new instance whose disk is full when it has merged its last partition reports that once it has space",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       const pages = scene.hold({ to: "n3", kind: "indexed" });
@@ -101,7 +97,6 @@ export const outsiders: readonly Scenario[] = [
   },
   {
     name: "an author that tells only an outsider of a change, and is removed, leaves one assignment for that epoch",
-    finds: ["proposal-ignored"],
     // So that a message can be cut off after it was sent.
     shape: { nodes: 5, delayMinMs: 3, delayMaxMs: 4 },
     play: (scene) => {

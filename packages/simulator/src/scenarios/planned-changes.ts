@@ -179,7 +179,6 @@ function handOver(scene: Scene, counting: Counting): void {
 export const plannedChanges: readonly Scenario[] = [
   {
     name: "no update is lost while its first owner stops, and ends a write",
-    finds: ["permits-not-asked"],
     play: (scene) => {
       const counting = new Counting(scene);
       const [first, second] = counting.owners;
@@ -189,7 +188,6 @@ export const plannedChanges: readonly Scenario[] = [
   },
   {
     name: "no update is lost while its first owner stops, and closes its connections",
-    finds: ["unread-request-doubted"],
     play: (scene) => {
       const { world } = scene;
       const counting = new Counting(scene);
@@ -207,7 +205,6 @@ export const plannedChanges: readonly Scenario[] = [
   },
   {
     name: "no update is lost while its first owner starts, and seems down to the second",
-    finds: ["permits-not-asked"],
     play: (scene) => {
       const counting = new Counting(scene);
       const [first, second] = counting.owners;
@@ -223,7 +220,6 @@ export const plannedChanges: readonly Scenario[] = [
   },
   {
     name: "no update is lost while every member restarts in turn",
-    finds: [],
     shape: { nodes: 4 },
     play: (scene) => {
       const counting = new Counting(scene);
@@ -238,7 +234,6 @@ export const plannedChanges: readonly Scenario[] = [
   },
   {
     name: "no update is lost while a member joins and becomes its first owner",
-    finds: ["permits-not-asked"],
     play: (scene) => {
       const { world } = scene;
       world.start("n4");
@@ -253,7 +248,6 @@ export const plannedChanges: readonly Scenario[] = [
   },
   {
     name: "no update is lost while its first owner leaves",
-    finds: ["permits-not-asked"],
     shape: { nodes: 4 },
     play: (scene) => {
       const { world } = scene;
@@ -270,7 +264,6 @@ export const plannedChanges: readonly Scenario[] = [
   },
   {
     name: "updates that both sides of a split have taken are counted as merged, and later ones are exact",
-    finds: [],
     shape: { nodes: 4 },
     play: (scene) => {
       const { world } = scene;

@@ -7,7 +7,6 @@ import { shape, Shelf } from "./shelf.js";
 export const ranges: readonly Scenario[] = [
   {
     name: "an item that was deleted while an owner was away never appears, and none behind it is skipped",
-    finds: ["tombstones-left-out", "pages-merged-past-shortest"],
     shape,
     play: (scene) => {
       const shelf = new Shelf(scene, "orders");
@@ -20,7 +19,6 @@ export const ranges: readonly Scenario[] = [
   },
   {
     name: "an owner that is being filled does not answer for a range or an index",
-    finds: ["range-while-filled", "partition-not-covered"],
     shape,
     play: (scene) => {
       const shelf = new Shelf(scene, "orders");
@@ -39,7 +37,6 @@ export const ranges: readonly Scenario[] = [
   },
   {
     name: "a range does not show a proposal that repair has copied, and that a later term passes over",
-    finds: ["range-takes-copy-for-vote"],
     shape: { ...shape, healers: { ...shape.healers, antiEntropy: true } },
     play: (scene) => {
       const shelf = new Shelf(scene, "ledger");
@@ -69,7 +66,6 @@ export const ranges: readonly Scenario[] = [
   },
   {
     name: "a range does not take an item for deleted while its tombstone is only a proposal",
-    finds: ["unchosen-tombstone-unlisted"],
     shape,
     play: (scene) => {
       const shelf = new Shelf(scene, "ledger");
@@ -87,7 +83,6 @@ export const ranges: readonly Scenario[] = [
   },
   {
     name: "an index shows each item once, under the index key that it has now",
-    finds: ["candidate-not-checked", "partition-covered-twice"],
     shape,
     play: (scene) => {
       const shelf = new Shelf(scene, "orders");

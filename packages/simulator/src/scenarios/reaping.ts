@@ -38,7 +38,6 @@ function deleteWithout(scene: Scene, key: string, away: string): void {
 export const reaping: readonly Scenario[] = [
   {
     name: "zombie: a member that was away with the value finds its tombstone when it returns",
-    finds: ["reaped-early"],
     play: (scene) => {
       scene.put("n1", "k", ALL);
       scene.world.crash("n3", "kill");
@@ -52,7 +51,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "a hint from before the delete, on a fallback that was down, does not bring the value back",
-    finds: ["reaped-early"],
     shape: { nodes: 5, healers: hintsAlone },
     play: (scene) => {
       const [first = "", , away = ""] = scene.owners("k");
@@ -65,7 +63,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "a coordinator that loses its power knows afterwards which fallback it has sent a state",
-    finds: ["noted-after-sending"],
     shape: { nodes: 5, healers: { ...hintsAlone, readRepair: true } },
     play: (scene) => {
       const [first = "", , away = ""] = scene.owners("k");
@@ -83,7 +80,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "the note of a fallback that is away outlasts that of one which has handed its hint over",
-    finds: ["note-ends-early"],
     shape: { nodes: 5, healers: { ...hintsAlone, readRepair: true } },
     play: (scene) => {
       const [first = "", ...others] = scene.owners("k");
@@ -96,7 +92,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "a value that only the fallback has which coordinated it stays deleted, though no note names that fallback",
-    finds: ["actors-not-asked"],
     shape: { nodes: 5 },
     play: (scene) => {
       const [first = ""] = scene.owners("k");
@@ -114,7 +109,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "one of eight is down and the others keep hints for it: tombstones of its partitions wait, and all others go",
-    finds: ["reaping-waits-for-all"],
     shape: { nodes: 8 },
     play: (scene) => {
       kill(scene, "n1", ["n8"]);
@@ -124,7 +118,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "doomstone: a tombstone that comes back removes nothing that was written after it",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k", ALL);
       scene.delete("n1", "k", { ...ALL, context: "last" });
@@ -138,7 +131,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "a key that was reaped and is written again gets new dots",
-    finds: ["reused-dot"],
     play: (scene) => {
       scene.put("n1", "k", ALL);
       scene.delete("n1", "k", { ...ALL, context: "last" });
@@ -149,7 +141,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "reaping that is interrupted by a power cut or a partition is completed afterwards",
-    finds: [],
     play: (scene) => {
       for (let i = 0; i < 6; i++) {
         // Let the client notice that its old connections are broken, so that the next request succeeds at once.
@@ -171,7 +162,6 @@ export const reaping: readonly Scenario[] = [
   },
   {
     name: "an expired value does not come back, neither by a hint nor by a repair nor with a member that was down",
-    finds: ["expired-is-shown"],
     play: (scene) => {
       scene.world.crash("n3", "kill");
       scene.put("n1", "k", { ttlSeconds: 5 });

@@ -60,7 +60,6 @@ function cutAllPower(scene: Scene): void {
 export const receipts: readonly Scenario[] = [
   {
     name: "put, overwrite, delete, and all lose their power: the repeated put does not bring the value back",
-    finds: ["journal-lost-at-restart", "journal-in-later-batch", "fast-path-skips-journal"],
     play: (scene) => {
       const first = scene.put("n1", "k", NAMED);
       scene.put("n1", "k", { ...NAMED, context: "last" });
@@ -71,7 +70,6 @@ export const receipts: readonly Scenario[] = [
   },
   {
     name: "a cut-off owner keeps a second dot of a write that is replaced twice, and all lose their power: it does not stay",
-    finds: ["journal-lost-at-restart"],
     play: (scene) => {
       const heal = scene.world.partition(["n1"], ["n2", "n3"], "both");
       scene.put("n1", "k", NAMED);
@@ -83,7 +81,6 @@ export const receipts: readonly Scenario[] = [
   },
   {
     name: "an owner has missed a write and its replacements: it finds the receipt at the others, and fails while they are silent",
-    finds: ["only-own-journal", "repair-skips-journal"],
     shape: UNHEALED,
     play: (scene) => {
       scene.world.crash("n3", "kill");
@@ -102,7 +99,6 @@ export const receipts: readonly Scenario[] = [
   },
   {
     name: "a write reaches an owner after its replacements, and the others fall silent: that owner still has its receipt",
-    finds: ["loser-skips-journal"],
     shape: UNHEALED,
     play: (scene) => {
       const { world } = scene;
@@ -120,7 +116,6 @@ export const receipts: readonly Scenario[] = [
   },
   {
     name: "only an owner that the read has missed knows a first attempt: the retry is written, not just confirmed",
-    finds: ["uncovered-receipt-counts"],
     shape: UNHEALED,
     play: (scene) => {
       scene.put("n2", "k", { by: "c2", quorum: "all" });
@@ -133,7 +128,6 @@ export const receipts: readonly Scenario[] = [
   },
   {
     name: "a write looks old after a leap of the clock, and is replaced: its retry does not bring it back",
-    finds: ["repair-skips-journal"],
     shape: { nodes: 1, fastPath: false },
     play: (scene) => {
       const first = scene.put("n1", "k", NAMED);
@@ -146,7 +140,6 @@ export const receipts: readonly Scenario[] = [
   },
   {
     name: "a delete removes a write that its coordinator knows only from a read: the retry does not bring it back",
-    finds: [],
     shape: UNHEALED,
     play: (scene) => {
       scene.world.crash("n3", "kill");

@@ -72,7 +72,6 @@ function replaceDisk(scene: Scene, name: string): void {
 export const registerReceipts: readonly Scenario[] = [
   {
     name: "all owners of a busy register lose their power: one retry gets its first answer, and one that has not run does",
-    finds: ["journal-lost-at-restart", "journal-in-later-batch", "start-raises-horizon"],
     play: (scene) => {
       const { world, registers } = scene;
       const first = registers.increment("n1", "k");
@@ -87,7 +86,6 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "a register's new proposer finds a receipt that only another owner's old state has",
-    finds: ["only-own-journal", "state-not-searched"],
     shape: unrepaired,
     play: (scene) => {
       const [a, b] = ownersOf(scene);
@@ -98,7 +96,6 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "a refill takes a register's receipts from a state that loses the merge",
-    finds: ["repair-skips-journal", "loser-skips-journal"],
     shape: unrepaired,
     play: (scene) => {
       const [a, b, c] = ownersOf(scene);
@@ -110,7 +107,6 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "a register's receipt is lost with a damaged record: its retry does not run again",
-    finds: ["dropped-receipt-means-not-done", "damage-leaves-horizon"],
     shape: unrepaired,
     play: (scene) => {
       const [a, b, c] = ownersOf(scene);
@@ -125,7 +121,6 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "a register's receipt is lost with a damaged record and a disk: the refilled owner does not rule it out",
-    finds: ["refill-leaves-horizon"],
     shape: unrepaired,
     play: (scene) => {
       const [a, b, c] = ownersOf(scene);
@@ -137,7 +132,6 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "a register keeps a receipt that only one owner has seen until a majority has it",
-    finds: ["first-round-drops-receipts"],
     shape: unrepaired,
     play: (scene) => {
       const [a] = ownersOf(scene);
@@ -150,7 +144,6 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "the receipt in a register's proposal that was passed over does not count",
-    finds: ["uncovered-receipt-counts"],
     shape: unrepaired,
     play: (scene) => {
       const [a, b, c] = ownersOf(scene);
@@ -165,7 +158,6 @@ export const registerReceipts: readonly Scenario[] = [
   },
   {
     name: "a register has refused many retries: their first attempts arrive late, and are refused too",
-    finds: ["refusals-not-kept"],
     play: (scene) => {
       const { registers } = scene;
       registers.put("n1", "k");

@@ -75,7 +75,6 @@ function isMoved({ world }: Scene, { partition }: Move, at: readonly string[]): 
 const voting: readonly Scenario[] = [
   {
     name: "a new proposer that missed a write finds it before it proposes",
-    finds: ["no-read-round"],
     shape: unrepaired,
     play: (scene) => {
       const [a, b] = ownersOf(scene);
@@ -88,7 +87,6 @@ const voting: readonly Scenario[] = [
   },
   {
     name: "a read does not show a proposal that only one owner has",
-    finds: ["no-write-back"],
     shape: unrepaired,
     play: (scene) => {
       const { registers } = scene;
@@ -104,7 +102,6 @@ const voting: readonly Scenario[] = [
   },
   {
     name: "a proposal that repair has copied to a majority is not chosen, because a later one may have passed it over",
-    finds: ["copy-counts-as-vote"],
     play: (scene) => {
       const { world, registers } = scene;
       const [a, b, c] = ownersOf(scene);
@@ -120,7 +117,6 @@ const voting: readonly Scenario[] = [
   },
   {
     name: "a read does not count votes that a power cut can still take",
-    finds: ["unflushed-vote-is-read"],
     shape: { flushMs: 120, ...unrepaired },
     play: (scene) => {
       const { world, registers } = scene;
@@ -136,7 +132,6 @@ const voting: readonly Scenario[] = [
   },
   {
     name: "a proposer whose disk was full does not build on its own record",
-    finds: ["term-kept-after-loss"],
     shape: unrepaired,
     play: (scene) => {
       const [a] = ownersOf(scene);
@@ -148,7 +143,6 @@ const voting: readonly Scenario[] = [
   },
   {
     name: `a key can be written within ${TAKEOVER_MS} ms after its proposer died, however it died`,
-    finds: [],
     shape: { nodes: 4, gossipIntervalMs: 1_000 },
     play: (scene) => {
       const { world, registers } = scene;
@@ -168,7 +162,6 @@ const voting: readonly Scenario[] = [
   },
   {
     name: "a member that has just been paused itself replaces a silent proposer as quickly",
-    finds: [],
     shape: { gossipIntervalMs: 1_000 },
     play: (scene) => {
       const { world, registers } = scene;
@@ -188,7 +181,6 @@ const voting: readonly Scenario[] = [
 const moving: readonly Scenario[] = [
   {
     name: "while a register moves, a write needs a majority of the new owners too",
-    finds: ["one-set-is-enough"],
     shape: unrepaired,
     play: (scene) => {
       const move = beginMove(scene);
@@ -205,7 +197,6 @@ const moving: readonly Scenario[] = [
   },
   {
     name: "votes from before a move do not count as a majority of the new owners",
-    finds: ["old-epoch-votes-read"],
     shape: unrepaired,
     play: (scene) => {
       const { world, registers } = scene;
@@ -229,7 +220,6 @@ const moving: readonly Scenario[] = [
   },
   {
     name: "after two of five owners were removed, two of the others are no majority until they have merged",
-    finds: ["majority-without-removed"],
     shape: { nodes: 5, replicas: 5, ...unrepaired },
     play: (scene) => {
       const { world, registers } = scene;
@@ -251,7 +241,6 @@ const moving: readonly Scenario[] = [
 const ending: readonly Scenario[] = [
   {
     name: "the versions of a key grow although it was reaped between them",
-    finds: ["n-counts-per-key"],
     shape: { gossipIntervalMs: 1_000, ...unrepaired },
     play: (scene) => {
       const { world, registers } = scene;
@@ -264,7 +253,6 @@ const ending: readonly Scenario[] = [
   },
   {
     name: "a value that has expired by one member's clock is gone for all",
-    finds: ["expiry-only-hides"],
     play: (scene) => {
       const { world, registers } = scene;
       const [a, b, c] = ownersOf(scene);
@@ -282,7 +270,6 @@ const ending: readonly Scenario[] = [
 const retrying: readonly Scenario[] = [
   {
     name: "a first attempt that arrives after its retry was refused is refused too",
-    finds: ["retry-refused-without-accept"],
     play: (scene) => {
       const { registers } = scene;
       registers.put("n1", "k");

@@ -6,7 +6,6 @@ const alone = { hints: false, readRepair: false, antiEntropy: true };
 export const repair: readonly Scenario[] = [
   {
     name: "a member receives the writes that it missed, without any read",
-    finds: [],
     shape: { healers: alone },
     play: (scene) => {
       for (let i = 0; i < 12; i++) scene.putWithout("n3", "n1", `k${i}`);
@@ -15,7 +14,6 @@ export const repair: readonly Scenario[] = [
   },
   {
     name: "an exchange merges its states with what was written while they were in flight",
-    finds: ["exchange-copies"],
     shape: { healers: alone, flushMs: 0.2 },
     play: (scene) => {
       scene.putWithout("n3", "n1", "k");
@@ -29,7 +27,6 @@ export const repair: readonly Scenario[] = [
   },
   {
     name: "a hash tree that is rebuilt while a write is being flushed counts that write once",
-    finds: ["tree-outside-batch"],
     shape: { flushMs: 300 },
     play: (scene) => {
       // With a quorum, the write could be acknowledged before n1 has flushed it. Then there would be nothing to damage
@@ -42,7 +39,6 @@ export const repair: readonly Scenario[] = [
   },
   {
     name: "a damaged record is repaired without another read of its key",
-    finds: [],
     shape: { healers: { hints: false, readRepair: false, antiEntropy: false } },
     play: (scene) => {
       scene.put("n1", "k");
@@ -54,7 +50,6 @@ export const repair: readonly Scenario[] = [
   },
   {
     name: "a record that was damaged and repaired begins a new lifetime when it meets its own actor's higher counter",
-    finds: ["reused-dot"],
     shape: { healers: alone },
     play: (scene) => {
       scene.put("n1", "k");

@@ -30,7 +30,6 @@ function putKeysAndLoseTwo(scene: Scene): readonly string[] {
 export const rings: readonly Scenario[] = [
   {
     name: "after two of five owners were removed, any two of the others have a write that was on three",
-    finds: ["removed-owners-forgotten"],
     shape: { nodes: 5, replicas: 5, healers: noHealers },
     play: (scene) => {
       const keys = putKeysAndLoseTwo(scene);
@@ -44,7 +43,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "until the remaining owners have merged, a read needs as many of them as before the removals",
-    finds: [],
     shape: { nodes: 5, replicas: 5, healers: noHealers },
     play: (scene) => {
       const keys = putKeysAndLoseTwo(scene);
@@ -56,7 +54,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a new owner is read only after it has merged the data of every old owner, and then replaces the one that left",
-    finds: ["serves-before-data", "one-source-is-enough"],
     // Off, because they would bring a new owner what its transfer has missed.
     shape: { healers: { hints: false, readRepair: false, antiEntropy: false } },
     play: (scene) => {
@@ -79,7 +76,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a member that was removed while it was cut off stays removed when it returns",
-    finds: ["gossip-resurrects"],
     shape: { nodes: 4 },
     play: (scene) => {
       scene.put("n1", "k");
@@ -94,7 +90,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a member that was removed while it was paused finds no quorum among the old owners",
-    finds: ["stale-ring-accepted"],
     shape: { nodes: 4, healers: { hints: false, readRepair: false, antiEntropy: false } },
     play: (scene) => {
       const { world } = scene;
@@ -128,7 +123,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a write with two dots was replaced twice: its second dot, which reaches only a new owner, does not bring it back",
-    finds: ["operations-stay-behind"],
     shape: { nodes: 2, replicas: 1 },
     play: (scene) => {
       const keys = Array.from({ length: 16 }, (_, i) => `k${i}`).filter((key) => scene.owners(key)[0] === "n2");
@@ -151,7 +145,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "two members that join at once end up in one ring and find all data",
-    finds: [],
     play: (scene) => {
       for (let i = 0; i < 20; i++) scene.put("n1", `k${i}`);
       scene.world.start("n4");
@@ -162,7 +155,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a member that loses its disk and joins again, through members that missed its first join, gets its place",
-    finds: [],
     play: (scene) => {
       const { world } = scene;
       scene.put("n1", "k", { quorum: "all" });
@@ -180,7 +172,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a member whose clock is behind admits a new member with a stamp after the last event",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k");
       scene.world.skew("n1", -55_000);
@@ -195,7 +186,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a member that loses its disk while it is leaving is replaced like any other",
-    finds: [],
     shape: { nodes: 4 },
     play: (scene) => {
       for (let i = 0; i < 10; i++) scene.put("n1", `k${i}`);
@@ -211,7 +201,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "a member whose disk is full keeps the old ring until it can store the new one",
-    finds: [],
     play: (scene) => {
       scene.world.fillDisk("n3", true);
       scene.world.start("n4");
@@ -223,7 +212,6 @@ export const rings: readonly Scenario[] = [
   },
   {
     name: "members that were cut off adopt the ring that the others have made",
-    finds: [],
     play: (scene) => {
       scene.put("n1", "k");
       const heal = scene.world.partition(["n3"], ["n1", "n2", "n4"], "both");

@@ -1,14 +1,11 @@
-/** What a scenario is and how it is played. It must hold on the normal code, and fail with each injected bug that it names. */
+/** What a scenario is and how it is played. It must hold, and fail with each bug whose patch names it. */
 import type { Violation } from "../run/result.js";
 import type { WorldShape } from "../world/shape.js";
 import { Scene, WaitedInVain, type SceneOptions } from "./scene.js";
-import type { Plant } from "../world/plants.js";
 
 export interface Scenario {
   /** One sentence: what must hold. */
   readonly name: string;
-  /** Injected bugs that it must detect. */
-  readonly finds: readonly Plant[];
   readonly shape?: Partial<WorldShape>;
   readonly play: (scene: Scene) => void;
 }

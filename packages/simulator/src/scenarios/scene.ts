@@ -21,11 +21,9 @@ import type { Frames, Hold } from "../world/hold.js";
 import { calmShape, type WorldShape } from "../world/shape.js";
 import { SimulatedWorld } from "../world/simulated-world.js";
 import { RegisterClients } from "./register-clients.js";
-import type { Plant } from "../world/plants.js";
 
 export interface SceneOptions {
   readonly primitives: Primitives;
-  readonly plants?: ReadonlySet<Plant>;
   readonly seed?: number;
   readonly shape?: Partial<WorldShape>;
   /** `play` adds to it how often each excuse applied. */
@@ -65,9 +63,9 @@ export class Scene {
   #registers: RegisterClients | undefined;
   #tags = 0;
 
-  constructor({ primitives, plants = new Set(), seed = 1, shape }: SceneOptions) {
+  constructor({ primitives, seed = 1, shape }: SceneOptions) {
     const full = { ...calmShape, ...shape };
-    this.world = SimulatedWorld.founded({ seed, primitives, plants, shape: full });
+    this.world = SimulatedWorld.founded({ seed, primitives, shape: full });
     this.clients = new Clients(this.world, { buckets: [{ name: BUCKET, conflicts: "siblings" }], clients: [] });
     this.judge = new Judge(this.world, full, this.clients);
     watchForBugs(this.world, (violation) => this.#thrown.push(violation));

@@ -51,7 +51,6 @@ function cutOff(scene: Scene, node: string): () => void {
 export const secondDots: readonly Scenario[] = [
   {
     name: "a write is replaced through the owner of its other dot: the only merge that sees both removes that too",
-    finds: [],
     shape: UNHEALED,
     play: (scene) => {
       putTwice(scene, "n1");
@@ -64,7 +63,6 @@ export const secondDots: readonly Scenario[] = [
   },
   {
     name: "a write with two dots looks old when it is replaced: the owner of the other dot removes it without a journal",
-    finds: [],
     shape: UNHEALED,
     play: (scene) => {
       const write = putTwice(scene, "n1");
@@ -76,7 +74,6 @@ export const secondDots: readonly Scenario[] = [
   },
   ...[0, 5_000].map((pauseMs): Scenario => ({
     name: `a write with two dots is replaced before a blackout, and again ${pauseMs} ms after it: the other dot does not stay`,
-    finds: ["fast-path-skips-journal"],
     play: (scene) => {
       putTwice(scene, "n1");
       scene.put("n2", "k", REPLACING);
@@ -90,7 +87,6 @@ export const secondDots: readonly Scenario[] = [
   })),
   {
     name: "a retry finds two attempts, of which its read covers only the second: it does not write a third",
-    finds: [],
     shape: { healers: { ...UNHEALED.healers, antiEntropy: true } },
     play: (scene) => {
       const { names } = scene.world;
@@ -113,7 +109,6 @@ export const secondDots: readonly Scenario[] = [
   },
   {
     name: "two fallbacks each give a write a dot, and one replaces it twice: neither a read nor an owner shows the other",
-    finds: [],
     shape: { nodes: 5, replicas: 2, healers: ONLY_HINTS },
     play: (scene) => {
       const [first, second, third] = fallbacksOf(scene) as [string, string, string];
@@ -135,7 +130,6 @@ export const secondDots: readonly Scenario[] = [
   },
   {
     name: "an owner with a full disk replaces a write with two dots that only fallbacks hold: the other dot does not stay",
-    finds: [],
     shape: { nodes: 4, replicas: 2, healers: ONLY_HINTS },
     play: (scene) => {
       const [owner, absent] = scene.owners("k") as [string, string];

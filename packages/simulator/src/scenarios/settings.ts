@@ -14,7 +14,6 @@ function change(scene: Scene, administrators: Administrators, changes: Record<st
 export const settings: readonly Scenario[] = [
   {
     name: "settings that are changed at the same moment through different members are all in force",
-    finds: ["settings-published-whole"],
     play: (scene) => {
       const administrators = new Administrators(scene.world, scene.report);
       change(scene, administrators, { n1: { ttl: 60 } });
@@ -25,7 +24,6 @@ export const settings: readonly Scenario[] = [
   },
   {
     name: "an acknowledged setting is in force though the member that answered is gone",
-    finds: ["admin-change-on-one-disk"],
     play: (scene) => {
       const administrators = new Administrators(scene.world, scene.report);
       change(scene, administrators, { n1: { ttl: 60 } });

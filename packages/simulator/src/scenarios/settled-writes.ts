@@ -54,7 +54,6 @@ function cutAllPower(scene: Scene): void {
 export const settledWrites: readonly Scenario[] = [
   {
     name: "a delete finds nothing, all lose their power, and another client puts: the retried delete leaves the put",
-    finds: ["receipt-needs-state"],
     play: (scene) => {
       const retry = write(scene, undefined);
       cutAllPower(scene);
@@ -66,7 +65,6 @@ export const settledWrites: readonly Scenario[] = [
   },
   {
     name: "a put is refused because the key exists, and the key is deleted: the retried put is refused too",
-    finds: ["receipt-needs-state"],
     play: (scene) => {
       write(scene, "taken");
       const retry = write(scene, "refused", true);

@@ -11,7 +11,6 @@ function putBack({ world }: Scene, name: string): void {
 export const snapshots: readonly Scenario[] = [
   {
     name: "a snapshot of a running member brings back no key whose tombstone was reaped",
-    finds: ["old-copy-believed"],
     play: (scene) => {
       scene.put("n1", "k", { quorum: "all" });
       scene.world.takeCopy("n3");
@@ -29,7 +28,6 @@ export const snapshots: readonly Scenario[] = [
   },
   {
     name: "a snapshot of a running member and an owner that has missed a write are no majority",
-    finds: ["old-copy-believed"],
     shape: { healers: { hints: false, readRepair: false, antiEntropy: false } },
     play: (scene) => {
       const { world, registers } = scene;

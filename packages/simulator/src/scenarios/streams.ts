@@ -25,7 +25,6 @@ function restartAll(scene: Scene): void {
 export const streams: readonly Scenario[] = [
   {
     name: "a change that no majority has voted for is not in the stream",
-    finds: ["published-before-chosen"],
     shape,
     play: (scene) => {
       const { registers, world } = scene;
@@ -44,7 +43,6 @@ export const streams: readonly Scenario[] = [
   },
   {
     name: "a change that is in the stream and still in its outbox is not appended again when all members have restarted",
-    finds: ["stream-repeats-not-skipped"],
     shape,
     play: (scene) => {
       const { registers, world } = scene;
@@ -64,7 +62,6 @@ export const streams: readonly Scenario[] = [
   },
   {
     name: "two members that append at once, and a proposer that dies before it has published, lose no change",
-    finds: ["stream-page-overwritten"],
     shape,
     play: (scene) => {
       const { registers, world } = scene;
@@ -85,7 +82,6 @@ export const streams: readonly Scenario[] = [
   },
   {
     name: "a published change leaves its outbox also while the expiry of its value is in doubt",
-    finds: [],
     shape,
     play: (scene) => {
       const { registers, world } = scene;

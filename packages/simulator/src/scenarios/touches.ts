@@ -78,7 +78,6 @@ class Sessions {
 export const touches: readonly Scenario[] = [
   ...(["siblings", "lww"] as const).map((conflicts): Scenario => ({
     name: `a delete wins over a touch that had not seen it, also across a partition and after reaping (${conflicts})`,
-    finds: ["touch-is-a-write"],
     play: (scene) => {
       const sessions = new Sessions(scene, conflicts);
       const rng = scene.world.rng("touches");
@@ -108,7 +107,6 @@ export const touches: readonly Scenario[] = [
   })),
   {
     name: "a reader learns that a sibling has expired which was newer than the one that it is shown",
-    finds: ["expired-winner-forgotten"],
     play: (scene) => {
       const sessions = new Sessions(scene, "siblings");
       sessions.create("k");

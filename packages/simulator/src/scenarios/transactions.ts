@@ -19,7 +19,6 @@ function keyAt({ registers }: Scene, member: string, prefix: string): string {
 export const transactions: readonly Scenario[] = [
   {
     name: "a writer whose clock jumps ahead takes a transaction for abandoned, and its abort arrives after the commit",
-    finds: ["abort-without-compare-and-set"],
     play: (scene) => {
       const { registers, world } = scene;
       for (const round of ROUNDS) {
@@ -41,7 +40,6 @@ export const transactions: readonly Scenario[] = [
   },
   {
     name: "of two transactions that each change the key which the other checks, one is refused",
-    finds: ["checked-key-without-intent"],
     play: (scene) => {
       const { registers, world } = scene;
       for (const round of ROUNDS) {
@@ -65,7 +63,6 @@ export const transactions: readonly Scenario[] = [
   },
   {
     name: "an intent that arrives after a retry has committed its transaction replaces no later write",
-    finds: ["unlisted-intent-applied"],
     play: (scene) => {
       const { registers, world } = scene;
       for (const round of ROUNDS) {
@@ -86,7 +83,6 @@ export const transactions: readonly Scenario[] = [
   },
   {
     name: "while the expiry of a transaction's record is in doubt, its intent is resolved and its retry is answered",
-    finds: [],
     play: (scene) => {
       const { registers, world } = scene;
       const [key, taken] = [keyAt(scene, "n2", "free"), keyAt(scene, "n1", "taken")];

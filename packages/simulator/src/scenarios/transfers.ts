@@ -13,7 +13,6 @@ function partitionOfK(scene: Scene): number {
 export const transfers: readonly Scenario[] = [
   {
     name: "a partition's only new owner fetches a record again that a power cut tore during the transfer",
-    finds: [],
     shape: { ...onlyTransfers, nodes: 2, replicas: 1 },
     play: (scene) => {
       const { world } = scene;
@@ -38,7 +37,6 @@ export const transfers: readonly Scenario[] = [
   },
   {
     name: "an owner that has lost its disk is not filled by a new owner that is still empty",
-    finds: [],
     shape: { ...onlyTransfers, nodes: 4 },
     play: (scene) => {
       const { world } = scene;

@@ -35,7 +35,6 @@ function returnBehindUnreadable(scene: Scene, watcher: Watcher, write: (key: str
 export const watch: readonly Scenario[] = [
   {
     name: "a watcher that is away for a minute, while a member dies, gets from another member what it has missed",
-    finds: ["watch-one-cursor"],
     play: (scene) => {
       // Afterwards n1's numbers are ahead of those of the others.
       absentWatcher(scene);
@@ -53,7 +52,6 @@ export const watch: readonly Scenario[] = [
   },
   {
     name: "a watcher is reset if all members that had a write have restarted since",
-    finds: ["watch-without-reset"],
     play: (scene) => {
       const watcher = absentWatcher(scene);
       scene.put("n1", "k", { quorum: "all" });
@@ -64,7 +62,6 @@ export const watch: readonly Scenario[] = [
   },
   {
     name: "a damaged record that has no other owner does not hold up a watcher for ever",
-    finds: [],
     shape: { nodes: 1 },
     play: (scene) => {
       const watcher = absentWatcher(scene);
@@ -75,7 +72,6 @@ export const watch: readonly Scenario[] = [
   },
   {
     name: "a key whose expiry is in doubt does not hold up a watcher for a day",
-    finds: [],
     play: (scene) => {
       const { registers } = scene;
       const watcher = absentWatcher(scene, REGISTERS);

@@ -1,5 +1,13 @@
 /** The line between a calling and an inviting site. Its connections keep the promises of the port for links, and no more. */
-import { FrameJoiner, type LinkListener, type LinkMessage, type LinkSocket, type Rng, WIDE } from "@kvorum/core";
+import {
+  FrameJoiner,
+  framesOf,
+  type LinkListener,
+  type LinkMessage,
+  type LinkSocket,
+  type Rng,
+  WIDE,
+} from "@kvorum/core";
 import type { Process } from "../world/process.js";
 import type { Site } from "./site.js";
 
@@ -34,6 +42,8 @@ export class Line {
   stallsAt: { readonly site: Site; readonly kind: LinkMessage["kind"] } | undefined;
   /** They hear of each message as it is sent. */
   readonly listeners = new Set<(message: LinkMessage, from: Site, member: string) => void>();
+  /** Replaces a short message, as a faulty site would. The listeners hear the original. */
+  forge: ((message: LinkMessage) => LinkMessage | undefined) | undefined;
   #cuts = 0;
   slowness = 1;
   /** Of each direction. The buffers before it have no limit, so a sender can't tell what has left. */
@@ -114,7 +124,9 @@ export class Line {
         let left = frame.length + FRAME_BYTES;
         for (; left > packetBytes; left -= packetBytes)
           this.#carry(own, other, () => other.listener?.heard?.(), packetBytes, message?.kind);
-        this.#carry(own, other, () => other.listener?.receive(frame), left, message?.kind);
+        const forged = message && this.forge?.(message);
+        const [arriving = frame] = forged === undefined ? [] : framesOf(own.site.primitives.text, forged);
+        this.#carry(own, other, () => other.listener?.receive(arriving), left, message?.kind);
         if (message !== undefined) for (const hear of this.listeners) hear(message, own.site, own.member);
       },
       close: () => {

@@ -19,8 +19,6 @@ export class LinkedWorld {
   readonly timeline = new Timeline(new RunDigest());
   readonly sites: Site[] = [];
   readonly lines: Line[] = [];
-  /** The sites that a scenario makes break the rules. */
-  readonly faulty = new Set<Site>();
   readonly ledger = new Ledger();
   readonly disks: DiskWatch;
   readonly rng: Rng;
@@ -37,9 +35,9 @@ export class LinkedWorld {
 
   /** Starts the members of a new site. */
   addSite(name: string, shape: WorldShape): Site {
-    const { primitives, plants = new Set(), story } = this.options;
+    const { primitives, story } = this.options;
     const site: Site = new Site(name, {
-      ...{ seed: this.rng.fork(name).u32(), primitives, plants, shape, timeline: this.timeline },
+      ...{ seed: this.rng.fork(name).u32(), primitives, shape, timeline: this.timeline },
       extend: (member) => {
         this.disks.follow(site, member);
         return {

@@ -1,7 +1,6 @@
 /** One cluster among several on a common timeline. */
 import { decodeRecord, decodeState, Reader } from "@kvorum/core";
 import type { KeyState, LinkView, LocalRecord, Node, Outcome, RecordKey, Reply } from "@kvorum/core";
-import type { Plant } from "../world/plants.js";
 import { SimulatedWorld, type WorldOptions } from "../world/simulated-world.js";
 import { idOfName, nameOfId } from "./buckets.js";
 import { sleep, until, type Routine } from "../workload/routines.js";
@@ -14,8 +13,6 @@ export interface Copy extends LocalRecord {
 const ASK_AGAIN_MS = 300;
 
 export class Site extends SimulatedWorld {
-  /** A scenario may change them. A member gets them when it starts. */
-  override readonly plants: Set<Plant>;
   readonly #picks = this.rng("picks");
 
   constructor(
@@ -23,7 +20,6 @@ export class Site extends SimulatedWorld {
     options: WorldOptions,
   ) {
     super(options);
-    this.plants = new Set(options.plants);
   }
 
   get nodes(): Node[] {

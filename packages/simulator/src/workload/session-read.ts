@@ -51,7 +51,6 @@ export class SessionRead {
   }
 
   #judge(read: Knowledge): ReadVerdict {
-    if (this.all.world.plants.has("session-takes-less")) return "shows-enough";
     return this.memory.judge(this.#known, read, this.#asksAll > 0);
   }
 }

@@ -222,7 +222,7 @@ export class LogDisk extends Disk {
     const files = this.#files.copy(this.#atOnce());
     // Opening needs some free space, even on a full disk.
     files.capacity = Number.POSITIVE_INFINITY;
-    run(openLog({ ...this.logOptions(files, turns), mistake: undefined, reserveBytes: 0 }), (opened) => {
+    run(openLog({ ...this.logOptions(files, turns), reserveBytes: 0 }), (opened) => {
       if (typeof opened === "string") throw new Error(`a copy of the log does not open: ${opened}`);
       log = opened;
     });

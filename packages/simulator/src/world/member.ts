@@ -18,7 +18,6 @@ import { DiskStorage, type FlushWatch } from "./disk-storage.js";
 import { LogDisk } from "./log-disk.js";
 import { LogDiskStorage } from "./log-disk-storage.js";
 import { Endpoint } from "./endpoint.js";
-import { documentIndexesWith, injectIndexBugs } from "./index-bugs.js";
 import type { SimNetwork } from "./network.js";
 import { KnownIndexes } from "./ordered.js";
 import { Process } from "./process.js";
@@ -28,7 +27,6 @@ import type { WorldShape } from "./shape.js";
 import { lastTickIn } from "./ticks.js";
 import { WallClock } from "./wall-clock.js";
 import type { CrashKind } from "./world.js";
-import { bugsIn, mistakeIn, type Plant } from "./plants.js";
 
 /** What a process runs beside its node. */
 export interface Extension {
@@ -41,7 +39,6 @@ export interface Extension {
 export interface Surroundings {
   readonly network: SimNetwork;
   readonly shape: WorldShape;
-  readonly plants: ReadonlySet<Plant>;
   readonly chronicle: Chronicle;
   readonly extend?: ((name: string, process: Process) => Extension) | undefined;
 }
@@ -97,7 +94,6 @@ export class Member {
       world.shape.engine === "log"
         ? new LogDisk(rng.fork("disk"), world.network.options.primitives, {
             ...world.shape.logSizes,
-            mistake: mistakeIn(world.plants),
           })
         : new Disk(rng.fork("disk"));
     this.wall = new WallClock(world.network.timeline, world.shape.clockOffsetMs);
@@ -300,8 +296,6 @@ export class Member {
     const storage = this.#openStorage(process);
     const starter: Starter = new Starter({
       ...{ primitives: world.network.options.primitives, clock: process.clock, storage, name },
-      injectedBugs: bugsIn(world.plants),
-      ...(world.plants.size > 0 && { documentIndexes: documentIndexesWith(world.plants) }),
       ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
       ...(shape.ordered === true && { indexesOf: this.indexes.of }),
       ...this.extension?.options,
@@ -323,7 +317,6 @@ export class Member {
       replicas: boot === 1 ? shape.replicas : undefined,
       onNode: (node, begin) => {
         this.#node = node;
-        injectIndexBugs(world.plants, node, storage);
         this.extension?.onNode(node);
         begin({ address, http: `${name}:7400` });
         world.chronicle.tell({ kind: "up", node: name, boot });

@@ -31,14 +31,11 @@ import { hasLaterMark } from "./ticks.js";
 import type { WorldShape } from "./shape.js";
 import { Timeline } from "./timeline.js";
 import { REGISTERS, TOTALS, type CrashKind, type World, type WorldListener } from "./world.js";
-import type { Plant } from "./plants.js";
 
 export interface WorldOptions {
   readonly seed: number;
   readonly primitives: Primitives;
   readonly shape: WorldShape;
-  /** Bugs to inject into the nodes. */
-  readonly plants?: ReadonlySet<Plant>;
   readonly extend?: Surroundings["extend"];
   /** Linked sites share one. */
   readonly timeline?: Timeline;
@@ -56,7 +53,6 @@ export class SimulatedWorld implements World {
   readonly chronicle: Chronicle;
   readonly primitives: Primitives;
   readonly shape: WorldShape;
-  readonly plants: ReadonlySet<Plant>;
   readonly extend: Surroundings["extend"];
   readonly network: SimNetwork;
   readonly roster: Roster;
@@ -77,7 +73,6 @@ export class SimulatedWorld implements World {
     this.chronicle = new Chronicle(this.digest);
     this.primitives = options.primitives;
     this.shape = options.shape;
-    this.plants = options.plants ?? new Set();
     this.extend = options.extend;
     this.#rng = new Rng(options.seed);
     this.digest.word(options.seed);

@@ -17,7 +17,6 @@ import type {
 } from "@kvorum/core";
 import type { Weather } from "./path.js";
 import type { WorldShape } from "./shape.js";
-import type { Plant } from "./plants.js";
 
 /** The consistent buckets: of the clients that compete, and of those that retry late. */
 export const REGISTERS = "registers";
@@ -86,8 +85,6 @@ export type WorldListener = (event: WorldEvent) => void;
 export interface World {
   readonly shape: Pick<WorldShape, "streams" | "partitions" | "replicas">;
   readonly primitives: Primitives;
-  /** The injected bugs, in nodes and in clients. */
-  readonly plants: ReadonlySet<Plant>;
   readonly nowMs: number;
   /** A random stream that depends only on the seed and on `meaning`. */
   rng(meaning: string): Rng;

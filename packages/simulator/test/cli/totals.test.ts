@@ -58,7 +58,7 @@ describe("a long run", () => {
     expect(totalsOf(2_000, { sometimes: others }).void).toEqual([`never once: ${rarePaths[0]}`]);
   });
 
-  it("does not require rare paths with an injected bug, which prevents too many of them", () => {
+  it("does not require rare paths with a planted bug, which prevents too many of them", () => {
     expect(totalsOf(2_000, {}, "reused-dot").void).toEqual([]);
   });
 });

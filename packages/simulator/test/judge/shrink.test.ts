@@ -1,10 +1,12 @@
 // tier: more
 /** Shrinking keeps the failure and drops everything that it does not need. */
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import { readBugs, ROOT, type Bug } from "../../cli/src/bugs/bug.js";
+import { Bundler } from "../../cli/src/bugs/bundler.js";
+import { changesOf } from "../../cli/src/bugs/patch.js";
 import { drawScript } from "../../src/run/script.js";
-import { run } from "../../src/run/runner.js";
 import { minimise, shrink } from "../../src/shrink.js";
 
 describe("minimise", () => {
@@ -30,16 +32,19 @@ describe("minimise", () => {
 
 describe("shrink", { timeout: 120_000 }, () => {
   const script = drawScript(2, { operations: 30, activeMs: 500, nodes: 2, replicas: 2, families: ["crash"] });
-  const plants = new Set(["context-covers-unseen"] as const);
 
   it("makes a failing script small, and it still fails in the same way", async () => {
-    const shrunk = await shrink(script, { primitives, plants, runsMax: 80 });
+    const bug = readBugs(ROOT).find(({ name }) => name === "context-covers-unseen") as Bug;
+    const bundler = new Bundler(ROOT);
+    onTestFinished(() => bundler.close());
+    const planted = await bundler.load(changesOf(ROOT, bug.diff), ["run", "shrink"]);
+    const shrunk = await planted.shrink(script, { primitives, runsMax: 80 });
     expect(shrunk).toBeDefined();
     if (shrunk === undefined) return;
     const steps = shrunk.script.workload.clients.flatMap((client) => client.steps);
     expect(steps.length).toBeLessThanOrEqual(4);
     expect(shrunk.script.plan.faults).toEqual([]);
-    const again = await run(shrunk.script, { primitives, plants });
+    const again = await planted.run(shrunk.script, { primitives });
     expect(again.violations.map(({ invariant }) => invariant)).toContain(shrunk.invariant);
   });
 

@@ -1,7 +1,6 @@
 // tier: more
-/** The scenarios of linked sites hold, and find each mistake of links (I667). A seed of such a world can be repeated. */
-import type { InjectedBug } from "@kvorum/core";
-import { describe, expect, it } from "vitest";
+/** The scenarios of linked sites hold (I667). A seed of such a world can be repeated. */
+import { expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { runLinked } from "../../src/sites/linked-run.js";
@@ -10,17 +9,9 @@ import { playLinked } from "../../src/sites/scenarios/scene.js";
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 
-describe.each(linkedScenarios)("$name", { timeout: 120_000 }, (scenario) => {
-  it("holds", () => {
-    for (const seed of SEEDS.slice(0, count(1, SEEDS.length)))
-      expect(playLinked(scenario, seed, { primitives })).toEqual([]);
-  });
-
-  it.each(Object.entries(scenario.finds))("finds %s by %s", (plant, wanted) => {
-    const options = { primitives, plants: new Set([plant as InjectedBug]) };
-    const finds = (seed: number) => playLinked(scenario, seed, options).some(({ invariant }) => invariant === wanted);
-    expect(SEEDS.some(finds)).toBe(true);
-  });
+it.each(linkedScenarios)("$name", { timeout: 120_000 }, (scenario) => {
+  for (const seed of SEEDS.slice(0, count(1, SEEDS.length)))
+    expect(playLinked(scenario, seed, { primitives })).toEqual([]);
 });
 
 it("a seed of linked sites gives the same run each time", { timeout: 120_000 }, () => {

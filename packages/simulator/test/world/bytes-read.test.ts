@@ -7,7 +7,6 @@ import { watchForBugs } from "../../src/check/bugs.js";
 import { createBucket } from "../../src/workload/create-bucket.js";
 import type { LogDisk } from "../../src/world/log-disk.js";
 import { BY_COLOUR } from "../../src/world/ordered.js";
-import type { Plant } from "../../src/world/plants.js";
 import { calmShape } from "../../src/world/shape.js";
 import { SimulatedWorld } from "../../src/world/simulated-world.js";
 
@@ -64,10 +63,10 @@ for (const [name, prefix] of Object.entries(prefixes)) {
 }
 
 class LoadedNode {
-  readonly #plants = new Set<Plant>();
   #failure: string | undefined;
   readonly #world = SimulatedWorld.founded({
-    ...{ seed: 1, primitives, plants: this.#plants },
+    seed: 1,
+    primitives,
     shape: { ...calmShape, nodes: 1, ordered: true, engine: "log", logSizes, reapIntervalMs: REAP_MS },
   });
   readonly #disk = this.#world.member("n1").disk as LogDisk;
@@ -95,12 +94,10 @@ class LoadedNode {
   }
 
   /** Stops and starts the node, which empties its caches. Returns what it has read when it has been idle for a while. */
-  restart(plant?: Plant, idleMs = IDLE_MS): { bytes: number; records: number } {
+  restart(idleMs = IDLE_MS): { bytes: number; records: number } {
     const world = this.#world;
     world.stop("n1");
     this.#until(() => !world.member("n1").isRunning);
-    this.#plants.clear();
-    if (plant !== undefined) this.#plants.add(plant);
     world.start("n1");
     this.#until(() => world.node("n1")?.ready() === true);
     world.run(idleMs);
@@ -168,6 +165,10 @@ class LoadedNode {
   }
 }
 
+it("a clean start reads no records", () => {
+  expect(new LoadedNode(ITEMS).restart().records).toBe(0);
+});
+
 describe("with ten times the data", { timeout: 120_000 }, () => {
   let small: LoadedNode;
   let large: LoadedNode;
@@ -176,7 +177,7 @@ describe("with ten times the data", { timeout: 120_000 }, () => {
   }, 300_000);
 
   it("a clean start reads no values, and still counts keys, tombstones and conflicts", () => {
-    const { bytes, records } = large.restart(undefined, REAP_MS + IDLE_MS);
+    const { bytes, records } = large.restart(REAP_MS + IDLE_MS);
     const [all, fifth] = [BUCKETS.length * large.items, large.items / 5];
     expect(large.node.stats()).toMatchObject({ liveKeys: all * 0.8, tombstones: 3 * fifth, conflicts: 2 * fifth });
     expect(records).toBe(0);
@@ -185,8 +186,8 @@ describe("with ten times the data", { timeout: 120_000 }, () => {
   });
 
   /** How many times as much the larger node reads for one page of each bucket. Those pages share upper blocks. */
-  function growthOf(read: string, plant?: Plant): number {
-    for (const each of [small, large]) each.restart(plant);
+  function growthOf(read: string): number {
+    for (const each of [small, large]) each.restart();
     const buckets = bucketsOf[read] ?? BUCKETS;
     const bytesOn = (node: LoadedNode): number => buckets.reduce((sum, bucket) => sum + node.bytesFor(read, bucket), 0);
     return bytesOn(large) / bytesOn(small);
@@ -204,13 +205,5 @@ describe("with ten times the data", { timeout: 120_000 }, () => {
   // Keys do not come sorted by name (decision 79).
   it.each(middling)("a page grows at most with the square root: %s", (read) => {
     expect(growthOf(read)).toBeLessThanOrEqual(Math.sqrt(10));
-  });
-
-  it.each(["index query", "find"])("finds a page that scans: %s", (read) => {
-    expect(growthOf(read, "page-scans")).toBeGreaterThan(2);
-  });
-
-  it("finds a start that scans", () => {
-    expect(small.restart("start-scans").records).toBeGreaterThan(ITEMS);
   });
 });

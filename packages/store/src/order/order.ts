@@ -6,7 +6,6 @@ import { run, wait, type EntryChanges, type Span, type Task } from "@kvorum/core
 import type { Disk, DiskError } from "../disk.js";
 import type { Hash64 } from "../format/hash.js";
 import type { Watermark } from "../format/order-manifest.js";
-import type { StoreMistake } from "../mistakes.js";
 import type { Segment } from "../segment.js";
 import { entryBytes } from "../space-budget.js";
 import { TaskQueue } from "../task-queue.js";
@@ -33,7 +32,6 @@ export interface OrderOptions {
   readonly logEnd: () => Watermark;
   /** Calls `done` when all batches applied so far have settled; with false if some were undone. */
   readonly barrier: (done: (isWhole: boolean) => void) => void;
-  readonly mistake: StoreMistake | undefined;
 }
 
 export interface OrderStats {
@@ -83,7 +81,7 @@ export class Order {
 
   constructor(options: OrderOptions) {
     this.#options = options;
-    this.#files = new RunFiles(options.disk, options.hash64, options.mistake);
+    this.#files = new RunFiles(options.disk, options.hash64);
     this.#memtableBytes = Math.min(MEMTABLE_BYTES_MAX, options.memoryBytes * MEMTABLE_SHARE);
     this.#blockBytes = Math.min(BLOCK_BYTES, this.#memtableBytes / BLOCKS_IN_MEMTABLE_MIN);
     this.#cache = new BlockCache(options.memoryBytes - 2 * this.#memtableBytes);
@@ -177,7 +175,7 @@ export class Order {
     const inMemory = [this.#memtable, ...this.#frozen].flatMap((table) => table.sources(limit));
     const cursor = new Cursor([...inMemory, ...runs.map((each) => each.cachedSource(this.#cache))], span);
     run(readRange(cursor, limit, this.#empties, this.#options.pause), (entries) => {
-      if (cursor.isDamaged && this.#options.mistake !== "damaged-block-reads-empty") this.#lose(losses);
+      if (cursor.isDamaged) this.#lose(losses);
       for (const end of holds) end();
       done(this.losses === losses ? entries : undefined);
     });
@@ -199,7 +197,7 @@ export class Order {
   *pass(segments: readonly Segment[]): Task<DiskError | undefined> {
     const files = this.#files;
     const isPassed = (): boolean => segments.every(({ id }) => id < (files.savedWatermark?.segment ?? 0));
-    if (isPassed() || this.#options.mistake === "segment-goes-before-watermark") return undefined;
+    if (isPassed()) return undefined;
     yield* wait<void>((done) => this.#checkpoint(done));
     if (isPassed()) return undefined;
     // The disk has no room for a run, and only deleting segments makes some. A crash before the next checkpoint costs a build.
@@ -262,13 +260,13 @@ export class Order {
 
   /** After a failure the memtables stay frozen, and the next checkpoint takes them along. */
   *#writeMemtables(): Task<void> {
-    const { logEnd, barrier, mistake } = this.#options;
+    const { logEnd, barrier } = this.#options;
     const [files, watermark, losses] = [this.#files, logEnd(), this.losses];
     const isWanted = (): boolean => losses === this.losses;
     this.#checkpointSegment = watermark.segment;
     this.#frozen = [this.#memtable, ...this.#frozen].filter(({ memoryBytes }) => memoryBytes > 0);
     this.#memtable = new Memtable();
-    if (mistake !== "run-takes-unflushed-changes" && !(yield* wait<boolean>(barrier))) return;
+    if (!(yield* wait<boolean>(barrier))) return;
     this.#isWritingMemtable = true;
     while (files.runs.length >= RUNS_MAX && this.#merges > 0) yield* this.#nextEnd();
     const cursor = new Cursor(
@@ -302,10 +300,10 @@ export class Order {
   }
 
   *#merge(inputs: readonly Run[]): Task<boolean> {
-    const { roomBytes, mistake } = this.#options;
+    const { roomBytes } = this.#options;
     const [files, losses] = [this.#files, this.losses];
     const holds = inputs.map((input) => input.hold());
-    const keepsRemovals = inputs.at(-1) !== files.runs.at(-1) && mistake !== "removal-dropped-early";
+    const keepsRemovals = inputs.at(-1) !== files.runs.at(-1);
     const neededBytes = bytesOf(inputs) * (keepsRemovals ? 1 : 1 - 2 * removalsShareOf(inputs));
     const cursor = new Cursor(
       inputs.map((input) => input.streamedSource()),

@@ -13,7 +13,6 @@ import {
   runIdOf,
   type Watermark,
 } from "../format/order-manifest.js";
-import type { StoreMistake } from "../mistakes.js";
 import { readWhole } from "../recovery/recover.js";
 import { replaceFile } from "../segment-files.js";
 import { TaskQueue } from "../task-queue.js";
@@ -35,7 +34,6 @@ export class RunFiles {
   constructor(
     readonly disk: Disk,
     readonly hash64: Hash64,
-    readonly mistake?: StoreMistake,
   ) {}
 
   /** Opens what the manifest names, and reads no block. Changes nothing on disk. */
@@ -97,8 +95,7 @@ export class RunFiles {
   }
 
   *#flush(file: DiskFile): Task<DiskError | undefined> {
-    const isSkipped = this.mistake === "manifest-before-run-flush";
-    const error = isSkipped ? undefined : yield* wait<DiskError | undefined>((done) => file.flush(done));
+    const error = yield* wait<DiskError | undefined>((done) => file.flush(done));
     return error ?? (yield* wait<DiskError | undefined>((done) => this.disk.flushFolder(done)));
   }
 

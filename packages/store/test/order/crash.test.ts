@@ -4,7 +4,7 @@
  * which entries the order must have.
  */
 import { Rng } from "@kvorum/core";
-import { SimulatedDisk, type LogStorage, type StoreMistake } from "@kvorum/store";
+import { SimulatedDisk, type LogStorage } from "@kvorum/store";
 import { expect, test } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { bytes, record, text } from "../../../server/test/storage/asking.js";
@@ -63,7 +63,7 @@ class History {
   }
 }
 
-function play(seed: number, mistake?: StoreMistake): void {
+function play(seed: number): void {
   const rng = new Rng(seed);
   const history = new History(rng);
   let disk = new SimulatedDisk(diskOptions(rng, new Turns(rng), 0));
@@ -77,7 +77,7 @@ function play(seed: number, mistake?: StoreMistake): void {
     if (wasFull && !disk.names.includes("ORDER")) return;
     history.reads = new Set();
     try {
-      const storage = open(disk, turns, { orderBytes: 1_600, mistake });
+      const storage = open(disk, turns, { orderBytes: 1_600 });
       history.read(storage);
       turns.until(() => history.reads.size === 0);
       for (let batches = rng.below(50); batches > 0; batches--) {
@@ -97,20 +97,11 @@ function play(seed: number, mistake?: StoreMistake): void {
   }
 }
 
-function playSeeds(seeds: number, mistake?: StoreMistake): void {
+function playSeeds(seeds: number): void {
   const first = Number(process.env["KVORUM_SEED"] ?? 1);
-  for (let seed = first; seed < first + seeds; seed++) play(seed, mistake);
+  for (let seed = first; seed < first + seeds; seed++) play(seed);
 }
 
 test("I556: the order has the changes of exactly the batches that the log has", () => {
-  expect(() => playSeeds(count(60, 1_000))).not.toThrow();
-});
-
-test.each([
-  ["manifest-before-run-flush", /lost without damage/],
-  ["run-takes-unflushed-changes", /missing|too many|lost without damage/],
-  ["segment-goes-before-watermark", /lost without damage/],
-  ["removal-dropped-early", /too many/],
-] as const)("the mistake %s is found", (mistake, symptom) => {
-  expect(() => playSeeds(300, mistake)).toThrow(symptom);
+  playSeeds(count(60, 1_000));
 });

@@ -31,7 +31,7 @@ async function filled(count: number, sizes = SIZES) {
 }
 
 /** The damage that the store has not noticed. */
-async function unnoticed(more: Partial<LogOptions> = {}) {
+async function unnoticed() {
   const intact = await filled(1_500);
   const damages: Record<string, (disk: SimulatedDisk, name: string, at: number) => void> = {
     flipped: (disk, name, at) => void (disk.bytes(name)![at]! ^= 4),
@@ -47,7 +47,7 @@ async function unnoticed(more: Partial<LogOptions> = {}) {
         const report = await new Promise((done) => run(checkStore(disk, testPrimitives), done));
         if (disk.names.includes("ORDER"))
           expect(report).toMatchObject({ problems: [expect.stringContaining("sorted index")] });
-        const storage = await opened(disk, { ...SIZES, ...more });
+        const storage = await opened(disk, SIZES);
         const first = await range(storage, "e", "f");
         await change(storage, "added", ["e"]);
         await close(storage);
@@ -61,7 +61,6 @@ async function unnoticed(more: Partial<LogOptions> = {}) {
 
 test("I557: after damage to any of its files the order is empty, never incomplete, and works again", async () => {
   expect(await unnoticed()).toEqual([]);
-  expect(await unnoticed({ mistake: "damaged-block-reads-empty" })).not.toEqual([]);
 });
 
 test("I557: runs that are ahead of the log, or behind a damaged part of it, are discarded", async () => {

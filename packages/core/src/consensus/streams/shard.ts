@@ -63,7 +63,7 @@ export function countFitting(entries: Iterable<Pick<StreamChange, "record">>): n
 export const CREATE_PAGE: RegisterFunction<readonly StreamChange[]> = {
   name: "stream-page",
   apply(content, entries, occasion) {
-    if (content.value !== undefined && !occasion.injectedBugs.has("stream-page-overwritten")) return { kind: "shown" };
+    if (content.value !== undefined) return { kind: "shown" };
     return stored(occasion, PAGE_LIFE_MS, (writer) => {
       writer.uvarint(Math.floor(occasion.nowMs));
       writeEntries(writer, entries);

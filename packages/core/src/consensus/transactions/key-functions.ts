@@ -86,8 +86,7 @@ function applyClaim<Argument>(
   const step = run(free);
   if (step.kind !== "done") return step;
   const change = step.next === undefined ? "none" : (step.next.value ?? "delete");
-  const { ballot, stamp, injectedBugs } = occasion;
-  if (change === "none" && injectedBugs.has("checked-key-without-intent")) return claimed(text, step, ballot, free);
+  const { ballot, stamp } = occasion;
   return claimed(text, step, ballot, { ...free, intent: encodeIntent(text, { attempt, ballot, stamp, change }) });
 }
 

@@ -54,8 +54,7 @@ export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly deci
   apply(content, { attempt, decision }, occasion) {
     const record = recordIn(occasion.primitives.text, content);
     if (!isOfAttempt(record, attempt)) return SHOWN;
-    const overrides = decision.state === "aborted" && occasion.injectedBugs.has("abort-without-compare-and-set");
-    if (record.state !== "pending" && !overrides) return SHOWN;
+    if (record.state !== "pending") return SHOWN;
     return stored({ ...record, ...decision, keys: decision.state === "committed" ? record.keys : [] }, occasion);
   },
   write(writer, { attempt, decision }) {

@@ -60,16 +60,10 @@ export function isOfAttempt(record: TransactionRecord | undefined, { begun }: At
  */
 export type Fate = "pending" | "applied" | "dropped" | "over";
 
-export function fateOf(
-  record: TransactionRecord | undefined,
-  id: Uint8Array,
-  intent: Intent,
-  injectedBugs: ReadonlySet<string>,
-): Fate {
+export function fateOf(record: TransactionRecord | undefined, id: Uint8Array, intent: Intent): Fate {
   if (!isOfAttempt(record, intent.attempt)) return "over";
   if (record.state === "pending") return "pending";
   if (record.state !== "committed") return "dropped";
-  if (injectedBugs.has("unlisted-intent-applied")) return "applied";
   const listed = record.intents[record.keys.findIndex((key) => equalBytes(key, id))];
   return listed !== undefined && compareBallots(listed, intent.ballot) === 0 ? "applied" : "over";
 }

@@ -108,8 +108,7 @@ export class AdminQuorum {
    * its facts are on this member's disk. If it waits before it publishes them, it must ask {@link lateRefusal} again.
    */
   *change<T>(make: Task<Outcome<T>>, rules: ChangeRules = {}): Task<Outcome<T>> {
-    const { environment, scope } = this.#options;
-    if (environment.injectedBugs.has("admin-change-on-one-disk")) return yield* make;
+    const { scope } = this.#options;
     const { counts = everyMember, isUrgent = false, hearsAll = false, novelty } = rules;
 
     const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);

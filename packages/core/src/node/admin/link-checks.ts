@@ -71,7 +71,7 @@ export class LinkChecks {
   }
 
   *#bucketRefusal(bucket: string, wanted: WantedLink): Task<Outcome<never> | undefined> {
-    const [{ environment, buckets, linkFacts, lister }, { calls, merge }] = [this.options, wanted];
+    const [{ buckets, linkFacts, lister }, { calls, merge }] = [this.options, wanted];
     if (buckets.config(bucket).consistency === "consistent")
       return refused(
         `the bucket ${bucket} is consistent, and can't be linked: each site would evaluate conditions and ` +
@@ -95,8 +95,7 @@ export class LinkChecks {
     if (!mustBeUnused && !mayBeTable) return undefined;
     const has = yield* hasKeys(lister, bucket, limits.requestTimeoutMs);
     if (!has.ok) return has;
-    if (has.value && mustBeUnused && !environment.injectedBugs.has("remade-link-unchecked"))
-      return used(bucket, "has keys", wanted);
+    if (has.value && mustBeUnused) return used(bucket, "has keys", wanted);
     if (calls && wanted.readOnly && (yield* this.#hasDead(bucket))) return used(bucket, "has tombstones", wanted);
     return !has.value && mayBeTable ? refused(tableProblem(bucket)) : undefined;
   }

@@ -88,7 +88,7 @@ export class ExchangeStore {
 
   /** Merges states that the member `from` has sent into this node's records. Ends when all are on disk, or known not to be. */
   *merge(from: string, arrived: readonly NamedState[]): Task<readonly MergedState[]> {
-    const { environment, placements, replica, states } = this.#options;
+    const { placements, replica, states } = this.#options;
     const outcomes: MergedState[] = [];
     yield* forAll(arrived, (given, done) => {
       const one = (outcome: MergedState): void => {
@@ -101,13 +101,6 @@ export class ExchangeStore {
       const state = isShared ? states.receive(given.body) : undefined;
       if (state === undefined) {
         one({ given, status: "refused", body: given.body, changed: false });
-      } else if (environment.injectedBugs.has("exchange-copies")) {
-        const copy = { body: state.body, incomplete: false, lifetime: undefined };
-        replica.modify(
-          key,
-          () => copy,
-          (status) => one({ given, status, body: copy.body, changed: true }),
-        );
       } else {
         replica.merge(key, state, false, (status, { body, changed }) => {
           one({ given, status, body, changed: changed && status === "durable" });

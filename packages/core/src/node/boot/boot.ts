@@ -68,7 +68,7 @@ export class Boot {
   constructor(options: BootOptions) {
     this.#options = options;
     const { environment, memberTable, placements, actors, record } = options;
-    const { self, clock, rng, injectedBugs } = environment;
+    const { self, clock, rng } = environment;
     this.#unproven = record.unproven;
     this.#number = record.boot;
     this.#check = new CloneCheck(
@@ -85,7 +85,7 @@ export class Boot {
         },
         onOver: (confirmed) => this.#checked(confirmed),
       },
-      record.boot > 1 && !injectedBugs.has("old-copy-believed"),
+      record.boot > 1,
     );
     placements.isFolderInQuestion = this.#check.isOpen;
     if (this.#check.isOpen) actors.doubt(provisionalBirth(rng.fork("births").float()));

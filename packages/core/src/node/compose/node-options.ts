@@ -12,7 +12,6 @@ import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { FactStore } from "../membership/fact-store.js";
 import type { FoundMarks } from "../order/build-marks.js";
-import type { documentIndexes } from "../order/document-indexes.js";
 import type { Checkpoints } from "../rebalancing/checkpoints.js";
 import type { DismissClients } from "../rebalancing/departure.js";
 import type { BootRecord } from "../replica/actors.js";
@@ -25,7 +24,6 @@ export interface NodeOptions {
   readonly storage: WatchedStorage;
   readonly network: Network;
   readonly indexesOf: IndexesOf | undefined;
-  readonly documentIndexes?: typeof documentIndexes | undefined;
   readonly functions: readonly KeyFunction[];
   readonly recorderOf: RecorderOf | undefined;
   readonly isFromRelease02?: boolean | undefined;

@@ -1,6 +1,5 @@
 /** Creates all parts of a node and connects them. */
 import type { Journal } from "../../receipts/journal.js";
-import { hasFastPath } from "../api/injected-bugs.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Ring } from "../../ring/ring.js";
 import { composeRepair, composeTrees, type Repair } from "../anti-entropy/compose.js";
@@ -137,9 +136,9 @@ export class NodeParts {
 
   constructor(options: NodeOptions) {
     const { storage, facts, assignments, tags, promises, journal } = options;
-    const { self, identity, settings, primitives, injectedBugs } = options.environment;
+    const { self, identity, settings, primitives } = options.environment;
     // All parts get this clock, and none the machine's.
-    const believesMachine = options.environment.clock.isStopped === true || injectedBugs.has("machine-clock-believed");
+    const believesMachine = options.environment.clock.isStopped === true;
     const clock = new ClusterClock(options.environment.clock, () => reactions.timeWentBack(this), believesMachine);
     const environment = { ...options.environment, clock };
     this.environment = environment;
@@ -206,7 +205,7 @@ export class NodeParts {
     const { boot } = options.boot;
 
     // replica
-    this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor, injectedBugs);
+    this.actors = new Actors(identity.instance, options.boot.boot, options.boot.floor);
     this.states = new States(
       primitives,
       identity.secret,
@@ -223,13 +222,7 @@ export class NodeParts {
       { environment, storage, states, modeOf, placements, deleted },
       this.jobs.scope("overwritten values"),
     );
-    this.configuredIndexes = new ConfiguredIndexes(
-      primitives,
-      buckets,
-      this.releases,
-      options.indexesOf,
-      options.documentIndexes,
-    );
+    this.configuredIndexes = new ConfiguredIndexes(primitives, buckets, this.releases, options.indexesOf);
     const order = (this.order = composeOrder({
       ...{ environment, deadlines, storage, buckets, states, stats, tags },
       jobs: this.jobs,
@@ -242,7 +235,7 @@ export class NodeParts {
     this.replica = new Replica({
       feedNumbers: this.feedNumbers,
       journal,
-      hasFastPath: hasFastPath(environment),
+      hasFastPath: settings.fastPath,
       recentStatesBytesMax: settings.recentStatesBytesMax,
       primitives,
       storage,
@@ -254,7 +247,6 @@ export class NodeParts {
       trees,
       overwritten: this.overwritten,
       deleted,
-      injectedBugs,
       epochs,
       placements,
       modeOf,

@@ -10,7 +10,6 @@ import { SilentOwners } from "../requests/silent-owners.js";
 import { StableOwners } from "../fast-path/stable-owners.js";
 import { FastWrites } from "../fast-path/fast-writes.js";
 import { sharedStores } from "../fast-path/shared-stores.js";
-import { hasFastPath } from "../api/injected-bugs.js";
 import { SharedService } from "../fast-path/shared-service.js";
 import type { NodeParts } from "./parts.js";
 
@@ -74,11 +73,11 @@ function coordinatorOf(
   confirm: Intake["confirm"],
 ): Coordinator {
   const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors, attempts } = parts;
-  const { self, identity, settings, clock, rng, injectedBugs } = environment;
+  const { self, identity, settings, clock, rng } = environment;
   const stableOwners = new StableOwners({ environment, membership, placements });
   const { reading, putting } = driversOf(parts, stableOwners);
   const fastPath = { self, clock, calls: parts.calls, deadlines, replica, stableOwners, sharedService };
-  const isFast = hasFastPath(environment);
+  const isFast = settings.fastPath;
   const fastWrites = isFast
     ? new FastWrites({
         self,
@@ -114,7 +113,6 @@ function coordinatorOf(
     identity,
     settings,
     clock,
-    injectedBugs,
     putting,
     fastWrites,
     attempts,
@@ -131,7 +129,6 @@ function coordinatorOf(
   };
   const { primitives } = environment;
   const running = {
-    injectedBugs,
     self,
     releases,
     settings,
@@ -156,7 +153,6 @@ function coordinatorOf(
     identity,
     settings,
     clock,
-    injectedBugs,
     reading,
     writing,
     running,
@@ -183,7 +179,7 @@ function driversOf(
   parts: NodeParts,
   stableOwners: StableOwners,
 ): { readonly reading: ReadParts; readonly putting: PutParts } {
-  const { self, identity, settings, clock, injectedBugs } = parts.environment;
+  const { self, identity, settings, clock } = parts.environment;
   const { deadlines, epochs, peers, membership, placements, fence, buckets } = parts;
   const { replica, states, hints, readRepair, repairWaits } = parts;
   const calling = { clock, peers, placements, fence };
@@ -211,7 +207,6 @@ function driversOf(
       identity,
       settings,
       clock,
-      injectedBugs,
       calling,
       deadlines,
       epochs,

@@ -168,10 +168,7 @@ export class Acceptor {
 
   /** Whether all votes for the key are on disk. */
   isFlushed(key: KeyId): boolean {
-    return (
-      this.#unflushed.get(key.hash) === undefined ||
-      this.#options.environment.injectedBugs.has("unflushed-vote-is-read")
-    );
+    return this.#unflushed.get(key.hash) === undefined;
   }
 
   /** `isBorrowed`: the body is valid only until the store is used again. */
@@ -186,7 +183,7 @@ export class Acceptor {
     const refusal = this.#refusal(partition, verdict, body === undefined || term.round > 0 ? "mayPromise" : "mayVote");
     if (refusal !== undefined || body === undefined) return refusal ?? NOTHING;
     const ballot = ballotIn(body);
-    const kind = isVote || this.#options.environment.injectedBugs.has("copy-counts-as-vote") ? "vote" : "copy";
+    const kind = isVote ? "vote" : "copy";
     if (compareBallots(ballot, known) === 0) return { kind, ballot, body: NO_BODY };
     return { kind, ballot, body: isBorrowed ? new Uint8Array(body) : body };
   }

@@ -136,8 +136,8 @@ export class BallotSearch {
     done: (result: Replies | RetryReason) => void,
   ): void {
     const { environment, peers, owners, journal, receiptService } = this.#options;
-    const { self, injectedBugs } = environment;
-    const asked = injectedBugs.has("only-own-journal") ? [self] : electorate.readers;
+    const { self } = environment;
+    const asked = electorate.readers;
     const [open, needed] = [new Set(asked), majorityOf(asked)];
     const receipts: Receipt[] = [];
     const horizons: MadeBy[] = [];
@@ -187,7 +187,7 @@ function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attem
 
 /** A member's horizon is for all its registers. Of this one, it can have lost only what has left the state. */
 function areHarmless(horizons: readonly MadeBy[], { base, setting }: Round, attempt: Attempt): boolean {
-  if (horizons.length === 0 || setting.injectedBugs.has("dropped-receipt-means-not-done")) return true;
+  if (horizons.length === 0) return true;
   const { ballot, atSeconds: lastSeconds } = (base.spans as readonly Place[]).reduce(latest);
   return horizons.every(({ atMs, madeByMs }) => {
     const atSeconds = Math.min(lastSeconds, Math.floor(atMs / 1000));

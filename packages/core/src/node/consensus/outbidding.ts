@@ -51,17 +51,13 @@ export class Outbidding {
 
   /** `others`: the owners from which this node merges what it has lost. */
   run(partition: number, others: readonly string[], done: (result: Outbidden) => void): void {
-    const { environment, placements, buckets, promises } = this.#options;
-    // The question below would show the other epoch too.
-    if (environment.injectedBugs.has("index-without-epoch")) return done("needless");
+    const { environment, placements, buckets } = this.#options;
     const { epoch } = placements.of(partition);
     const owners = [...others, environment.self];
     this.#askAll(owners, { kind: "outbid", partition, epoch, round: 0 }, (highest, emptied) => {
       if (highest === undefined || highest.epoch > epoch) return done("failed");
       const result = compareTerms(highest, NO_BALLOT) === 0 ? "needless" : "outbid";
       if (result === "needless" && !buckets.hasConsistent) return done(result);
-      if (environment.injectedBugs.has("refill-copies-promise"))
-        return promises.raise(partition, highest, () => done(result));
       // If most owners have lost their disks, none knows the last term. Versions and lock tokens should rise all the same.
       const round = Math.max(termAfter(highest, epoch).round, roundAt(environment.clock.wallMs()));
       const raise: Outbid = { kind: "outbid", partition, epoch, round };

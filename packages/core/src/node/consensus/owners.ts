@@ -102,13 +102,8 @@ export class Owners {
   electorateOf(placement: Placement): Electorate {
     let electorate = this.#electorates.get(placement);
     if (electorate === undefined) {
-      const { injectedBugs } = this.#options.environment;
-      const { reads, writes } = injectedBugs.has("majority-without-removed") ? placement : placement.named;
-      electorate = {
-        epoch: placement.epoch,
-        readers: reads,
-        writers: injectedBugs.has("one-set-is-enough") ? [reads] : writes,
-      };
+      const { reads, writes } = placement.named;
+      electorate = { epoch: placement.epoch, readers: reads, writers: writes };
       this.#electorates.set(placement, electorate);
     }
     return electorate;

@@ -83,7 +83,7 @@ export class Phases {
     done: (retryReason: RetryReason | undefined) => void,
   ): void {
     const { environment, deadlines, epochs, placements, owners, terms } = this.#options;
-    const { self, clock, injectedBugs } = environment;
+    const { self, clock } = environment;
     const epoch = epochs.enter();
     let retryReason: RetryReason | undefined;
     let open = 2;
@@ -105,7 +105,7 @@ export class Phases {
       if (hasVoted) return;
       hasVoted = true;
       deadline.cancel();
-      if (said.kind !== "agreed" && !injectedBugs.has("term-kept-after-loss")) {
+      if (said.kind !== "agreed") {
         terms.end(tenure);
         retryReason = ownRetryReason(self, said);
       }

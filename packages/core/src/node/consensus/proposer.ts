@@ -8,7 +8,6 @@ import { fail, type Outcome } from "../../base/failure.js";
 import { isConsistentKind, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { isTableBucket } from "../../base/names.js";
-import { compareTerms, type Ballot } from "../../consensus/ballot.js";
 import type { Answer, Work } from "../../consensus/operation.js";
 import { receiptsMaxOf } from "../../consensus/past.js";
 import { decodeRegister, hasExpired, NO_REGISTER, type Register, type Value } from "../../consensus/register.js";
@@ -119,8 +118,7 @@ export class Proposer {
   #findBase(line: Line, tenure: Tenure, body: Uint8Array | undefined): void {
     const { environment, terms, phases } = this.#options;
     const own = body === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, body);
-    const isHighest = tenure.isCaughtUp || tenure.hasProposed(own) || environment.injectedBugs.has("no-read-round");
-    if (isHighest) return this.#propose(line, tenure, own);
+    if (tenure.isCaughtUp || tenure.hasProposed(own)) return this.#propose(line, tenure, own);
     terms.neededReadRound(tenure);
     phases.survey({ tenure, key: line.key, jobs: line.waiting }, own, (found) => {
       if ("failure" in found) return this.#fail(line, found);
@@ -159,15 +157,12 @@ export class Proposer {
       this.#options.outboxes().publish(key, round.outbox, round.hasRecorded ? answer : undefined);
       if (!round.hasRecorded) answer();
     };
-    if (environment.injectedBugs.has("published-before-chosen")) this.#options.outboxes().publish(key, round.outbox);
     const goOn = (retryReason?: RetryReason): void =>
       retryReason === undefined ? this.#queue.next(line) : this.#fail(line, retryReason);
     const end = (retryReason?: RetryReason): void => {
       decided(retryReason);
       goOn(retryReason);
     };
-    const isRefusedEarly = environment.injectedBugs.has("retry-refused-without-accept") && !round.hasChanged;
-    if (isRefusedEarly && jobs.every(({ isRetry }) => isRetry)) return end();
     const subject = { tenure, key, jobs };
     const accept = (): void => {
       stats.rounds++;
@@ -186,7 +181,7 @@ export class Proposer {
 
   #roundOn(key: KeyId, tenure: Tenure, found: Register): Round {
     const { environment, membership, buckets, deleted, search, time } = this.#options;
-    const { clock, settings, primitives, injectedBugs } = environment;
+    const { clock, settings, primitives } = environment;
     const floor = buckets.floorOf(key.id);
     // An owner that has not heard of the deletion of the bucket may still have the key.
     const base = deleted.covers(key.id, found.stamp) ? NO_REGISTER : found;
@@ -202,7 +197,7 @@ export class Proposer {
       earliestMs: isKept ? 0 : earliestMs,
       latestMs,
       isAgeInDoubt,
-      nextBallot: injectedBugs.has("n-counts-per-key") ? countingFrom(tenure, found.ballot) : tenure.nextBallot,
+      nextBallot: tenure.nextBallot,
       stamp: membership.stamp(floor > base.stamp ? floor : base.stamp),
       isBaseChosen: tenure.hasProposed(base),
       searched: (round, attempt) => search.atHand(key, tenure, round, attempt),
@@ -210,7 +205,6 @@ export class Proposer {
       recorder: outboxes.recorderOf(key.id),
       floorOf: outboxes.floorOf,
       primitives,
-      injectedBugs,
     });
   }
 }
@@ -252,9 +246,4 @@ function applyWaiting(
   }
   line.waiting = jobs.splice(answers.length);
   return { jobs, answers };
-}
-
-function countingFrom({ term }: Tenure, last: Ballot): () => Ballot {
-  let n = compareTerms(last, term) === 0 ? last.n : 0;
-  return () => ({ ...term, n: ++n });
 }

@@ -104,17 +104,7 @@ export class Reader implements Listener {
   }
 
   #judge(): ReadVerdict {
-    const { injectedBugs } = this.parts.environment;
-    if (injectedBugs.size === 0) return judgeRead(this.#electorate, this.#reports);
-    const highest = this.#states
-      .map(({ ballot }) => ballot)
-      .sort(compareBallots)
-      .at(-1);
-    const epoch = injectedBugs.has("old-epoch-votes-read") ? highest?.epoch : undefined;
-    const reading = judgeRead(epoch === undefined ? this.#electorate : { ...this.#electorate, epoch }, this.#reports);
-    const heard = [...this.#reports.values()].filter(({ kind }) => kind !== "silent").length;
-    const isTaken = injectedBugs.has("no-write-back") && heard > this.#electorate.readers.length / 2;
-    return isTaken && highest !== undefined ? { kind: "chosen", ballot: highest } : reading;
+    return judgeRead(this.#electorate, this.#reports);
   }
 
   #stateOf(chosen: Ballot): Register | undefined {

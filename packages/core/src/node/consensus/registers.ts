@@ -221,7 +221,6 @@ export class Registers implements RegisterAccess {
     const { environment, deleted, time } = this.#options;
     if (deleted.covers(key.id, register.stamp)) return NO_REGISTER;
     if (register.content.value?.expiresAtMs === undefined) return register;
-    if (!hasExpired(register.content, time(environment.clock.wallMs()).latestMs)) return register;
-    return environment.injectedBugs.has("expiry-only-hides") ? NO_REGISTER : undefined;
+    return hasExpired(register.content, time(environment.clock.wallMs()).latestMs) ? undefined : register;
   }
 }

@@ -5,7 +5,7 @@ import type { Placements } from "../membership/placements.js";
 import type { VotingRights } from "./api.js";
 
 export interface OwnVotingRightsOptions {
-  readonly environment: Pick<Environment, "self" | "injectedBugs">;
+  readonly environment: Pick<Environment, "self">;
   readonly placements: Pick<Placements, "of" | "isOwner" | "isSyncing">;
   /** Whether other members have confirmed that the data folder is not an old copy. */
   readonly isFolderConfirmed: () => boolean;
@@ -19,9 +19,8 @@ export class OwnVotingRights implements VotingRights {
   }
 
   mayPromise(partition: number): boolean {
-    const { environment, placements } = this.#options;
-    const isFilled = !placements.isSyncing(partition) || environment.injectedBugs.has("votes-before-refill");
-    return isFilled && this.#isTrustedOwner(partition);
+    const { placements } = this.#options;
+    return !placements.isSyncing(partition) && this.#isTrustedOwner(partition);
   }
 
   /** A new owner has lost nothing. Until it is filled it is no reader, so every vote needs a majority of the old owners too. */
@@ -33,8 +32,7 @@ export class OwnVotingRights implements VotingRights {
   }
 
   #isTrustedOwner(partition: number): boolean {
-    const { environment, placements, isFolderConfirmed } = this.#options;
-    const isConfirmed = isFolderConfirmed() || environment.injectedBugs.has("unconfirmed-folder-votes");
-    return isConfirmed && placements.isOwner(partition);
+    const { placements, isFolderConfirmed } = this.#options;
+    return isFolderConfirmed() && placements.isOwner(partition);
   }
 }

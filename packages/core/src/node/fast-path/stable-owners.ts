@@ -4,7 +4,6 @@
  */
 import { STABLE } from "../../ring/assignment.js";
 import type { Placement } from "../../ring/placement.js";
-import { hasFastPath } from "../api/injected-bugs.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -36,7 +35,7 @@ export class StableOwners {
 
   constructor(options: StableOwnersOptions) {
     this.#options = options;
-    this.#isOpen = hasFastPath(options.environment);
+    this.#isOpen = options.environment.settings.fastPath;
   }
 
   /** Returns the key's other owners, also those that seem down; undefined if the request must ask each by itself. */

@@ -168,7 +168,7 @@ export class Handoff {
     if (record === undefined) return yield* this.#removeHint(key, hint, (held) => this.#withoutState(key, hint, held));
     // If this node is the destination, it is an owner, and its own copy is the one that the hint needs.
     const outcome = to === environment.self ? "kept" : yield* handOver(this.#options, to, key, record.body);
-    if (outcome !== "kept" && !environment.injectedBugs.has("hint-dropped-early")) {
+    if (outcome !== "kept") {
       yield* noteFailure(`${to} has not confirmed that it stored a hinted write`);
       return outcome;
     }
@@ -186,7 +186,6 @@ export class Handoff {
   #destination(hint: QueuedHint): string | undefined {
     const { target, partition } = hint;
     const { environment, membership, placements, hints } = this.#options;
-    if (environment.injectedBugs.has("hint-dropped-for-age") && this.#isOld(hint)) return environment.self;
     const { all, reads, phase } = placements.of(partition);
     // The partition is changing owners. An old owner may receive the state too late to pass it on to the new ones, so
     // the hint waits for the end of the change.
@@ -255,14 +254,10 @@ export class Handoff {
 
   /** An owner has the state on its disk. The record stays, and the sweeper hears of it once the hint has left the queue. */
   #afterDelivery(key: KeyId, hint: QueuedHint, held: Held): Decided {
-    const { environment, placements, hints, onEnded } = this.#options;
+    const { hints, onEnded } = this.#options;
     const record = recordOf(held);
     if (record === undefined) return undefined;
     hints.queue.drop(hint);
-    // The sweeper would make up for these bugs, if they left the copy.
-    const { injectedBugs } = environment;
-    const isDropped = injectedBugs.has("hint-dropped-early") || injectedBugs.has("hint-dropped-for-age");
-    if (isDropped && !placements.isOwner(key.partition)) return { remove: true };
     onEnded(key, record);
     return record;
   }

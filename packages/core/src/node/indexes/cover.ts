@@ -122,8 +122,7 @@ export class Cover {
           this.#missing[partition] = (this.#missing[partition] as number) - covers(reply, partition);
       });
     }
-    const isTrusting = this.#waiting === 1 && this.parts.environment.injectedBugs.has("partition-not-covered");
-    if (isTrusting || this.#missing.every((missing) => missing <= 0)) return this.#end(ok(this.#answers));
+    if (this.#missing.every((missing) => missing <= 0)) return this.#end(ok(this.#answers));
     if (this.#waiting === 1 || isBuilding) this.#askRest();
     // It has waited before it answered.
     if (isBuilding && this.waits()) this.#askAll([member]);

@@ -198,7 +198,6 @@ export class Indexes implements IndexReads {
       .flatMap(({ positions }) => positions)
       .filter((position) => contains(span, position) && isBeforeCut(span, position, cut))
       .sort((a, b) => compareIn(span, a, b));
-    if (this.parts.environment.injectedBugs.has("partition-covered-twice")) return { positions: all, cut };
     return {
       positions: all.filter((position, at) => at === 0 || !equalBytes(position, all[at - 1] as Uint8Array)),
       cut,
@@ -208,7 +207,7 @@ export class Indexes implements IndexReads {
   #sourceOf(read: PageRead, query: IndexQuery, definition: IndexDefinition): Source<Candidate> {
     const { segment, skipsUnreached, own } = query;
     const { environment, placements, membership } = this.parts;
-    const { self, primitives, injectedBugs } = environment;
+    const { self, primitives } = environment;
     const part = segment && spanOfPart(segment.index, segment.total);
     const isInSegment = (id: Uint8Array): boolean =>
       part === undefined || contains(part, positionOf(hashOfId(primitives, id), id));
@@ -229,8 +228,7 @@ export class Indexes implements IndexReads {
         }
         const [name, { key }] = [nameAt(position), item];
         const isHere = (indexKey: readonly string[]): boolean =>
-          equalBytes(indexPosition(primitives.text, indexKey, name), position) ||
-          injectedBugs.has("candidate-not-checked");
+          equalBytes(indexPosition(primitives.text, indexKey, name), position);
         item.position = position;
         return shownValues(primitives, item.state, definition).some((value) =>
           definition.keysOf(value, key).some(isHere),

@@ -81,14 +81,12 @@ export class CopyService {
    * because an older state may be on its way from a third site.
    */
   *#merge(sent: StoreCopies["states"][number], from: string, isReadOnly: boolean): Task<string> {
-    const { placements, fence, replica, states, linked, arrivalRules } = this.options;
+    const { placements, fence, replica, states, arrivalRules } = this.options;
     const [key, received] = [placements.keyOf(sent.id), states.receive(sent.body)];
     if (received === undefined) return PROBLEMS.refused;
     const arrived = isReadOnly ? yield* this.#pastReaped(key, received) : received;
     if (!fence.admits(key.partition, sent, from)) return MOVED;
     if (arrived === undefined) return UNREAPED;
-    if (linked.environment.injectedBugs.has("absent-tombstone-dropped") && replica.glance(key) === "absent")
-      if (arrived.state.siblings.every(({ deleted }) => deleted)) return "";
     // Without other owners, the other site's state is all that can heal a damaged record (I662).
     const isComplete = placements.of(key.partition).all.length === 1;
     let problem: string | undefined;

@@ -6,7 +6,6 @@ import type { Cuts } from "../../links/cuts.js";
 import { linkLimits } from "../../links/limits.js";
 import { plainText, type LinkMessage, type Offered } from "../../links/messages.js";
 import type { SiteNames } from "../membership/site-names.js";
-import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { unexpected } from "./channel.js";
 import { Checkpoints, type CheckpointsOptions } from "./checkpoints.js";
 import type { Agreement } from "./handshake.js";
@@ -50,9 +49,7 @@ export class Exchange {
   ) {
     this.#feeds = new SiteFeeds(options, agreement, this.#backlog);
     this.#sender = new Sender(options, agreement, this.#backlog, cuts);
-    const isUncounted = options.environment.injectedBugs.has("reaping-ignores-fetches");
-    const receiving = isUncounted ? { ...options, epochs: new InFlightEpochs(0, 0) } : options;
-    this.#receiver = new Receiver(receiving, agreement, this.#backlog);
+    this.#receiver = new Receiver(options, agreement, this.#backlog);
     this.#checkpoints = new Checkpoints(options, agreement, this.#feeds);
     this.#checkpoints.onResponse = (afterMs) => this.#sender.pace.responded(afterMs);
     this.#tellSites = options.siteNames.teller(agreement.link, (instances) =>

@@ -83,15 +83,14 @@ export class FeedService {
 
   *#serve(ask: AskFeed): Task<Message> {
     const { environment, linked, linkHolds, boot, feedNumbers, reports, siteNames } = this.#options;
-    const { clock, injectedBugs } = environment;
+    const { clock } = environment;
     const [link, history] = [linked.agreedOn(ask), this.#history];
     if (link === undefined) return NOT_AGREED;
     if (history === undefined || boot.isInQuestion) return refusal("is starting");
     const saved = ask.feeds.map((feed) => feed.saved);
-    if (!saved.every((cursor) => hasShown(history, cursor)) && !injectedBugs.has("position-ahead-accepted"))
-      return this.#said("ahead");
+    if (!saved.every((cursor) => hasShown(history, cursor))) return this.#said("ahead");
     const hasForgotten = saved.some((cursor) => isBehind(linkHolds.releaseOf(link, cursor.bucket), cursor));
-    if (hasForgotten && !injectedBugs.has("position-behind-accepted")) return this.#said("behind");
+    if (hasForgotten) return this.#said("behind");
     if (ask.limit === 0) return this.#said("fits");
 
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
@@ -141,8 +140,7 @@ export class FeedService {
 
     // Entries are shown only after a flush. A crash would bring back those that they have replaced, behind the reader's cursor (I645).
     const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
-    if (environment.injectedBugs.has("page-before-flush")) this.#keep(history, () => {});
-    else if ((yield* wait((done) => this.#keep(history, done))) !== undefined) return DISK_FULL;
+    if ((yield* wait((done) => this.#keep(history, done))) !== undefined) return DISK_FULL;
     return said;
   }
 

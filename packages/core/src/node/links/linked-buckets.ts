@@ -38,8 +38,7 @@ export class LinkedBuckets {
     return buckets.map(({ name: bucket, settings: json }) => {
       const { settings, sources: told } = parseSettings(json) as ToldSettings;
       const sources = sourcesAfter(sourcesOf(link, bucket), told, this.#cluster);
-      const isIgnored = this.environment.injectedBugs.has("modes-differ");
-      const altered = isIgnored ? [] : alteredBy(settings, this.buckets.config(bucket));
+      const altered = alteredBy(settings, this.buckets.config(bucket));
       return { bucket, settings, sources, altered: sources === "" ? altered.filter(isBinding) : altered };
     });
   }
@@ -65,7 +64,6 @@ export class LinkedBuckets {
     }
     const consistent = terms.buckets.find((bucket) => this.buckets.config(bucket).consistency === "consistent");
     if (consistent !== undefined) return `the bucket ${consistent} is consistent`;
-    if (this.environment.injectedBugs.has("link-despite-floor")) return undefined;
     // Its floor would remove the other site's older versions.
     const deleted = terms.buckets.find((bucket) => this.buckets.deletedAt(bucket) !== NO_STAMP);
     return (
@@ -94,14 +92,12 @@ export class LinkedBuckets {
     const bucket = idProblem(this.environment.primitives, id) === undefined ? this.buckets.nameOf(id) : "";
     if (!link.terms.buckets.includes(bucket) || kindOfId(id) !== this.buckets.kindOf(bucket))
       return "a key that is not of the link's buckets";
-    if (this.environment.injectedBugs.has("foreign-offer-accepted")) return undefined;
     if (link.terms.readOnly && !isCalling(link)) return "a change over a read-only link";
     return this.#isInPrefix(link, id) ? undefined : "a key outside the link's prefix";
   }
 
   /** Whether this site may name a key of the link's buckets to the other. */
   mayOffer(link: SiteLink, id: Uint8Array): boolean {
-    if (this.environment.injectedBugs.has("foreign-key-offered")) return true;
     return !isReadOnlyCaller(link) && this.#isInPrefix(link, id);
   }
 

@@ -6,7 +6,6 @@ import { majority, readMajority } from "../../quorum/needed.js";
 import type { Placement } from "../../ring/placement.js";
 import type { OfLink, ShownCopy } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
-import type { InjectedBug } from "../api/injected-bugs.js";
 import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
@@ -73,7 +72,7 @@ export class Majorities {
       isDecided: (poll) =>
         poll.item.digest === 0n || has(poll) || isOnMajority(poll, ({ digest }) => digest !== poll.item.digest),
     };
-    return (yield* this.#run(keys, round, "one-owner-skips")).map(has);
+    return (yield* this.#run(keys, round)).map(has);
   }
 
   /** Gives for each state why it is not on a majority of disks, or an empty text. */
@@ -89,7 +88,7 @@ export class Majorities {
     };
     const why = ({ answers, problem }: Poll<unknown, string>): string =>
       `too few replicas have stored it: ${[...answers].find(([, said]) => said !== "")?.join(" ") ?? problem}`;
-    const polls = yield* this.#run(states, round, "one-owner-stores");
+    const polls = yield* this.#run(states, round);
     return polls.map((poll) => (round.isDecided(poll) ? "" : why(poll)));
   }
 
@@ -107,7 +106,7 @@ export class Majorities {
       answersIn: copiesIn,
       isDecided: (poll) => isReadByMajority(poll) && missedBy(poll).length === 0 && !lacksState(poll),
     };
-    return (yield* this.#run(keys, round, "one-owner-read")).map((poll) => this.#merged(poll));
+    return (yield* this.#run(keys, round)).map((poll) => this.#merged(poll));
   }
 
   /**
@@ -147,20 +146,13 @@ export class Majorities {
   *#run<Item extends { readonly id: Uint8Array }, Answer>(
     items: readonly Item[],
     round: Round<Item, Answer>,
-    bug: InjectedBug,
   ): Task<Poll<Item, Answer>[]> {
-    const { environment, placements, memberCalls } = this.options;
+    const { placements, memberCalls } = this.options;
     const byMember = new Map<string, Poll<Item, Answer>[]>();
     const polls = items.map((item): Poll<Item, Answer> => {
       const key = placements.keyOf(item.id);
       const placement = placements.of(key.partition);
-      return {
-        item,
-        key,
-        placement: environment.injectedBugs.has(bug) ? withOneOwner(placement, environment.self) : placement,
-        answers: new Map(),
-        problem: "they are changing or being repaired",
-      };
+      return { item, key, placement, answers: new Map(), problem: "they are changing or being repaired" };
     });
     for (const poll of polls)
       for (const member of round.whom(poll))
@@ -182,11 +174,6 @@ export class Majorities {
     });
     return polls;
   }
-}
-
-function withOneOwner(placement: Placement, self: string): Placement {
-  const one = placement.all.includes(self) ? [self] : placement.all.slice(0, 1);
-  return { ...placement, all: one, reads: one, writes: [one] };
 }
 
 function asked(

@@ -258,8 +258,7 @@ export class Sender {
   /** `problem`: why the other site has not stored the key, or an empty text. */
   #settle(key: WaitingKey, digests: Sent, problem: string): void {
     if (digests === undefined) return;
-    if (problem === "" || this.options.environment.injectedBugs.has("failed-key-passed"))
-      this.backlog.crossed(key, digests);
+    if (problem === "") this.backlog.crossed(key, digests);
     else this.#retry(key, `at the other site, ${problem}`);
     if (problem === "" && digests.length > 0) this.keysSent++;
   }

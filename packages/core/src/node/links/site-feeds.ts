@@ -98,8 +98,6 @@ export class SiteFeeds {
   /** What the other site has yet to save. */
   unsaved(): { cursors: Cursor[]; gone: number[] } {
     const { memberTable } = this.options.membership;
-    if (isReadOnlyCaller(this.agreement.link) && this.options.environment.injectedBugs.has("read-only-unreleased"))
-      return { cursors: [], gone: [] };
     const instances = new Set([...this.#saved.values()].map(({ instance }) => instance));
     return {
       cursors: this.#progress().flatMap((cursor) => this.#newsOf(cursor) ?? []),
@@ -200,13 +198,11 @@ export class SiteFeeds {
   /** The cursor passes the keys that a narrow link leaves out, and counts only the others (I1071). */
   #take(source: Source, said: FeedSaid, askedMs: number): void {
     const [{ environment, linked }, { link }] = [this.options, this.agreement];
-    const { pages, mark, waitedMs, steadyMs } = said;
-    const end = environment.injectedBugs.has("position-without-end") ? 0n : said.end;
+    const { pages, end, mark, waitedMs, steadyMs } = said;
     this.#gaveUpAtMs = Math.max(this.#gaveUpAtMs, environment.clock.monotonicMs() - steadyMs);
     source.entriesLeft = 0;
     for (const [at, { entries: all, hasMore, keys }] of pages.slice(0, source.feeds.length).entries()) {
       const entries = all.filter(({ id }) => linked.mayOffer(link, id));
-      if (entries[0] !== all[0] && environment.injectedBugs.has("cursor-stuck-at-filtered")) continue;
       const [feed, last] = [source.feeds[at] as FeedReading, all.at(-1)];
       const { read } = feed;
       const cursor = last ? { ...read, reached: last.number, end, mark, count: read.count + entries.length } : read;

@@ -192,7 +192,7 @@ export class Buckets {
     late = NEVER_LATE,
   ): void {
     const { environment, stamp } = this.#options;
-    const { identity, injectedBugs } = environment;
+    const { identity } = environment;
     const edit: Edit = (entry) => {
       if (!this.#hasRoomFor(bucket)) return TOO_MANY;
       const kind = this.kindOf(bucket);
@@ -203,10 +203,9 @@ export class Buckets {
       };
       // A change that names no setting still makes the bucket appear in the list.
       const named = entryOf(change, NO_STAMP, 0).settings.size > 0 || entry.settings.size > 0;
-      const values = injectedBugs.has("settings-published-whole") ? { ...this.config(bucket), ...change } : change;
       const at = stamp(this.#facts.newestStamp(bucket));
       const first = entryOf(defaultBucketSettings, (this.#facts.merged(bucket).resetAt + 1) as Stamp, 0);
-      return late() ?? ok(mergeEntries(entry, named ? entryOf(values, at, identity.instance) : first));
+      return late() ?? ok(mergeEntries(entry, named ? entryOf(change, at, identity.instance) : first));
     };
     this.#edit(bucket, edit, reply);
   }

@@ -74,7 +74,7 @@ export class ClusterClock implements Clock {
     readonly machine: Clock,
     /** Called when the time goes back by a large step: values that had expired may be valid again. */
     readonly onBack: () => void,
-    /** For a stopped clock, and as an injected bug: the clocks of other members are ignored. */
+    /** For a stopped clock: the clocks of other members are ignored. */
     readonly believesMachine = false,
   ) {
     this.timers = new Scope(machine);

@@ -24,17 +24,11 @@ export interface FenceOptions {
 
 export class Fence {
   readonly #options: FenceOptions;
-  /** By how many epochs a request may differ. Only injected bugs allow any. */
-  readonly #slack: number;
   /** Partitions for which another owner has shown the same epoch since this start. */
   readonly #vouched = new Set<number>();
 
   constructor(options: FenceOptions) {
-    const { injectedBugs } = options.environment;
     this.#options = options;
-    this.#slack = injectedBugs.has("stale-ring-accepted")
-      ? Infinity
-      : Number(injectedBugs.has("previous-epoch-served"));
   }
 
   /**
@@ -42,7 +36,7 @@ export class Fence {
    * again before it answers: a transfer may have passed the key meanwhile, or the sweeper may have deleted it.
    */
   serves(partition: number, by: Pick<AssignmentEpoch, "epoch">): boolean {
-    return Math.abs(this.#options.table.record(partition).epoch - by.epoch) <= this.#slack;
+    return this.#options.table.record(partition).epoch === by.epoch;
   }
 
   /** Whether this node may store a state that `member` has sent as to an owner, and acknowledge it. */

@@ -12,9 +12,8 @@ import { refusals } from "./refusals.js";
 
 export class MemberLog {
   readonly #events = new Map<string, MembershipEvent>();
-  readonly #revived = new Set<number>();
   /** The facts that were decoded already. Gossip keeps the same bytes until a fact changes. */
-  #read = new WeakSet<Uint8Array>();
+  readonly #read = new WeakSet<Uint8Array>();
   #ring: Ring;
 
   constructor(
@@ -26,12 +25,6 @@ export class MemberLog {
 
   get ring(): Ring {
     return this.#ring;
-  }
-
-  /** An injected bug: a heartbeat counts more than the removal. */
-  forgetRemoval(instance: number): void {
-    if (!this.#revived.has(instance)) this.#read = new WeakSet();
-    this.#revived.add(instance);
   }
 
   /**
@@ -47,10 +40,6 @@ export class MemberLog {
       const event = decodeMemberFact(this.primitives, value);
       if (event === undefined) continue;
       stamped(event.stamp);
-      if (event.kind === "removed" && this.#revived.has(event.instance)) {
-        this.#events.delete(membershipEventId(event));
-        continue;
-      }
       this.#events.set(membershipEventId(event), event);
     }
     if (!hasNews) return false;

@@ -61,9 +61,7 @@ export class MemberTable {
    * Whether an owner that an assignment names still counts as one, because it is not known to be removed. The assignment
    * may be newer than this node's membership log: an owner whose join it has not heard of counts (I313).
    */
-  readonly isCounted = (name: string): boolean =>
-    this.#members.has(name) ||
-    (!this.#removed.has(name) && !this.#options.environment.injectedBugs.has("unheard-owner-is-removed"));
+  readonly isCounted = (name: string): boolean => this.#members.has(name) || !this.#removed.has(name);
 
   /** Whether members are missing from the ring, until gossip brings their joins again. */
   get isIncomplete(): boolean {
@@ -180,12 +178,6 @@ export class MemberTable {
     this.#removed = new Set(ring.events.flatMap(({ kind, name }) => (kind === "removed" ? name : [])));
     this.suspectLoss(this.#lost);
     this.#options.onRing(ring);
-  }
-
-  /** An injected bug: an instance that sends heartbeats is a member, also after its removal. */
-  resurrect(instances: readonly number[]): void {
-    for (const instance of instances) this.#log.forgetRemoval(instance);
-    this.understand();
   }
 
   #unread(key: string): PublishedEntry[] {

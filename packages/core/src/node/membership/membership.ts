@@ -228,8 +228,7 @@ export class Membership {
 
   /** What the members' clocks show, as long as they have not agreed on the time. */
   get clockDoubt(): ClockDoubt | undefined {
-    const { clock, environment } = this.#options;
-    return environment.injectedBugs.has("unproven-time-believed") ? undefined : clock.doubt;
+    return this.#options.clock.doubt;
   }
 
   /**
@@ -303,8 +302,8 @@ export class Membership {
    * clients are always accepted.
    */
   admit(hello: Hello): string | undefined {
-    const { identity, injectedBugs } = this.#options.environment;
-    if (hello.role !== "member" || injectedBugs.has("gossip-resurrects")) return undefined;
+    const { identity } = this.#options.environment;
+    if (hello.role !== "member") return undefined;
     const { proof } = this.#options.facts.options;
     if (hello.instance === identity.instance) return refusals.copied(hello.name, proof.answerTo(hello.process));
     return this.memberTable.refusalOf(hello.name, hello.instance);
@@ -325,12 +324,12 @@ export class Membership {
     const { instance } = link.hello;
     if (clock !== undefined && instance !== this.#options.environment.identity.instance)
       this.#options.clock.heard(instance, clock);
-    const isLate = this.#options.environment.injectedBugs.has("disk-reports-out-of-order");
-    const notice = (received: Received): void => this.#notice(received);
-    this.#rounds.receive(payload, link, isLate ? () => {} : notice, (received) => {
-      if (isLate) notice(received);
-      this.#act(received);
-    });
+    this.#rounds.receive(
+      payload,
+      link,
+      (received) => this.#notice(received),
+      (received) => this.#act(received),
+    );
   }
 
   /** Everything that this node knows by gossip, for a node that joins. */
@@ -350,10 +349,8 @@ export class Membership {
   #act(received: Received): void {
     if (received.heard.length > 0 && this.#contact.met())
       this.#options.facts.publish(facts.addressKey, this.#ownAddressFact(), () => {});
-    const { injectedBugs } = this.#options.environment;
-    if (received.rival && !injectedBugs.has("old-copy-believed")) this.#options.onRival();
+    if (received.rival) this.#options.onRival();
     else if (received.claimedBoot !== undefined) this.#options.onFalseClaim(received.claimedBoot);
-    if (injectedBugs.has("gossip-resurrects")) this.memberTable.resurrect(received.heard);
     let isAboutMembers = false;
     for (const { instance, key, value } of received.changes) {
       if (key.startsWith(facts.memberPrefix) || key === facts.addressKey) isAboutMembers = true;

@@ -72,7 +72,7 @@ export interface BucketIndexes {
 }
 
 export interface BuildsOptions {
-  readonly environment: Pick<Environment, "primitives" | "log" | "injectedBugs">;
+  readonly environment: Pick<Environment, "primitives" | "log">;
   readonly storage: Pick<Storage, "orderLosses">;
   readonly buckets: Pick<Buckets, "configured" | "kindOf">;
   readonly indexesOf: IndexesOf;
@@ -91,10 +91,10 @@ export class Builds {
 
   constructor(options: BuildsOptions) {
     this.#options = options;
-    const { primitives, injectedBugs } = options.environment;
+    const { primitives } = options.environment;
     this.#losses = options.found.losses;
     let build = (this.#base = new Build(primitives, "", ""));
-    for (const mark of injectedBugs.has("start-scans") ? [] : options.found.marks) {
+    for (const mark of options.found.marks) {
       if (mark.counted !== build.counted || mark.index !== build.index) {
         build = new Build(primitives, mark.counted, mark.index);
         this.#setBuilds(build, (builds) => [...builds, build]);

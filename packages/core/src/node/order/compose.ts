@@ -15,7 +15,7 @@ export type OrderParts = OwnOrder & { readonly entries: EntryWriter; start(): vo
 
 export function composeOrder(given: Given): OrderParts {
   const builds = new Builds(given);
-  const entries = new EntryWriter(given.states, builds, given.environment.injectedBugs);
+  const entries = new EntryWriter(given.states, builds);
   const order = new OwnOrder({ ...given, builds, entries });
   const builder = new Builder({ ...given, builds, entries, onBuilt: () => order.buildsChanged() });
   const start = (): void => {

@@ -30,7 +30,6 @@ export class ConfiguredIndexes {
     readonly buckets: Pick<Buckets, "indexed">,
     readonly releases: Pick<Releases, "timeOfRelease02">,
     readonly ofTables: IndexesOf | undefined,
-    readonly derive = documentIndexes,
   ) {}
 
   readonly definitionsOf: IndexesOf = (bucket) => this.#of(bucket)?.definitions ?? this.ofTables?.(bucket) ?? NONE;
@@ -46,7 +45,7 @@ export class ConfiguredIndexes {
     if (config === undefined) return undefined;
     const [known, release02] = [this.#derived.get(config), this.releases.timeOfRelease02];
     if (known !== undefined && known.release02 === release02) return known;
-    const byName = this.derive(this.primitives, config, release02);
+    const byName = documentIndexes(this.primitives, config, release02);
     const named = Object.entries(config.indexes ?? {}).map(([name, { paths, local }]) => ({
       name,
       paths,

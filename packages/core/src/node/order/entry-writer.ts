@@ -3,7 +3,6 @@ import { equalBytes } from "../../base/bytes.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { spaces, without } from "../../ordering/spaces.js";
 import type { EntryChanges } from "../../ports/storage.js";
-import type { InjectedBug } from "../api/injected-bugs.js";
 import type { IndexedValue } from "../api/ranges.js";
 import type { EnteredRecord, EntriesToKeep } from "../replica/entries-to-keep.js";
 import type { States } from "../replica/states.js";
@@ -33,7 +32,6 @@ export class EntryWriter implements EntriesToKeep {
   constructor(
     readonly states: States,
     readonly builds: Builds,
-    readonly injectedBugs: ReadonlySet<InjectedBug>,
   ) {
     this.#names = new BucketNames(states.primitives);
   }
@@ -58,8 +56,7 @@ export class EntryWriter implements EntriesToKeep {
       const [oldValues, values] = [valuesToIndex(states, kept, before), valuesToIndex(states, kept, after)];
       // A register is also written to empty its outbox, and finding the keys in a large value takes long.
       if (isWhole || !areEqual(oldValues, values)) {
-        if (!this.injectedBugs.has("candidate-not-checked"))
-          old = old.concat(indexEntries(states, kept, key.id, oldValues));
+        old = old.concat(indexEntries(states, kept, key.id, oldValues));
         const indexed = indexEntries(states, kept, key.id, values, this.#onCut);
         if (indexed.length > 0) this.announce(key);
         now = now.concat(indexed, this.#firstMarks(kept));

@@ -75,7 +75,6 @@ export class OwnOrder {
   read(build: Build, span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
     const { base } = this;
     if (!build.isBuilt) return done(undefined);
-    if (this.#options.environment.injectedBugs.has("page-scans")) this.#options.storage.range(span, Infinity, () => {});
     this.#options.storage.range(span, limit, (entries) =>
       done(this.base === base && build.isBuilt ? entries : undefined),
     );

@@ -155,7 +155,6 @@ export class ChosenTombstones {
       yield* wait<void>((done) => order.mend(key, [entry], done));
       return true;
     }
-    if (environment.injectedBugs.has("unchosen-tombstone-unlisted")) return yield* this.#unlist(key, own);
     const deadlineAtMs = environment.clock.monotonicMs() + limits.requestTimeoutMs;
     const chosen = yield* waitFor<Ballot | undefined>("the owners of a deleted key", (done) =>
       registers.read(key.id, deadlineAtMs, (seen) =>

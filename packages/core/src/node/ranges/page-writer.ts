@@ -233,8 +233,7 @@ export class PageWriter {
 
   #counts({ partition }: KeyId, body: Uint8Array, isVote: boolean): boolean {
     const { phase, epoch } = this.parts.placements.of(partition);
-    if (isVote && phase === STABLE && ballotIn(body).epoch === epoch) return true;
-    return this.parts.environment.injectedBugs.has("range-takes-copy-for-vote");
+    return isVote && phase === STABLE && ballotIn(body).epoch === epoch;
   }
 
   #pack(position: Uint8Array, holding: Holding, digest: bigint, body: Uint8Array | undefined): void {

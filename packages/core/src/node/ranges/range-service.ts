@@ -71,13 +71,10 @@ export class RangeService {
     return new Set(inSpan.map((hash) => partOfHash(hash, environment.identity.partitions)));
   }
 
-  #refusal({ kind, prefix }: Ask, part: Part): PartSaid | undefined {
-    const { environment, placements, fence, votingRights, buckets } = this.parts;
-    const { injectedBugs } = environment;
+  #refusal({ prefix }: Ask, part: Part): PartSaid | undefined {
+    const { placements, fence, votingRights, buckets } = this.parts;
     const { partition } = part;
-    if (!fence.serves(partition, part) && !(kind === "names" && injectedBugs.has("list-without-epoch")))
-      return { status: "fenced", records: fence.refusal(partition).records };
-    if (injectedBugs.has("range-while-filled")) return undefined;
+    if (!fence.serves(partition, part)) return { status: "fenced", records: fence.refusal(partition).records };
     const isWhole = isRegister(prefix) ? votingRights.mayPromise(partition) : !placements.isSyncing(partition);
     const isOutdated = buckets.isStray(prefix) || buckets.isDropped(prefix);
     return isWhole && placements.isOwner(partition) && !isOutdated ? undefined : UNKNOWN;

@@ -47,18 +47,13 @@ export class Walk implements Source<PageEntry> {
 
   #round(done: () => void): void {
     const { parts, read } = this;
-    const { identity, injectedBugs } = parts.environment;
+    const { identity } = parts.environment;
     const { span, order } = read;
     const { prefix } = order;
     const { reverse } = span;
     const asking = this.asking();
     const partitions = this.#nextPartitions();
     const calls = new PageCalls(parts, read, asking, partitions);
-    const rules = {
-      areRegisters: isRegister(prefix),
-      ignoresCuts: injectedBugs.has("pages-merged-past-shortest"),
-      ignoresTombstones: injectedBugs.has("tombstones-left-out"),
-    };
     const end = (): void => {
       calls.end();
       done();
@@ -70,7 +65,7 @@ export class Walk implements Source<PageEntry> {
         if (!outcome.ok) read.fail(outcome);
         if (!outcome.ok || outcome.value === "moved") return end();
         const pages = outcome.value;
-        const { candidates, cut } = mergePages(span, pages, rules);
+        const { candidates, cut } = mergePages(span, pages, isRegister(prefix));
         const whole = spanOfPart(partitions[index] as number, identity.partitions);
         this.#agreeing = pages.length;
         const membersThatNamed = (position: Uint8Array): string[] =>

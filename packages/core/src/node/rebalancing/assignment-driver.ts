@@ -12,7 +12,6 @@ import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, sleep, wait, type Cancel, type Task } from "../../base/task.js";
 import { stepAfter, type AssignmentStep } from "../../ring/assignment-step.js";
-import { STABLE, authorOf, isOpen, type PartitionAssignment } from "../../ring/assignment.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
 import { ParticipantCalls, type ParticipantCallsParts, type ToTell } from "./participant-calls.js";
@@ -23,8 +22,6 @@ const RETRY_DOWN_MS = 1_000;
 
 export interface AssignmentDriverOptions extends ParticipantCallsParts {
   readonly membership: Membership;
-  /** Whether a step needs all members, and not only the participants. */
-  readonly needsAll: () => boolean;
 }
 
 export class AssignmentDriver {
@@ -128,28 +125,24 @@ export class AssignmentDriver {
    */
   #steps(down: ReadonlySet<string>): (partition: number) => AssignmentStep | undefined {
     const { environment, memberTable, table, transfers } = this.#options;
-    const { self, injectedBugs } = environment;
+    const { self } = environment;
     const { ring } = memberTable;
     const members = ring.members.map(({ name }) => name);
     const isMember = (name: string): boolean => memberTable.isMember(name);
     // This node may have missed the join of such an owner. Only if all members have the same log is there no such join.
     const isUnheardOf = (name: string): boolean => !isMember(name) && memberTable.isCounted(name);
     const instanceOf = (name: string): number => memberTable.instanceOf(name) ?? -1;
-    const needsAll = this.#options.needsAll();
     return (partition) => {
       const record = table.record(partition);
       const target = ring.owners(partition);
       if (authorOf(record, target, isMember) !== self) return undefined;
       const { seen, confirmed, accepted, reported } = this.#calls.progressOf(partition, record.epoch);
-      if (injectedBugs.has("removed-owners-forgotten") && record.phase === STABLE && !record.to.every(isMember))
-        return { kind: "go", next: { ...record, epoch: record.epoch + 1, to: record.to.filter(isMember) } };
-      const isIgnored = injectedBugs.has("proposal-ignored") && accepted.size === 0;
       return stepAfter(record, {
         members,
         isMember,
-        needsAll: needsAll || record.from.some(isUnheardOf) || record.to.some(isUnheardOf),
+        needsAll: record.from.some(isUnheardOf) || record.to.some(isUnheardOf),
         target,
-        proposal: isIgnored ? undefined : (table.proposals.after(partition, record.epoch) ?? reported),
+        proposal: table.proposals.after(partition, record.epoch) ?? reported,
         hasSeen: (name) => name === self || (seen.has(instanceOf(name)) && !down.has(name)),
         hasAccepted: (name) => accepted.has(instanceOf(name)),
         hasConfirmed: (name) =>

@@ -43,8 +43,7 @@ export class Rebalancing {
     const { jobs, table } = (this.#options = options);
     const onConfirmed = (partition: number): void => this.#confirmed(partition);
     const transfers = (this.transfers = new Transfers({ ...options, onConfirmed }, jobs.scope("partition transfers")));
-    const needsAll = (): boolean => this.#needsAll;
-    this.#driver = new AssignmentDriver({ ...options, transfers, needsAll }, jobs.scope("changes of owners"));
+    this.#driver = new AssignmentDriver({ ...options, transfers }, jobs.scope("changes of owners"));
     this.transferService = new TransferService(options, jobs.scope("partition sizes"));
     this.assignmentSync = new AssignmentSync({ ...options, transfers });
     this.sweeper = new Sweeper(options);
@@ -97,11 +96,7 @@ export class Rebalancing {
     const { membership, table } = this.#options;
     const seemsDown = (name: string): boolean =>
       membership.memberTable.isMember(name) && (membership.seemsOf(name) === "down" || silent.includes(name));
-    return awaitedMembers({ ring, table, needsAll: this.#needsAll, seemsDown });
-  }
-
-  get #needsAll(): boolean {
-    return this.#options.environment.injectedBugs.has("step-waits-for-all");
+    return awaitedMembers({ ring, table, seemsDown });
   }
 
   #assignmentsChanged(partitions: readonly number[]): void {

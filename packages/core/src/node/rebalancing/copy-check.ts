@@ -50,7 +50,6 @@ export class CopyCheck {
   /** Gives the copies that may go, as long as the partition keeps its epoch and they keep their digests. */
   *run(partition: number, copies: Copies): Task<ReadonlySet<ForeignCopy>> {
     if (!this.isPossible(partition)) return new Set();
-    if (this.#options.environment.injectedBugs.has("copy-given-up-unchecked")) return new Set(copies);
     const needed = this.#needed(partition);
     const heldByOwners = yield* all(this.#alive(partition).map((owner) => this.#offer(owner, partition, copies)));
     return new Set(copies.filter((copy) => heldByOwners.filter((held) => held.has(copy)).length >= needed));
@@ -63,8 +62,7 @@ export class CopyCheck {
 
   /** Removed owners count until they are replaced, so that a removal does not make one disk enough. */
   #needed(partition: number): number {
-    const { environment, placements } = this.#options;
-    if (environment.injectedBugs.has("one-holder-is-enough")) return 1;
+    const { placements } = this.#options;
     return majority(placements.of(partition).named.reads.length);
   }
 

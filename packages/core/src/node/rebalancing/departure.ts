@@ -91,8 +91,7 @@ export class Departure {
 
     // The sweeper may have passed over a copy for a hint that a full disk has refused afterwards.
     sweeper.placementsChanged(Array(environment.identity.partitions).keys());
-    const isEmpty = (): boolean =>
-      this.#ownsNothing() && (sweeper.isDone || environment.injectedBugs.has("leaves-with-copies"));
+    const isEmpty = (): boolean => this.#ownsNothing() && sweeper.isDone;
     yield* this.#until("other members to confirm its copies", isEmpty);
 
     // Clients go before the removal, because from then on most requests are refused. Their last writes may leave new hints.

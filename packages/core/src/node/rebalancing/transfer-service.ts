@@ -48,10 +48,9 @@ export class TransferService {
    * The epoch may change during the reads, so it is checked before and after them.
    */
   *#fenced(request: PartitionRequest): Task<Message> {
-    const { environment, fence } = this.#options;
+    const { fence } = this.#options;
     const { partition } = request;
-    const serves = (): boolean =>
-      environment.injectedBugs.has("index-without-epoch") || fence.serves(partition, request);
+    const serves = (): boolean => fence.serves(partition, request);
     if (!serves()) return fence.refusal(partition);
     const reply = yield* this.#serve(request);
     return serves() ? reply : fence.refusal(partition);
@@ -98,15 +97,14 @@ export class TransferService {
 
   /** Reads the files, because the index and the cache still show a record that was damaged after its transfer (I615). */
   *#verify({ partition, records }: MessageOf<"verify">): Task<Message> {
-    const { environment, storage, placements, replica } = this.#options;
+    const { storage, placements, replica } = this.#options;
     const { retryReasons } = replica.writer;
-    const skipsCache = !environment.injectedBugs.has("copy-verified-in-cache");
     const isHeld = ({ id, digest }: (typeof records)[number]): Task<boolean> =>
       wait((done) => {
         const place = { partition, hash: placements.keyOf(id).hash, key: id };
         const take = (read: ReadOutcome): void =>
           done(read.kind === "found" && replica.decode({ ...place, value: read.value })?.digest === digest);
-        storage.get(place, take, skipsCache);
+        storage.get(place, take, true);
       });
     const held = yield* all(records.map(isHeld), READS_AT_ONCE);
     // What was read may not be flushed yet, and a full disk may undo it. An empty batch becomes durable after it.

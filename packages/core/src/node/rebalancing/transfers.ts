@@ -133,14 +133,13 @@ export class Transfers {
    */
   begin(partition: number, epoch: number): void {
     const { environment, memberTable, table, synced } = this.#options;
-    const { self, injectedBugs } = environment;
+    const { self } = environment;
     const record = table.record(partition);
     if (record.epoch !== epoch || record.phase !== COPYING || this.hasConfirmed(partition, epoch)) return;
     if (this.#merges.get(partition)?.epoch === epoch) return;
     const isSyncing = record.from.includes(self) && !synced.has(partition);
     const sources = sourcesOf(record, self, (name) => memberTable.isMember(name));
     this.#dropMerge(partition, epoch);
-    if (injectedBugs.has("serves-before-data")) return this.#addMerge(partition, epoch, [], isSyncing);
     this.#addMerge(partition, epoch, isSyncing ? this.#others(partition) : sources, isSyncing);
     this.#queue.admit();
   }
@@ -185,7 +184,6 @@ export class Transfers {
   *#voidLostVotes(merge: Merge): Task {
     const { environment, outbidding, checkpoints } = this.#options;
     const { partition } = merge;
-    if (environment.injectedBugs.has("one-source-is-enough")) return;
     for (let result: Outbidden = "failed"; result === "failed";) {
       result = yield* waitFor<Outbidden>("the other owners' promises", (done) =>
         outbidding.run(partition, this.#others(partition), done),
@@ -211,8 +209,7 @@ export class Transfers {
       yield* this.#queue.retry(source);
     }
     if (merge.missing.size > 1) this.#checkpoint(merge, source.from, ENDED);
-    const isEnough = this.#options.environment.injectedBugs.has("one-source-is-enough");
-    this.#narrow(merge.partition, (name) => name !== source.from && !isEnough);
+    this.#narrow(merge.partition, (name) => name !== source.from);
     this.#queue.admit();
   }
 

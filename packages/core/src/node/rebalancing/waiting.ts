@@ -13,17 +13,16 @@ export interface Awaited {
 export interface WaitingView {
   readonly ring: Ring;
   readonly table: AssignmentTable;
-  readonly needsAll: boolean;
   readonly seemsDown: (name: string) => boolean;
 }
 
 /** Ordered by name. */
-export function awaitedMembers({ ring, table, needsAll, seemsDown }: WaitingView): Awaited[] {
+export function awaitedMembers({ ring, table, seemsDown }: WaitingView): Awaited[] {
   const members = ring.members.map(({ name }) => name);
   const counts = new Map(members.filter(seemsDown).map((name) => [name, 0]));
   if (counts.size === 0) return [];
   const names = new Set(members);
-  const view = { members, needsAll, isMember: (name: string) => names.has(name) };
+  const view = { members, needsAll: false, isMember: (name: string) => names.has(name) };
   for (let partition = 0; partition < ring.partitions; partition++) {
     const record = table.record(partition);
     const target = ring.owners(partition);

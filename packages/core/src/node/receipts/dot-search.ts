@@ -102,9 +102,8 @@ export class DotSearch {
     done: (searched: Searched) => void,
   ): void {
     const { environment, deadlines, membership } = this.#options;
-    const { clock, self, injectedBugs } = environment;
+    const { clock, self } = environment;
     const { key, placement, deadlineAtMs } = request;
-    if (injectedBugs.has("only-own-journal")) return this.searchHere(key, ids, done);
     const waitMs = (deadlineAtMs - clock.monotonicMs()) / 2;
     const open = new Set([self, ...placement.all]);
     const receipts: PastOperation[] = [];
@@ -146,7 +145,7 @@ export class DotSearch {
    * one that had no effect. Receipts may have left this node's state since the search; those are still in memory.
    */
   earlier(key: KeyId, named: Named, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
-    const { clock, injectedBugs } = this.#options.environment;
+    const { clock } = this.#options.environment;
     const ids = this.idsOf(named);
     const own = ids
       .flatMap((id) => this.#options.journal.dot.atHand(key, id))
@@ -166,16 +165,11 @@ export class DotSearch {
       isSame,
       isFirstOfCall: isFirstAttempt(Number(named.check)),
       checkOf: ({ operation }) => low32(operation.check),
-      isCovered: (receipt) =>
-        isInState(receipt) || this.needsNoState(receipt) || injectedBugs.has("uncovered-receipt-counts"),
+      // A write that had no effect is final although no state covers it (I954).
+      isCovered: (receipt) => isInState(receipt) || hadNoEffect(receipt),
       isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,
     });
-  }
-
-  /** Whether the receipt is final although no state covers it (I954). */
-  needsNoState(receipt: PastOperation): boolean {
-    return hadNoEffect(receipt) && !this.#options.environment.injectedBugs.has("receipt-needs-state");
   }
 
   #ask(name: string, question: FindReceipts, waitMs: number, done: (reply: Message | NoReply) => void): void {

@@ -68,14 +68,12 @@ export class JournalCopies {
   }
 
   *#pull(from: string, partition: number): Task<boolean> {
-    const { environment, peers, budget } = this.#options;
-    if (environment.injectedBugs.has("operations-stay-behind")) return true;
+    const { peers, budget } = this.#options;
     for (let after = 0; ;) {
       const reply = yield* ask(peers, from, { kind: "pull-excerpt", partition, after }, TIMEOUT_MS);
       if (reply.kind !== "excerpt-reply" || (reply.more && reply.last <= after)) return false;
-      const horizons = environment.injectedBugs.has("refill-leaves-horizon") ? [] : reply.horizons;
       yield* spend(budget, "transfers", bytesOf(reply));
-      const isKept = yield* wait<boolean>((done) => this.add(partition, { ...reply, horizons }, done));
+      const isKept = yield* wait<boolean>((done) => this.add(partition, reply, done));
       if (!isKept || !reply.more) return isKept;
       after = reply.last;
     }
@@ -83,9 +81,9 @@ export class JournalCopies {
 
   /** Brings the partition's receipts to the member's disk. Call it after a state is read, and before it is sent. */
   *send(to: string, partition: number): Task<boolean> {
-    const { environment, scope, memberTable, journal } = this.#options;
+    const { scope, memberTable, journal } = this.#options;
     const changes = journal.dot.changesIn(partition);
-    if (changes === 0 || environment.injectedBugs.has("fallback-keeps-what-it-knows")) return true;
+    if (changes === 0) return true;
     const name = `${memberTable.instanceOf(to)} ${partition}`;
     const sent = this.#sent.get(name) ?? { after: 0, changes: 0, waiting: undefined };
     this.#sent.set(name, sent);

@@ -42,7 +42,7 @@ export class ReceiptService {
     const key = placements.keyOf(question.id);
     const volume = journal[question.of];
     replica.readStored(key, (held) => {
-      const body = environment.injectedBugs.has("state-not-searched") ? undefined : recordOf(held)?.body;
+      const body = recordOf(held)?.body;
       const receipts = body === undefined ? [] : this.#inState(question, body);
       const isWhole = held.kind !== "unknown" && placements.isOwner(key.partition);
       const abstains = question.of === "ballot" && !(isWhole && votingRights.mayPromise(key.partition));

@@ -18,11 +18,8 @@ import { seal, unseal } from "../../base/sealed.js";
 import type { MetaWrite, ReadOutcome } from "../../ports/storage.js";
 import type { LifetimeMark } from "../../replication/record.js";
 import type { StartMark } from "../../wire/start-messages.js";
-import { NO_INJECTED_BUGS, type InjectedBug } from "../api/injected-bugs.js";
 
 const META_NAME = "boot";
-
-const FIRST_LIFETIME: LifetimeMark = { boot: 1, birth: 1 };
 
 /** What one start stores for the next one. */
 export interface BootRecord {
@@ -130,7 +127,6 @@ export class Actors {
     readonly instance: number,
     readonly boot: number,
     floor: LifetimeMark,
-    readonly injectedBugs: ReadonlySet<InjectedBug> = NO_INJECTED_BUGS,
   ) {
     this.#floor = floor;
   }
@@ -140,7 +136,6 @@ export class Actors {
    * `proven` and `witnessed` are called.
    */
   doubt(provisionalFrom: number): void {
-    if (this.injectedBugs.has("births-from-zero")) return;
     this.#provisionalFrom = provisionalFrom;
     this.#births = provisionalFrom;
     this.#mayHaveTwin = true;
@@ -161,13 +156,12 @@ export class Actors {
 
   /** A lifetime that no key has had. It remains the next one until `take` is called. */
   get next(): LifetimeMark {
-    if (this.injectedBugs.has("reused-dot")) return FIRST_LIFETIME;
     return { boot: this.boot, birth: this.#births + 1 };
   }
 
   /** Returns the next lifetime that `isUnused` accepts. The ones before it are skipped. */
   nextFor(isUnused: (lifetime: LifetimeMark) => boolean): LifetimeMark {
-    while (!isUnused(this.next) && !this.injectedBugs.has("reused-dot")) this.take();
+    while (!isUnused(this.next)) this.take();
     return this.next;
   }
 
@@ -180,7 +174,6 @@ export class Actors {
 
   /** Returns the lifetime if its actors may still create dots; otherwise undefined. */
   inForce(mark: LifetimeMark | undefined): LifetimeMark | undefined {
-    if (this.injectedBugs.has("reused-dot")) return mark ?? FIRST_LIFETIME;
     if (mark === undefined || (this.#mayHaveTwin && mark.boot !== this.boot)) return undefined;
     const from = this.#provisionalFrom;
     if (from !== undefined && (mark.boot !== this.boot || mark.birth <= from || mark.birth > this.#births))

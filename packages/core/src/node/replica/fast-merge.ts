@@ -5,28 +5,21 @@
  */
 import { bodyIn, lifetimeIn } from "../../replication/record.js";
 import { NO_RECEIPTS, PlainState } from "../../versions/plain/plain-state.js";
-import type { InjectedBug } from "../api/injected-bugs.js";
 import type { Actors } from "./actors.js";
 import type { Replacement } from "./held.js";
 
 export class FastMerge {
   readonly #held = new PlainState();
   readonly #arrived = new PlainState();
-  readonly #ignoresUnseen: boolean;
 
-  constructor(
-    readonly actors: Actors,
-    injectedBugs: ReadonlySet<InjectedBug>,
-  ) {
-    this.#ignoresUnseen = injectedBugs.has("short-way-takes-newer-in-part");
-  }
+  constructor(readonly actors: Actors) {}
 
   /** `record`: what `Replica.glance` has just shown. Returns undefined if the general path must decide. */
   merge(record: Uint8Array | "absent", body: Uint8Array): Replacement | undefined {
     const [before, after] = [this.#held, this.#arrived];
     if (!after.read(body)) return undefined;
     if (record === "absent") return { record, body, lifetime: undefined, receipts: NO_RECEIPTS };
-    if (!before.readToReplace(bodyIn(record)) || !after.replaces(before, this.#ignoresUnseen)) return undefined;
+    if (!before.readToReplace(bodyIn(record)) || !after.replaces(before)) return undefined;
     const lifetime = this.actors.inForce(lifetimeIn(record));
     // The arrived state has seen an event of this lifetime that this node has forgotten. Then the lifetime must end
     // (I5).

@@ -4,14 +4,12 @@ import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { receiptsLeaving, receiptsSince } from "../../consensus/past.js";
-import { NO_RECEIPTS } from "../../consensus/receipts.js";
 import { decodeRegister, hasSpans, isRegisterBody } from "../../consensus/register.js";
 import type { Journal } from "../../receipts/journal.js";
 import type { Addition } from "../../receipts/open-page.js";
 import type { Volume } from "../../receipts/volume.js";
 import { encodePast } from "../../versions/past-operation.js";
 import { operationsLeaving, operationsOf } from "../../versions/retries.js";
-import type { InjectedBug } from "../api/injected-bugs.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Change } from "./held.js";
 import type { States } from "./states.js";
@@ -25,12 +23,11 @@ export class LeavingReceipts {
     readonly journal: Journal,
     readonly states: States,
     readonly deleted: Pick<DeletedBuckets, "remainsOf" | "isUnswept" | "deletions">,
-    readonly injectedBugs: ReadonlySet<InjectedBug>,
   ) {}
 
   /** The fast path knows the receipts already, because it has read both states. */
   ofPlain(key: KeyId, receipts: readonly Uint8Array[]): readonly Addition[] {
-    return this.injectedBugs.has("fast-path-skips-journal") ? NO_ADDITIONS : this.#add(this.journal.dot, key, receipts);
+    return this.#add(this.journal.dot, key, receipts);
   }
 
   ofRegister(key: KeyId, before: Uint8Array | undefined, after: Uint8Array): readonly Addition[] {
@@ -65,15 +62,13 @@ export class LeavingReceipts {
 
   /** For any change. It includes the receipts of arriving states that have lost the merge. */
   of(key: KeyId, before: Uint8Array | undefined, { body, state, merged = [], outranked }: Change): readonly Addition[] {
-    if (this.injectedBugs.has("repair-skips-journal")) return NO_ADDITIONS;
     if (isRegisterBody(body)) {
       if (before !== undefined && this.#isDeleted(key, before)) return this.ofDeleted(key, before);
-      if (outranked === undefined || this.injectedBugs.has("loser-skips-journal"))
-        return this.ofRegister(key, before, body);
+      if (outranked === undefined) return this.ofRegister(key, before, body);
       return this.#addNew(this.journal.ballot, key, this.#between(outranked, body));
     }
     const { states } = this;
-    const sources = merged.filter((each) => each.body === before || !this.injectedBugs.has("loser-skips-journal"));
+    const sources = [...merged];
     if (before !== undefined && before !== body && !sources.some((each) => each.body === before))
       sources.push(states.parse(before));
     const replaced = sources.filter((each) => each.body !== body).map((each) => each.state);
@@ -85,9 +80,7 @@ export class LeavingReceipts {
   #between(lower: Uint8Array, higher: Uint8Array): readonly Uint8Array[] {
     if (!hasSpans(higher)) return [];
     const { text } = this.states.primitives;
-    const old = decodeRegister(text, lower);
-    const named = this.injectedBugs.has("refusals-not-kept") ? { ...old, refusals: NO_RECEIPTS } : old;
-    return receiptsLeaving(named, decodeRegister(text, higher));
+    return receiptsLeaving(decodeRegister(text, lower), decodeRegister(text, higher));
   }
 
   /** An old state may arrive many times. */
@@ -108,10 +101,8 @@ export class LeavingReceipts {
       partition,
       receipts.map((receipt) => ({ keyHash: hash, receipt })),
     );
-    const isLate = this.injectedBugs.has("journal-in-later-batch");
-    if (journal.isOnDisk && !isLate) return [addition];
-    if (isLate) journal.clock.after(100, () => addition.apply(journal.records.storage));
-    else addition.apply(journal.records.storage);
+    if (journal.isOnDisk) return [addition];
+    addition.apply(journal.records.storage);
     return NO_ADDITIONS;
   }
 }

@@ -30,7 +30,6 @@ import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats, StateSummary } from "./partition-stats.js";
 import { isSameBeside, recordOf, type Change, type Held, type Removal, type Replacement } from "./held.js";
 import type { RecentStates } from "./recent-states.js";
-import type { InjectedBug } from "../api/injected-bugs.js";
 import type { EnteredRecord, EntriesToKeep } from "./entries-to-keep.js";
 import { ONE_VALUE, type States } from "./states.js";
 import type { TreesToKeep } from "./trees-to-keep.js";
@@ -49,7 +48,6 @@ export interface RecordWriterOptions {
   readonly feedNumbers: Pick<FeedNumbers, "next" | "gaveUp">;
   readonly trees: TreesToKeep;
   readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing" | "keepDiscarded">;
-  readonly injectedBugs: ReadonlySet<InjectedBug>;
   /** Called before a state of this partition is stored. */
   readonly onWrite: (partition: number) => void;
   /** Called before a new state is stored. Returns what to call after the flush, in place of `done`. `before`: only of a register. */
@@ -77,7 +75,6 @@ export class RecordWriter {
   readonly #damaged: DamagedKeys;
   readonly #leaving: LeavingReceipts;
   readonly #encoder: RecordEncoder;
-  readonly #acknowledgesEarly: boolean;
   readonly #tablePrefix: Uint8Array;
   /** Called when a register's tombstone is stored that readers will meet. */
   onTombstone: () => void = () => {};
@@ -88,8 +85,7 @@ export class RecordWriter {
     this.#options = options;
     this.#recent = recent;
     this.#damaged = damaged;
-    this.#acknowledgesEarly = options.injectedBugs.has("ack-before-flush");
-    this.#leaving = new LeavingReceipts(options.journal, options.states, options.deleted, options.injectedBugs);
+    this.#leaving = new LeavingReceipts(options.journal, options.states, options.deleted);
     this.#encoder = new RecordEncoder(options.primitives);
     this.#tablePrefix = idOf(options.primitives, SYSTEM_BUCKET, TABLE_KEY_PREFIX, "consistent");
   }
@@ -155,10 +151,7 @@ export class RecordWriter {
     const sameBody = before !== undefined && before.body === change.body;
     const receipts = this.#leaving.of(key, before?.body, change);
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
-    const isLeftOut = change.lifetime === undefined && this.#options.injectedBugs.has("repairs-unnumbered");
-    const number = isLeftOut
-      ? undefined
-      : this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
+    const number = this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
     if (sameBody && isSameBeside(before, change) && number === before.number) {
       // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
       // There can be a hint for each key, so hints must leave the room of facts.
@@ -228,7 +221,7 @@ export class RecordWriter {
   /** A state that stays keeps its number. Otherwise two sites would send it back and forth. */
   #numberOf(key: KeyId, before: EnteredRecord | undefined, body: Uint8Array, digest: bigint): bigint | undefined {
     const isSame = before?.number !== undefined && before.digest === digest;
-    if (isSame && !this.#options.injectedBugs.has("unchanged-state-numbered")) return before.number;
+    if (isSame) return before.number;
     return this.#options.feedNumbers.next(key.id, digest, body.length);
   }
 
@@ -247,7 +240,6 @@ export class RecordWriter {
     const { partition, hash, id } = key;
     this.#options.onWrite(partition);
     if (record.unlisted !== true && isTombstone(record.body)) this.onTombstone();
-    const isEarly = this.#acknowledgesEarly;
     const tag = tags.tagFor(id);
     const fact = tags.factFor(tag);
     const value = this.#encoder.encode(hash, record);
@@ -263,10 +255,9 @@ export class RecordWriter {
         for (const added of receipts) added.settle(error);
         if (error === undefined && fact !== undefined) tags.proven(tag);
         this.#applied(key, error);
-        if (!isEarly) done(error ?? "durable");
+        done(error ?? "durable");
       },
     );
-    if (isEarly) done("durable");
   }
 
   #applied(key: KeyId, error: StorageError | undefined): void {
@@ -284,14 +275,10 @@ export class RecordWriter {
    * tree must already contain the change that is then undone.
    */
   #tellTree(key: KeyId, held: Held, digest: bigint): void {
-    const { trees, storage, injectedBugs } = this.#options;
+    const { trees } = this.#options;
     const before = recordOf(held);
     const counted = before === undefined ? NO_DIGEST : treeDigest(before);
-    if (injectedBugs.has("tree-outside-batch")) {
-      storage.apply({}, () => trees.changed(key.partition, key.hash, counted, digest));
-    } else {
-      trees.changed(key.partition, key.hash, counted, digest);
-    }
+    trees.changed(key.partition, key.hash, counted, digest);
     if (held.kind !== "unknown" || !held.damaged || before !== undefined) return;
     // The tree has the digest of the damaged record from the index; it is not known here.
     trees.doubt(key.partition);

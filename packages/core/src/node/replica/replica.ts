@@ -64,7 +64,7 @@ export class Replica {
     this.recent = new RecentStates(options.primitives, options.recentStatesBytesMax);
     this.#writer = new RecordWriter(options, this.recent, this.#damaged);
     this.writer = this.#writer;
-    this.#fast = new FastMerge(options.actors, options.injectedBugs);
+    this.#fast = new FastMerge(options.actors);
   }
 
   /**
@@ -224,10 +224,10 @@ export class Replica {
   }
 
   #merged(key: KeyId, held: Held, arrived: Parsed, complete: boolean): Change {
-    const { states, modeOf, injectedBugs } = this.#options;
+    const { states, modeOf } = this.#options;
     const record = recordOf(held);
     const incomplete = held.kind === "unknown" && held.damaged && !complete;
-    if (record === undefined || (complete && injectedBugs.has("repair-copies")))
+    if (record === undefined)
       return { body: arrived.body, state: arrived.state, incomplete, lifetime: undefined, reaped: false };
     const mine = states.parse(record.body);
     const merged = states.join(key, mine, arrived, modeOf(key.id));
@@ -246,13 +246,12 @@ export class Replica {
   }
 
   #understand(key: KeyId, outcome: ReadOutcome): Held {
-    const { primitives, placements, injectedBugs } = this.#options;
-    const mayLackWrites = placements.isSyncing(key.partition) && !injectedBugs.has("notfound-is-absence");
+    const { primitives, placements } = this.#options;
+    const mayLackWrites = placements.isSyncing(key.partition);
     if (outcome.kind === "absent") {
       return mayLackWrites ? { kind: "unknown", record: undefined, damaged: false } : { kind: "absent" };
     }
     const record = outcome.kind === "found" ? decodeRecord(primitives, key.hash, outcome.value) : undefined;
-    if (record === undefined && injectedBugs.has("notfound-is-absence")) return { kind: "absent" };
     if (record === undefined) {
       this.#foundDamage(key);
       return { kind: "unknown", record: undefined, damaged: true };

@@ -68,7 +68,7 @@ export interface ReadParts extends Pick<Environment, "self" | "identity" | "sett
 }
 
 /** Bringing a new state to W disks. */
-export interface PutParts extends Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
+export interface PutParts extends Pick<Environment, "self" | "identity" | "settings" | "clock"> {
   readonly calling: CallParts;
   readonly deadlines: Deadlines;
   readonly epochs: InFlightEpochs;
@@ -83,7 +83,7 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
 }
 
 /** The change record and the touch of a new version. */
-export interface ExtensionParts extends Pick<Environment, "clock" | "injectedBugs"> {
+export interface ExtensionParts extends Pick<Environment, "clock"> {
   readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly buckets: Pick<Buckets, "configOf">;
   readonly replica: Pick<Replica, "recent">;
@@ -91,7 +91,7 @@ export interface ExtensionParts extends Pick<Environment, "clock" | "injectedBug
 }
 
 /** Deciding what a write replaces, and creating its version. */
-export interface WriteParts extends Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
+export interface WriteParts extends Pick<Environment, "self" | "identity" | "settings" | "clock"> {
   readonly putting: PutParts;
   /** Undefined if the fast path is off. */
   readonly fastWrites: FastWrites | undefined;
@@ -117,7 +117,7 @@ export interface WriteCheckParts extends Pick<Environment, "primitives"> {
 
 /** Functions on available keys, which read a key before they write it. */
 export interface FunctionParts
-  extends WriteCheckParts, Pick<Environment, "injectedBugs" | "self" | "settings" | "clock" | "primitives"> {
+  extends WriteCheckParts, Pick<Environment, "self" | "settings" | "clock" | "primitives"> {
   readonly putting: PutParts;
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "gather">;
@@ -168,7 +168,7 @@ export interface RegisterParts extends Pick<Environment, "settings" | "clock" | 
 
 /** Choosing the way of a request. */
 export interface CoordinatorParts
-  extends BatchParts, WriteCheckParts, Pick<Environment, "self" | "identity" | "settings" | "clock" | "injectedBugs"> {
+  extends BatchParts, WriteCheckParts, Pick<Environment, "self" | "identity" | "settings" | "clock"> {
   readonly reading: ReadParts;
   readonly writing: WriteParts;
   readonly running: FunctionParts;

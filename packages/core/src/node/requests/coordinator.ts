@@ -290,17 +290,24 @@ export class Coordinator {
     if (held === undefined)
       return { kind: "got", body: NOTHING, context: NOTHING, needed, received, fallbacks, merging };
     const { body } = held;
-    const showsExpired = this.node.injectedBugs.has("expired-is-shown");
-    const plain = showsExpired ? undefined : states.sealPlain(key, held, clock);
+    const plain = states.sealPlain(key, held, clock);
     if (plain !== undefined) return { kind: "got", body, context: plain, needed, received, fallbacks, merging };
     // Values that have expired by this node's clock are removed here, because the client's clock may be wrong.
-    const nowMs = showsExpired ? 0 : clock.wallMs();
+    const nowMs = clock.wallMs();
     const shown = states.shown(body, this.node.buckets.modeOf(key.id), nowMs);
     const context = states.sealContextOf(key, shown.state, shown.expired);
-    const expiredStamp = this.node.injectedBugs.has("expired-winner-forgotten") ? undefined : shown.expiredStamp;
     if (shown.state.siblings.length > 1)
       merging = this.node.siteNames.addedTo(merging, this.node.buckets.nameOf(key.id), shown.state);
-    return { kind: "got", body: shown.body, context, needed, received, fallbacks, merging, expiredStamp };
+    return {
+      kind: "got",
+      body: shown.body,
+      context,
+      needed,
+      received,
+      fallbacks,
+      merging,
+      expiredStamp: shown.expiredStamp,
+    };
   }
 
   /**

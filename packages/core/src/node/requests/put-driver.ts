@@ -96,11 +96,7 @@ export class PutDriver<T> implements StoreListener {
     this.#epoch = plan.ok ? plan.value.epoch : 0;
     this.#owners = plan.ok ? request.placement.all : NONE;
     this.#accumulator = new PutAccumulator(plan.ok ? plan.value.sets : []);
-    this.#fallbacks = new Fallbacks(
-      node,
-      request.key.partition,
-      sloppy || node.injectedBugs.has("fallback-counts-as-primary"),
-    );
+    this.#fallbacks = new Fallbacks(node, request.key.partition, sloppy);
     this.#epochInFlight = node.epochs.enter();
     node.hints.expect(request.key.partition);
     request.enter();
@@ -305,8 +301,6 @@ export class PutDriver<T> implements StoreListener {
   }
 
   #take(from: string, reply: PutReply): void {
-    const isTwice = from === this.node.self && this.node.injectedBugs.has("quorum-counts-twice");
-    if (isTwice) this.#accumulator.reply(this.#owners.find((other) => other !== from) ?? from, reply);
     this.#count(from, reply);
     if (!this.#answered && this.#started) this.#follow();
     if (this.#started && reply !== "durable") this.#replace(from);

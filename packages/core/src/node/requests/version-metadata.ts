@@ -33,7 +33,7 @@ export function hasExtension({ plan }: Extended): boolean {
  */
 export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension | undefined {
   const { changes } = write.plan;
-  const touch = touchOf(node, write);
+  const touch = touchOf(write);
   if (changes !== "compare") return { changes, touch };
   const input = comparisonOf(node, write, held());
   if (input !== undefined && isLongWork(node, input)) return undefined;
@@ -46,8 +46,8 @@ export function isLongWork({ states }: ExtensionParts, input: Recording): boolea
   return isOffloaded(states.primitives, RECORD_CHANGES.weightOf(input) / (input.versions.length < 2 ? 2 : 1));
 }
 
-export function touchOf({ injectedBugs }: ExtensionParts, { plan, context }: Extended): Touch | undefined {
-  if (plan.touch === undefined || injectedBugs.has("touch-is-a-write")) return undefined;
+export function touchOf({ plan, context }: Extended): Touch | undefined {
+  if (plan.touch === undefined) return undefined;
   const { repeats, stamp } = parseTouch(plan.touch);
   // Only the context is signed. With a stamp beyond it, the value would win over later writes.
   return { repeats, stamp: Math.min(stamp, context.stamp) as Stamp };

@@ -18,6 +18,7 @@ import type { PastOperation } from "../../versions/past-operation.js";
 import { operationsMissing, operationsOf } from "../../versions/retries.js";
 import type { Origin, Sibling } from "../../versions/sibling.js";
 import { isUnused, stampFloor, write, type WriteResult } from "../../versions/write.js";
+import { hadNoEffect } from "../receipts/no-effect.js";
 import type { PutDone } from "../../wire/messages.js";
 import { compute } from "../../base/computation.js";
 import { RECORD_CHANGES } from "../../merging/write/patching.js";
@@ -81,9 +82,7 @@ export class Writes {
     readonly read: (order: ReadOrder, done: ReadDone) => void,
   ) {}
 
-  start(asked: WriteOrder, reply: Reply<PutDone>): void {
-    const forgets = this.node.injectedBugs.has("retry-mints-second-dot");
-    const order = forgets ? { ...asked, plan: { ...asked.plan, operation: undefined } } : asked;
+  start(order: WriteOrder, reply: Reply<PutDone>): void {
     if (order.plan.readsFirst) return this.#readFirst(order, reply);
     if (order.plan.touch === undefined) return this.#write(order, undefined, reply);
     // If this node has nothing of a touched key, the key may be deleted, and its tombstone reaped already.
@@ -167,7 +166,7 @@ export class Writes {
 
   /** Whether the first attempt had no effect. Then there is no state to confirm. */
   #isSettled(state: KeyState, receipt: PastOperation): boolean {
-    return !state.vector.covers(receipt.dot) && this.node.dotSearch.needsNoState(receipt);
+    return !state.vector.covers(receipt.dot) && hadNoEffect(receipt);
   }
 
   /** The answer to such a write. Its context must not cover what was written since. */
@@ -242,9 +241,9 @@ export class Writes {
 
   /** A fallback does not ask: it coordinates because the owners are silent. Last-write-wins has no use for the answer. */
   #mayReplaceUnheld({ found, context, plan, request }: WriteOrder): boolean {
-    const { injectedBugs, placements, replica, states } = this.node;
+    const { placements, replica, states } = this.node;
     if (found !== undefined || context.vector.isEmpty || plan.mode === "lww") return false;
-    if (!placements.isOwner(request.key.partition) || injectedBugs.has("unheld-not-named")) return false;
+    if (!placements.isOwner(request.key.partition)) return false;
     const record = replica.glance(request.key);
     return record === undefined || record === "absent" || !states.vectorOf(bodyIn(record)).dominates(context.vector);
   }
@@ -335,11 +334,9 @@ export class Writes {
     local: Omit<Change, "body">,
     { needsBody = true, isBounded = true } = {},
   ): Outcome<Decided & Pick<WriteResult, "state" | "dot">> {
-    const { actors, clock, identity, states, self, injectedBugs } = this.node;
+    const { actors, clock, identity, states, self } = this.node;
     const { plan } = order;
-    const context = injectedBugs.has("blind-replaces")
-      ? union(order.context, contextOf(state))
-      : contextWithOwn(order, state);
+    const context = contextWithOwn(order, state);
     // Another member may have created a version in this node's name, because of a bug or an attack. Its dot must not be
     // used again.
     const fresh = actors.nextFor((lifetime) => isUnused(lifetime, identity.instance, state, context));
@@ -350,7 +347,7 @@ export class Writes {
     const stamp = this.node.attempts.stampOf(order.request, floor);
     if (!stamp.ok) return stamp;
     const extension = hasExtension(order)
-      ? (extensionOf(this.node, order, () => state) ?? { changes: undefined, touch: touchOf(this.node, order) })
+      ? (extensionOf(this.node, order, () => state) ?? { changes: undefined, touch: touchOf(order) })
       : undefined;
     const written = write(state, {
       mode: plan.mode,
@@ -386,8 +383,12 @@ export class Writes {
       incomplete: local.incomplete,
       lifetime: written.lifetime,
     };
-    const told = injectedBugs.has("context-covers-unseen") ? contextOf(written.state) : written.context;
-    return ok({ change, value: this.#written(order, told, shown.length), state: written.state, dot: written.dot });
+    return ok({
+      change,
+      value: this.#written(order, written.context, shown.length),
+      state: written.state,
+      dot: written.dot,
+    });
   }
 
   /** When the new version expires, or why this node's time is not good enough for the write. */

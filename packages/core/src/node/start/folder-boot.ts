@@ -5,7 +5,6 @@ import type { Faults } from "../../ports/faults.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import { Journal } from "../../receipts/journal.js";
 import type { Identity } from "../api/identity.js";
-import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { startsToReport } from "../boot/boot.js";
 import { decodeOwnTicks, encodeOwnTicks, loadWitnessed, ownTicksMetaName } from "../boot/tick-records.js";
 import type { NodeOptions } from "../compose/node-options.js";
@@ -37,7 +36,7 @@ import type { StartOptions } from "./start-options.js";
 
 export interface FolderBootOptions extends Pick<
   StartOptions,
-  "primitives" | "clock" | "rng" | "entropy" | "log" | "settings" | "injectedBugs"
+  "primitives" | "clock" | "rng" | "entropy" | "log" | "settings"
 > {
   readonly storage: WatchedStorage;
   readonly faults: Faults;
@@ -113,13 +112,13 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
 
 /** It reads the machine's clock until the node gives it the cluster's. */
 function newJournal(options: FolderBootOptions): Journal {
-  const { primitives, storage, settings, identity, injectedBugs = NO_INJECTED_BUGS, clock: machine } = options;
+  const { primitives, storage, settings, identity, clock: machine } = options;
   const clock = {
     wallMs: () => wallMsOf(machine),
     monotonicMs: () => machine.monotonicMs(),
     after: machine.after.bind(machine),
   };
-  return new Journal({ primitives, storage, clock, settings, injectedBugs, partitions: identity.partitions });
+  return new Journal({ primitives, storage, clock, settings, partitions: identity.partitions });
 }
 
 function* loadFacts(options: FolderBootOptions, { boot, start }: Counted): Task<FactStore | StartFailure> {

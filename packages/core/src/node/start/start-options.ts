@@ -7,9 +7,7 @@ import type { Faults } from "../../ports/faults.js";
 import type { Network } from "../../ports/network.js";
 import type { Storage } from "../../ports/storage.js";
 import type { TableNames } from "../access/access.js";
-import type { InjectedBug } from "../api/injected-bugs.js";
 import type { IndexesOf } from "../api/ranges.js";
-import type { documentIndexes } from "../order/document-indexes.js";
 import type { AdvertisedAddresses, NodeSettings } from "../api/settings.js";
 import type { RecorderOf } from "../api/streams.js";
 import type { Hmac } from "../access/grants.js";
@@ -50,12 +48,8 @@ export interface StartOptions {
   readonly log: Log;
   /** Counts faults for the metrics and the log; undefined if only the node itself reports them. */
   readonly faults?: Faults;
-  /** Only the simulator injects bugs. */
-  readonly injectedBugs?: ReadonlySet<InjectedBug>;
   /** Must be the same function on all members. Without it, no bucket has an index. */
   readonly indexesOf?: IndexesOf;
-  /** Replaces the function from a bucket's settings to its indexes. The simulator injects bugs with it. */
-  readonly documentIndexes?: typeof documentIndexes | undefined;
   readonly name: string;
   readonly settings: NodeSettings;
   /** Undefined in the simulator: its members prove nothing. */

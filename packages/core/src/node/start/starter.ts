@@ -24,7 +24,6 @@ import {
   joiningMetaName,
   type Identity,
 } from "../api/identity.js";
-import { NO_INJECTED_BUGS } from "../api/injected-bugs.js";
 import { Node } from "../node.js";
 import { bootMetaName } from "../replica/actors.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
@@ -235,7 +234,6 @@ export class Starter implements NetworkHandler {
   /** Creates the node, which takes over the connections when the caller has opened its addresses. */
   #begin(identity: Identity, known: Known): void {
     const { primitives, clock, rng, entropy, storage, network, log, faults, settings } = this.#options;
-    const { injectedBugs = NO_INJECTED_BUGS } = this.#options;
     this.#identity = identity;
     const access = new Access({
       ...{ primitives, entropy, log, facts: known.facts, isWanted: this.#options.access?.isWanted === true },
@@ -246,14 +244,13 @@ export class Starter implements NetworkHandler {
     });
     this.#access = access;
     const given = { settings, primitives, clock, rng, log, faults };
-    const environment = { self: identity.name, identity, ...given, injectedBugs, access };
+    const environment = { self: identity.name, identity, ...given, access };
     const node = new Node({
       ...known,
       environment,
       storage,
       network: storage.isStartUnrecorded ? heldBack(network, () => storage.isStartUnrecorded) : network,
       indexesOf: this.#options.indexesOf,
-      documentIndexes: this.#options.documentIndexes,
       functions: this.#options.functions ?? [],
       recorderOf: this.#options.recorderOf,
       isFromRelease02: this.#options.isFromRelease02,

@@ -148,7 +148,7 @@ export class Publisher {
     );
     if (!walked.ok) return false;
     for (const each of sought.values()) each.floor = Math.max(each.floor, last);
-    if (!pages.parts.environment.injectedBugs.has("stream-repeats-not-skipped")) this.#finish(found);
+    this.#finish(found);
     return true;
   }
 

@@ -64,7 +64,7 @@ export class LinkHolds {
 
   /** A link for which the record must stay. The other site's clock must have reached `dueMs` too: one wrong clock must not empty all sites. */
   holderOf(id: Uint8Array, number: FeedNumber | undefined, dueMs: number): SiteLink | undefined {
-    if (this.links.isEmpty || this.environment.injectedBugs.has("reaping-ignores-links")) return undefined;
+    if (this.links.isEmpty) return undefined;
     const bucket = this.#names.of(id);
     return this.#linksOf(bucket, id).find((link) => {
       const isReleased = number !== undefined && number <= this.releaseOf(link, bucket).released.number;
@@ -123,9 +123,6 @@ export class LinkHolds {
   }
 
   #timesOf({ id, terms }: SiteLink): { readonly otherMs: number; readonly keepMs: number } {
-    const { injectedBugs, clock } = this.environment;
-    if (injectedBugs.has("expiry-by-one-clock") || injectedBugs.has("reaping-ignores-links"))
-      return { otherMs: clock.wallMs(), keepMs: 0 };
     return this.#times.get(id) ?? { otherMs: 0, keepMs: terms.keepDeletesMs };
   }
 

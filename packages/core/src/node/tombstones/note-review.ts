@@ -37,7 +37,7 @@ export class NoteReview {
 
   /** A quiescence check shows that the noted members have no copies left. Those that have not confirmed stay noted. */
   *#review(due: readonly number[]): Task {
-    const { environment, placements, epochs, notes, quiescence } = this.#options;
+    const { placements, epochs, notes, quiescence } = this.#options;
     const partitions = due.map((partition) => ({ partition, epoch: placements.of(partition).epoch }));
     const members = due.flatMap((partition) => [...placements.of(partition).all, ...notes.copies.of(partition)]);
     // The check does not cover the copies that this node sends from now on.
@@ -47,7 +47,7 @@ export class NoteReview {
       return yield* noteFailure("a member was removed, or this node has older messages in flight");
     for (const { partition, epoch } of partitions) {
       if (!check.partitions.has(partition) || placements.of(partition).epoch !== epoch) continue;
-      const left = environment.injectedBugs.has("note-ends-early") ? [] : quiescence.left(check, partition);
+      const left = quiescence.left(check, partition);
       if (left !== undefined) notes.end(partition, since, left);
     }
   }

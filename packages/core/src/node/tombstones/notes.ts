@@ -79,7 +79,7 @@ export class Notes {
     const note = this.copies.sending(partition, name);
     if (note === "new") this.#changed(partition);
     const isStored = note === "needless" || !this.#unstored.has(blockOf(partition));
-    if (isStored || this.#options.environment.injectedBugs.has("noted-after-sending")) return send(true);
+    if (isStored) return send(true);
     this.#waiting.push((isNoted) => {
       // A check may have ended the note while the disk was busy.
       if (isNoted && this.copies.sending(partition, name) === "new") {

@@ -192,7 +192,7 @@ export class Reaper {
   /** Gives each owner's answers, in the order of the records. Those of an owner that has not replied are undefined. */
   *#askOwners(step: ReapStep, batch: ReapBatch): Task<Map<string, readonly ReapAnswer[] | undefined>> {
     const { environment, peers, service } = this.#options;
-    const { self, clock, injectedBugs } = environment;
+    const { self, clock } = environment;
     const { partition, epoch, owners, records } = batch;
     const asked = step === "remove" ? owners.filter((owner) => owner !== self) : owners;
     const named = records.map(({ id, digest }) => ({ id, digest }));
@@ -202,17 +202,15 @@ export class Reaper {
     const replies = yield* gather(peers, asked, message, deadlineAtMs, (answer) => service.handle(message, answer));
     const answers = new Map<string, readonly ReapAnswer[] | undefined>();
     for (const [owner, reply] of replies) answers.set(owner, reply.kind === "reaped" ? reply.answers : undefined);
-    if (injectedBugs.has("reaped-early"))
-      for (const owner of asked) answers.set(owner, answers.get(owner) ?? allGone(records));
     if (step === "remove") answers.set(self, allGone(records));
     return answers;
   }
 
   /** One quiescence check serves all batches. */
   *#prove(asked: readonly ReapBatch[]): Task {
-    const { environment, quiescence } = this.#options;
+    const { quiescence } = this.#options;
     const batches = asked.filter(({ records }) => records.length > 0);
-    if (batches.length === 0 || environment.injectedBugs.has("reaped-early")) return;
+    if (batches.length === 0) return;
     const epochs = new Map(batches.map(({ partition, epoch }) => [partition, epoch]));
     const partitions = [...epochs].map(([partition, epoch]) => ({ partition, epoch }));
     const check = yield* quiescence.prove(partitions, [EVERYONE], (why) => {
@@ -239,14 +237,11 @@ export class Reaper {
    * the work for those that this node knows to be waiting for a member that seems down.
    */
   #withoutAwaited(batch: ReapBatch, notes: Iterable<string>, check?: QuiescenceCheck): void {
-    const { environment, quiescence } = this.#options;
-    const { injectedBugs } = environment;
-    const away = injectedBugs.has("reaped-early") ? [] : quiescence.away(check);
+    const { quiescence } = this.#options;
+    const away = quiescence.away(check);
     const noted = new Set(notes);
-    if (injectedBugs.has("reaping-waits-for-all")) noted.add(EVERYONE);
     batch.keep((record) => {
-      const known = injectedBugs.has("actors-not-asked") ? { ...record, actors: [] } : record;
-      const holders = awayHolders(known, away, batch.owners, noted);
+      const holders = awayHolders(record, away, batch.owners, noted);
       if (holders !== undefined) this.#postpone(batch, record, reasons.away(holders, check?.skipped));
       return holders === undefined;
     });

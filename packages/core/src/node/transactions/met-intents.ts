@@ -56,7 +56,7 @@ export class MetIntents implements Intents {
     const readAgain: Reply<unknown> = (outcome) => (outcome.ok ? this.read(id, deadlineAtMs, done) : done(outcome));
     this.records.read(intent.attempt.name, deadlineAtMs, (read) => {
       if (!read.ok) return done(read);
-      const fate = fateOf(read.value, id, intent, this.environment.injectedBugs);
+      const fate = fateOf(read.value, id, intent);
       const verdict = verdictOf(fate, intent);
       if (fate === "over") return this.#dropIfStill(id, intent, deadlineAtMs, done);
       const shown = seenResolved(seen, intent, verdict.applies);
@@ -99,7 +99,7 @@ export class MetIntents implements Intents {
 
   /** Waits until the intent's attempt is decided. Aborts it if the waiter is older, or if its coordinator seems dead. Failures have no effect. */
   waitFor(id: Uint8Array, content: Content, waiter: Waiter, done: Reply<Verdict>): void {
-    const { clock, rng, injectedBugs } = this.environment;
+    const { clock, rng } = this.environment;
     const { deadlineAtMs, seniority, isWanted } = waiter;
     const intent = this.#intentIn(content) as Intent;
     const { name } = intent.attempt;
@@ -109,7 +109,7 @@ export class MetIntents implements Intents {
     const judge: Reply<TransactionRecord | undefined> = (read) => {
       if (!read.ok) return done({ ok: false, failure: { ...read.failure, effect: "none" } });
       const record = read.value;
-      const fate = fateOf(record, id, intent, injectedBugs);
+      const fate = fateOf(record, id, intent);
       if (fate !== "pending" || record === undefined) return done(ok(verdictOf(fate, intent)));
       if (isWanted?.() === false) return done(CONFLICT);
       // An attempt may have waited long for this key. Its coordinator was alive when it got it.
@@ -140,14 +140,14 @@ export class MetIntents implements Intents {
     const marked = this.#markedKeyOf(id);
     if (marked !== undefined) return this.onMark(marked);
     if (this.#tidying >= TIDYING_MAX) return;
-    const { clock, primitives, injectedBugs } = this.environment;
+    const { clock, primitives } = this.environment;
     this.#tidying++;
     const done = (): void => void this.#tidying--;
     if (namesOf(primitives, id).bucket === SYSTEM_BUCKET) return this.#takeOver(this.records.nameIn(id), content, done);
     const intent = this.#intentIn(content) as Intent;
     const deadlineAtMs = clock.monotonicMs() + limits.requestTimeoutMs;
     this.records.read(intent.attempt.name, deadlineAtMs, (read) => {
-      const fate = read.ok ? fateOf(read.value, id, intent, injectedBugs) : "pending";
+      const fate = read.ok ? fateOf(read.value, id, intent) : "pending";
       if (fate === "pending") done();
       else this.records.resolve(id, verdictOf(fate, intent), deadlineAtMs, done);
     });

@@ -42,9 +42,6 @@ export class Watcher {
     readonly position: Position,
   ) {
     this.#brokenAt = this.#since = options.moments.next();
-    if (!options.environment.injectedBugs.has("watch-one-cursor")) return;
-    const highest = Math.max(...[...position.cursors.values()].map(({ number }) => number));
-    for (const cursor of position.cursors.values()) cursor.number = highest;
   }
 
   /** A watcher at the ends of the mirrors. */
@@ -69,8 +66,7 @@ export class Watcher {
 
   /** After a failure, the watcher must be made anew from its last position. */
   step(done: Reply<WatchStep>): void {
-    if (this.#mayHaveLost() && !this.options.environment.injectedBugs.has("watch-without-reset"))
-      return done(ok("reset"));
+    if (this.#mayHaveLost()) return done(ok("reset"));
     const found: Heard[] = [];
     const reached = new Map<Mirror, { readonly cursor: Cursor; number: number }>();
     let isAtEnd = true;

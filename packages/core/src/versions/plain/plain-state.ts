@@ -167,10 +167,10 @@ export class PlainState {
    * Whether merging `held` with this state would give exactly this state, in both conflict modes. This is so if this
    * state has seen everything that `held` has, and its version is unknown there and has a newer stamp.
    */
-  replaces(held: PlainState, ignoresUnseen = false): boolean {
+  replaces(held: PlainState): boolean {
     const isNewer = this.stamp > held.stamp && this.#valueStamp >= held.#valueStamp;
     const isNews = isNewer && !this.#vector.isSeenAt(this.#writer, held.#vector);
-    return isNews && (ignoresUnseen || this.#vector.covers(held.#vector));
+    return isNews && this.#vector.covers(held.#vector);
   }
 
   /** Whether the version names operations that it has replaced. */

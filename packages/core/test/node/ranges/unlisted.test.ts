@@ -1,6 +1,5 @@
 /** A record leaves the order only while no reader can need it. */
 import { expect, test } from "vitest";
-import type { InjectedBug } from "../../../src/node/api/injected-bugs.js";
 import { spaces } from "../../../src/ordering/spaces.js";
 import { spanUnder } from "../../../src/ordering/span.js";
 import { valueOf } from "../consensus/register-cluster.js";
@@ -10,26 +9,23 @@ const sorts = (shelf: Shelf, by: string): unknown[] => shelf.read([by], { key: "
 const listedAt = ({ cluster }: Shelf, name: string): number =>
   cluster.member(name).storage.disk.order.take(spanUnder(Uint8Array.of(spaces.item)), 1_000).length;
 
-test.each<InjectedBug[]>([[], ["unchosen-tombstone-unlisted"]])(
-  "I563: a delete that is not chosen hides no item (%s)",
-  (...bugs) => {
-    const shelf = new Shelf("ordered-consistent", UNREPAIRED, { injectedBugs: new Set(bugs) });
-    const { cluster } = shelf;
-    const [proposer, voter, empty] = shelf.ownersOf("k") as [string, string, string];
-    shelf.without(empty, () => shelf.write(proposer, "k", "1", "v"));
-    for (const name of [voter, empty]) cluster.member(name).storage.full = true;
-    expect(() => shelf.write(proposer, "k", "1", undefined)).toThrow();
-    cluster.timeline.run(500);
-    const seen: unknown[][] = [];
-    for (const away of [voter, proposer])
-      shelf.without(away, () => {
-        for (const name of [voter, empty]) cluster.member(name).storage.full = false;
-        seen.push(sorts(shelf, empty));
-      });
-    const hasReturned = seen[0]?.length === 0 && seen[1]?.length === 1;
-    expect(hasReturned).toBe(bugs.length > 0);
-  },
-);
+test("I563: a delete that is not chosen hides no item", () => {
+  const shelf = new Shelf("ordered-consistent", UNREPAIRED);
+  const { cluster } = shelf;
+  const [proposer, voter, empty] = shelf.ownersOf("k") as [string, string, string];
+  shelf.without(empty, () => shelf.write(proposer, "k", "1", "v"));
+  for (const name of [voter, empty]) cluster.member(name).storage.full = true;
+  expect(() => shelf.write(proposer, "k", "1", undefined)).toThrow();
+  cluster.timeline.run(500);
+  const seen: unknown[][] = [];
+  for (const away of [voter, proposer])
+    shelf.without(away, () => {
+      for (const name of [voter, empty]) cluster.member(name).storage.full = false;
+      seen.push(sorts(shelf, empty));
+    });
+  const hasReturned = seen[0]?.length === 0 && seen[1]?.length === 1;
+  expect(hasReturned).toBe(false);
+});
 
 test.each(["ordered", "ordered-consistent"] as const)("an unlisted item that is written again is found: %s", (kind) => {
   for (const readDelayMs of [0, 1]) {

@@ -9,7 +9,6 @@ import type { Batch } from "../../../src/ports/storage.js";
 import { Actors } from "../../../src/node/replica/actors.js";
 import { Journal } from "../../../src/receipts/journal.js";
 import { InFlightEpochs } from "../../../src/replication/in-flight-epochs.js";
-import { NO_INJECTED_BUGS } from "../../../src/node/api/injected-bugs.js";
 import { BucketTags } from "../../../src/node/replica/bucket-tags.js";
 import { DeletedBuckets } from "../../../src/node/replica/deleted-buckets.js";
 import { PartitionStats } from "../../../src/node/replica/partition-stats.js";
@@ -47,7 +46,7 @@ function replicaOn(readDelayMs: number) {
     hasFastPath: true,
     journal: new Journal({
       ...{ primitives: testPrimitives, storage, clock: timeline, partitions: 16 },
-      ...{ settings: defaultSettings, injectedBugs: NO_INJECTED_BUGS },
+      settings: defaultSettings,
     }),
     ...{ primitives: testPrimitives, storage, states, actors, stats: new PartitionStats(testPrimitives) },
     tags: new BucketTags(testPrimitives),
@@ -55,7 +54,6 @@ function replicaOn(readDelayMs: number) {
     trees: { changed: () => {}, doubt: () => {} },
     overwritten: { keep: () => [], keepMissing: () => [], keepDiscarded: () => [] },
     deleted: new DeletedBuckets(states, { deletedAt: () => NO_STAMP, floorOf: () => NO_STAMP, isDropped: () => false }),
-    injectedBugs: NO_INJECTED_BUGS,
     epochs: new InFlightEpochs(1_000, 0),
     placements: { isOwner: () => true, isSyncing: () => false },
     modeOf: () => "siblings",

@@ -5,16 +5,37 @@ import { fileURLToPath } from "node:url";
 
 export const ROOT = fileURLToPath(new URL("../../../../../", import.meta.url));
 
-/** Of the tests in `file` that have `name` in their names, one must fail. */
+/** For each of the `cases`, a test in `file` that has this text in its name must fail. */
 export interface TestFinder {
   readonly kind: "test";
   readonly file: string;
-  readonly name: string;
-  /** A regular expression that the failure's message must match. */
+  readonly cases: readonly string[];
+  /** A regular expression that the failures' messages must match. */
   readonly fails: string | undefined;
 }
 
-export type Finder = TestFinder;
+interface Simulated {
+  /** Each must be in the invariant or the description of a violation. Without any, each violation counts. */
+  readonly violates: readonly string[];
+  /** The seed that is tried first. */
+  readonly seed: number;
+  /** Whether only `npm run test:long` has the time for it. */
+  readonly isLong: boolean;
+}
+
+export interface ScenarioFinder extends Simulated {
+  readonly kind: "scenario";
+  readonly name: string;
+}
+
+/** Random runs with the seeds from 1 to `seeds`; with `retrying`, small ones with that workload. */
+export interface SeedsFinder extends Simulated {
+  readonly kind: "seeds";
+  readonly seeds: number;
+  readonly retrying: string | undefined;
+}
+
+export type Finder = TestFinder | ScenarioFinder | SeedsFinder;
 
 export interface Bug {
   readonly name: string;
@@ -61,7 +82,18 @@ export function parseBug(file: string, text: string): Bug {
 }
 
 function finderIn(fields: Fields): Finder {
-  return { kind: "test", file: fields.take("Test"), name: fields.take("Case"), fails: fields.takeIfNext("Fails") };
+  const name = fields.takeIfNext("Scenario");
+  if (name !== undefined) return { kind: "scenario", name, ...simulatedIn(fields) };
+  const seeds = fields.takeIfNext("Seeds");
+  if (seeds !== undefined)
+    return { kind: "seeds", seeds: Number(seeds), retrying: fields.takeIfNext("Retrying"), ...simulatedIn(fields) };
+  const [file, cases] = [fields.take("Test"), [fields.take("Case"), ...fields.takeAll("Case")]];
+  return { kind: "test", file, cases, fails: fields.takeIfNext("Fails") };
+}
+
+function simulatedIn(fields: Fields): Simulated {
+  const [violates, seed] = [fields.takeAll("Violates"), Number(fields.takeIfNext("First seed") ?? 1)];
+  return { violates, seed, isLong: fields.takeIfNext("Tier") === "long" };
 }
 
 /** The lines `Name: value` of a header, in their order. */
@@ -85,6 +117,11 @@ class Fields {
       .shift()
       ?.slice(name.length + 1)
       .trim();
+  }
+
+  takeAll(name: string): string[] {
+    const value = this.takeIfNext(name);
+    return value === undefined ? [] : [value, ...this.takeAll(name)];
   }
 
   take(name: string): string {

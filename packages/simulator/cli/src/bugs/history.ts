@@ -34,9 +34,9 @@ export class History {
   }
 
   #renewed(patch: FilePatch): Change {
-    // A file's last version is in HEAD, and each earlier one in the parent of a commit that changed it.
-    const parents = this.#lines("log", "--format=%H^", "--", patch.path);
-    for (const commit of ["HEAD", ...parents]) {
+    // With the reflog, because a rebase replaces the commits of a patch's own branch. The parents have files that are gone.
+    const commits = this.#lines("log", "--reflog", "HEAD", "--format=%H%n%H^", "--", patch.path);
+    for (const commit of commits) {
       const change = changeOf(patch, this.#textAt(commit, patch.path));
       if (change === undefined) continue;
       // The code may have moved into another file.

@@ -10,15 +10,27 @@ import { BugSearch } from "./search.js";
 const USAGE = `Usage: npm run bugs -- [NAME…] [options]
 
   [NAME…]            check that these bugs, or all, are found by what their patches name
+  [NAME…] --long     also by the searches of \`Tier: long\`
   [NAME…] --renew    rewrite the patches that no longer apply, and list those that need a hand
   NAME --save        save the uncommitted changes of the sources as this bug's patch; then undo them yourself
   NAME --revert FIX  save the reverse of the commit FIX as this bug's patch
 
-A new bug also needs --bug SENTENCE --test FILE --case TEXT.`;
+A new bug also needs --bug SENTENCE, and either --test FILE --case TEXT or --scenario NAME --violates INVARIANT.`;
 
 const text = { type: "string" } as const;
 const flag = { type: "boolean" } as const;
-const options = { renew: flag, save: flag, revert: text, bug: text, test: text, case: text, help: flag };
+const options = {
+  long: flag,
+  renew: flag,
+  save: flag,
+  revert: text,
+  bug: text,
+  test: text,
+  case: text,
+  scenario: text,
+  violates: text,
+  help: flag,
+};
 type Given = ReturnType<typeof parseArgs<{ options: typeof options }>>["values"];
 
 async function main(args: string[]): Promise<void> {
@@ -29,17 +41,21 @@ async function main(args: string[]): Promise<void> {
   const unknown = names.find((name) => !all.some((bug) => bug.name === name));
   if (unknown !== undefined) throw new PatchError(`no bug is named ${unknown}`);
   const bugs = all.filter(({ name }) => names.length === 0 || names.includes(name));
-  return given.renew ? renew(bugs) : check(bugs);
+  return given.renew ? renew(bugs) : check(bugs, given);
 }
 
-async function check(bugs: readonly Bug[]): Promise<void> {
+async function check(bugs: readonly Bug[], given: Given): Promise<void> {
   const search = new BugSearch(ROOT);
-  process.on("exit", () => search.close()).on("SIGINT", () => process.exit(130));
+  process.on("exit", () => void search.close()).on("SIGINT", () => process.exit(130));
   await reportEach(bugs, "NOT FOUND", async (bug) => {
     const startMs = Date.now();
-    const findings = await search.find(bug);
+    const findings = await search.find(
+      bug,
+      (finder) => given.long === true || finder.kind === "test" || !finder.isLong,
+    );
     return [`found ${bug.name}, ${((Date.now() - startMs) / 1_000).toFixed(1)} s`, ...findings].join("\n    ");
   });
+  await search.close();
 }
 
 async function renew(bugs: readonly Bug[]): Promise<void> {
@@ -82,10 +98,15 @@ function save([name, ...more]: readonly string[], given: Given): void {
   console.log(`saved ${file}`);
 }
 
-function newBug(name: string, { bug, test, case: testName }: Given): Pick<Bug, "file" | "header"> {
-  if (bug === undefined || test === undefined || testName === undefined)
-    throw new PatchError("a new bug needs --bug, --test and --case");
-  return { file: `${dirname(test)}/bugs/${name}.patch`, header: `Bug: ${bug}\nTest: ${test}\nCase: ${testName}\n\n` };
+function newBug(name: string, { bug, test, case: testName, scenario, violates }: Given): Pick<Bug, "file" | "header"> {
+  const at = (folder: string, finder: string) => ({
+    file: `${folder}/bugs/${name}.patch`,
+    header: `Bug: ${bug}\n${finder}\n\n`,
+  });
+  if (bug && test && testName) return at(dirname(test), `Test: ${test}\nCase: ${testName}`);
+  if (bug && scenario && violates)
+    return at("packages/simulator/test/judge", `Scenario: ${scenario}\nViolates: ${violates}`);
+  throw new PatchError(USAGE);
 }
 
 try {

@@ -10,17 +10,27 @@ import { textOf, type Change } from "./patch.js";
 interface Report {
   readonly testResults: readonly {
     readonly message: string;
-    readonly assertionResults: readonly { readonly status: string; readonly failureMessages: readonly string[] }[];
+    readonly assertionResults: readonly TestResult[];
   }[];
+}
+
+interface TestResult {
+  readonly fullName: string;
+  readonly status: string;
+  readonly failureMessages: readonly string[];
 }
 
 const [REPORT, BUNDLE] = ["report.json", "packages/server/dist/bundle"];
 
 /**
- * Returns the first line of the test's failure.
+ * Returns the first line of each case's failure.
  * @throws PatchError if the test does not find the bug
  */
-export async function findByTest(copy: CheckoutCopy, changes: readonly Change[], finder: TestFinder): Promise<string> {
+export async function findByTest(
+  copy: CheckoutCopy,
+  changes: readonly Change[],
+  finder: TestFinder,
+): Promise<string[]> {
   if (!existsSync(join(copy.folder, finder.file))) throw new PatchError(`there is no test file ${finder.file}`);
   const isOutside = finder.file.startsWith("test/");
   const report = await copy.with(changes, async () => {
@@ -33,27 +43,30 @@ export async function findByTest(copy: CheckoutCopy, changes: readonly Change[],
       copy.restore(BUNDLE);
     }
   });
-  return failureIn(report, finder);
+  return finder.cases.map((name) => failureIn(report, finder, name));
 }
 
-async function runTest(copy: CheckoutCopy, { file, name }: TestFinder, project: string): Promise<Report> {
+async function runTest(copy: CheckoutCopy, { file, cases }: TestFinder, project: string): Promise<Report> {
   const env = {
     ...Object.fromEntries(Object.entries(process.env).filter(([key]) => !/^(VITEST|KVORUM_TEST_)/.test(key))),
     KVORUM_TEST_BUILT: "1",
     // Recording a code cache takes longer than it saves in one test.
     KVORUM_TEST_QUICK_NODE: join(copy.folder, "packages/server/bin/kvorum.js"),
   };
-  const pattern = name.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&");
+  const pattern = cases.map((name) => name.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join("|");
   const flags = [`--project=${project}`, `--testNamePattern=${pattern}`, "--reporter=json", `--outputFile=${REPORT}`];
+  if (cases.length === 1) flags.push("--bail=1");
   rmSync(join(copy.folder, REPORT), { force: true });
-  const { output } = await copy.node(["node_modules/vitest/vitest.mjs", "run", file, "--bail=1", ...flags], env);
+  const { output } = await copy.node(["node_modules/vitest/vitest.mjs", "run", file, ...flags], env);
   const report = textOf(copy.folder, REPORT);
   if (report === "") throw new PatchError(`${file} did not run to its end: ${output}`);
   return JSON.parse(report) as Report;
 }
 
-function failureIn({ testResults }: Report, { file, name, fails = "" }: TestFinder): string {
-  const tests = testResults.flatMap(({ assertionResults }) => assertionResults);
+function failureIn({ testResults }: Report, { file, fails = "" }: TestFinder, name: string): string {
+  const tests = testResults
+    .flatMap(({ assertionResults }) => assertionResults)
+    .filter(({ fullName }) => fullName.includes(name));
   const failure = tests.find(({ status }) => status === "failed")?.failureMessages.join("\n");
   if (failure === undefined) {
     const broken = testResults.find(({ message }) => message !== "");

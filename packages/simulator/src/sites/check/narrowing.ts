@@ -7,7 +7,6 @@ import type { Site } from "../site.js";
 interface World {
   readonly lines: readonly Line[];
   readonly ledger: Ledger;
-  readonly faulty: ReadonlySet<Site>;
 }
 
 export const STAYS_OUTSIDE = "foreign-keys-stay-outside";
@@ -36,9 +35,9 @@ export function sharersOf({ lines }: World, site: Site, key: string): Site[] {
 }
 
 /** Offers are the only messages that name keys. */
-export function watchOffers(line: Line, { ledger, faulty }: World): void {
+export function watchOffers(line: Line, { ledger }: World): void {
   line.listeners.add((message, from) => {
-    if ((message.kind !== "offer" && message.kind !== "held") || faulty.has(from)) return;
+    if (message.kind !== "offer" && message.kind !== "held") return;
     for (const key of message.keys.map(({ id }) => nameOfId(from.primitives, id) ?? ""))
       if (!carries(line, from, key)) ledger.report(STAYS_OUTSIDE, `${from.name} offers ${key} on ${line.name}`);
   });

@@ -3,7 +3,6 @@ import { allHealers } from "../../world/healers.js";
 import { sleep, until } from "../../workload/routines.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
-const RETURNS = "nothing-replaced-comes-back";
 /** An owner stays behind until a client reads the key. */
 const UNREPAIRED = { nodes: 3, healers: { ...allHealers, antiEntropy: false } };
 /** Long enough for a release and a reaping. */
@@ -12,7 +11,6 @@ const REAPING_MS = 4_500;
 export const deletes: readonly LinkedScenario[] = [
   {
     name: "a tombstone waits for a site that is cut off",
-    finds: { "reaping-ignores-links": RETURNS, "unchanged-state-numbered": "links-fall-silent" },
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
       (yield* scene.join(b, a)).cut();
@@ -22,7 +20,6 @@ export const deletes: readonly LinkedScenario[] = [
   },
   {
     name: "a tombstone waits for an older state that the other site is still reading",
-    finds: { "reaping-ignores-fetches": RETURNS },
     sites: [{}, { nodes: 2 }],
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
@@ -44,7 +41,6 @@ export const deletes: readonly LinkedScenario[] = [
   },
   {
     name: "an owner that has missed a delete sends no old value to another site",
-    finds: { "one-owner-read": RETURNS },
     sites: [UNREPAIRED, {}],
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
@@ -64,7 +60,6 @@ export const deletes: readonly LinkedScenario[] = [
   },
   {
     name: "a site confirms a delete only when a majority of its owners has it",
-    finds: { "one-owner-stores": RETURNS, "one-owner-skips": RETURNS },
     sites: [UNREPAIRED, {}],
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
@@ -85,7 +80,6 @@ export const deletes: readonly LinkedScenario[] = [
   },
   {
     name: "in a triangle of sites, a tombstone may overtake its value",
-    finds: { "absent-tombstone-dropped": RETURNS },
     sites: [{}, {}, {}],
     *play(scene, a, b, c) {
       const [ab, bc, ca] = [yield* scene.join(b, a), yield* scene.join(c, b), yield* scene.join(a, c, { merge: true })];

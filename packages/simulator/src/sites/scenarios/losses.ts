@@ -2,12 +2,9 @@
 import { sleep } from "../../workload/routines.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
-const LOST = "no-acknowledged-write-lost";
-
 export const losses: readonly LinkedScenario[] = [
   {
     name: "a calling site gives up last-write-wins before it meets siblings",
-    finds: { "modes-differ": LOST },
     *play(scene, a, b) {
       yield* b.insist((node, reply) => node.setBucketConfig("carts", { conflicts: "lww" }, reply));
       yield* scene.at(a).put(KEY);
@@ -17,7 +14,6 @@ export const losses: readonly LinkedScenario[] = [
   },
   {
     name: "a bucket's deletion at one site takes no older version of another",
-    finds: { "link-despite-floor": LOST },
     *play(scene, a, b) {
       yield* scene.createBuckets(b);
       yield* scene.at(a).put(KEY);
@@ -27,7 +23,6 @@ export const losses: readonly LinkedScenario[] = [
   },
   {
     name: "a site that starts with its clock ahead reaps no value early",
-    finds: { "expiry-by-one-clock": LOST },
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY, { ttlSeconds: 1_800 });
       yield* scene.join(b, a);
@@ -39,7 +34,6 @@ export const losses: readonly LinkedScenario[] = [
   },
   {
     name: "a write passes along a chain of sites, also if a disk was full",
-    finds: { "repairs-unnumbered": "sites-become-equal", "failed-key-passed": "sites-become-equal" },
     sites: [{}, {}, {}],
     *play(scene, a, b, c) {
       yield* scene.join(b, a);
@@ -51,7 +45,6 @@ export const losses: readonly LinkedScenario[] = [
   },
   {
     name: "a power cut takes nothing from a feed that another site has read",
-    finds: { "page-before-flush": "no-link-diverges-needlessly" },
     sites: [{ flushMs: 40 }, {}],
     *play(scene, a, b) {
       const line = yield* scene.join(b, a);

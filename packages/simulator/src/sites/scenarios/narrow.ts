@@ -1,6 +1,6 @@
 /** Links with a prefix, and read-only ones (I1070). */
 import { sleep } from "../../workload/routines.js";
-import { STAYS_OUTSIDE } from "../check/narrowing.js";
+import { idOfName } from "../buckets.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
 const [OWN, FOREIGN] = ["carts/a:k", "carts/ab:k"];
@@ -10,7 +10,6 @@ const READ_ONLY = { prefix: "", readOnly: true };
 export const narrow: readonly LinkedScenario[] = [
   {
     name: "a link with a prefix passes the other keys without naming them",
-    finds: { "foreign-key-offered": STAYS_OUTSIDE, "cursor-stuck-at-filtered": "comes-to-rest" },
     playMs: 12_000,
     *play(scene, a, b) {
       for (const site of [a, b]) for (const key of [FOREIGN, OWN]) yield* scene.at(site).put(key);
@@ -22,21 +21,21 @@ export const narrow: readonly LinkedScenario[] = [
   },
   {
     name: "the inviting site takes no key outside the prefix from a faulty caller",
-    finds: { "foreign-offer-accepted": STAYS_OUTSIDE },
     *play(scene, a, b) {
-      yield* scene.at(b).put(FOREIGN);
-      yield* scene.spoil(b, "foreign-key-offered");
+      yield* scene.at(b).put(OWN);
       const line = scene.world.addLine(b, a, 20);
       line.narrowing = PREFIX;
+      const id = idOfName(b.primitives, FOREIGN);
+      line.forge = (message) =>
+        message.kind === "offer" ? { ...message, keys: message.keys.map((key) => ({ ...key, id })) } : undefined;
       yield* scene.link(line, true);
       yield* scene.untilSent(line, b, "offer");
       yield* sleep(1_000);
-      yield* scene.spoil(b, undefined);
+      line.forge = undefined;
     },
   },
   {
     name: "a device that is away holds only the tombstones of its own prefix",
-    finds: {},
     *play(scene, a, b) {
       for (const key of [KEY, OWN]) yield* scene.at(a).put(key);
       (yield* scene.join(b, a, { narrowing: PREFIX })).cut();
@@ -47,7 +46,6 @@ export const narrow: readonly LinkedScenario[] = [
   },
   {
     name: "both ends of a read-only link reap",
-    finds: { "read-only-unreleased": "tombstones-are-reaped" },
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
       yield* scene.join(b, a, { narrowing: READ_ONLY });

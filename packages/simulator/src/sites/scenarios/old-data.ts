@@ -4,12 +4,9 @@ import { sleep, type Routine } from "../../workload/routines.js";
 import { restoreTwin } from "../troubles.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
-const RETURNS = "nothing-replaced-comes-back";
-
 export const oldData: readonly LinkedScenario[] = [
   {
     name: "a site that has forgotten a reaped delete diverges",
-    finds: { "position-behind-accepted": RETURNS },
     sites: [{ nodes: 2, replicas: 1 }, {}],
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
@@ -26,7 +23,6 @@ export const oldData: readonly LinkedScenario[] = [
   },
   {
     name: "a site that would give the numbers of its feed again diverges",
-    finds: { "position-ahead-accepted": RETURNS, "position-without-end": "sites-become-equal" },
     keepDeletesMs: 6_000,
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);
@@ -45,7 +41,6 @@ export const oldData: readonly LinkedScenario[] = [
   },
   {
     name: "a site with keys needs --merge to make its link again",
-    finds: { "remade-link-unchecked": RETURNS },
     *play(scene, a, b) {
       for (const key of [KEY, "carts/other"]) yield* scene.at(a).put(key);
       function* meanwhile(): Routine {
@@ -57,7 +52,6 @@ export const oldData: readonly LinkedScenario[] = [
   },
   {
     name: "two sites from one backup keep the writes of both",
-    finds: { "births-from-zero": "a-dot-names-one-write" },
     sites: [{}],
     *play(scene, a) {
       const backup = yield* backUp(a);

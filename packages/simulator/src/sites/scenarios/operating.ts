@@ -7,7 +7,6 @@ import { KEY, type LinkedScenario } from "./scene.js";
 export const operating: readonly LinkedScenario[] = [
   {
     name: "a link that only a dead member had stored gives way to the repeated command",
-    finds: {},
     sites: [{ nodes: 3 }, { nodes: 3 }],
     *play(scene, a, b) {
       const order = { buckets: ["carts"], token: tokenText(new Uint8Array(26)), to: "a" };
@@ -30,7 +29,6 @@ export const operating: readonly LinkedScenario[] = [
   },
   {
     name: "a value that --merge brings back reaches the sites that had it before",
-    finds: {},
     sites: [{}, {}, {}],
     *play(scene, a, b, c) {
       yield* scene.at(b).put(KEY);
@@ -44,7 +42,6 @@ export const operating: readonly LinkedScenario[] = [
   },
   {
     name: "a site that still has the tombstone of a value that --merge brings back sends it again",
-    finds: {},
     sites: [{ nodes: 3 }, {}, {}],
     keepDeletesMs: 4_000,
     *play(scene, a, b, c) {
@@ -64,7 +61,6 @@ export const operating: readonly LinkedScenario[] = [
   },
   {
     name: "a lone site whose position is damaged reads the other's feed again",
-    finds: {},
     keepDeletesMs: 600_000,
     *play(scene, a, b) {
       yield* scene.at(a).put(KEY);

@@ -8,7 +8,6 @@ import type { LinkedScenario, LinkedScene } from "./scene.js";
 export const poor: readonly LinkedScenario[] = [
   {
     name: "keys arrive at 32 kbit/s, also while a large value crosses, and the status says what takes so long",
-    finds: {},
     *play(scene, a, b) {
       const line = yield* scene.join(b, a);
       const mend = line.cut();
@@ -27,7 +26,6 @@ export const poor: readonly LinkedScenario[] = [
   },
   {
     name: "a large value crosses while small keys keep coming",
-    finds: {},
     *play(scene, a, b) {
       yield* scene.join(b, a);
       const stream = scene.world.begin(fill(scene, a, "k", 250));
@@ -39,7 +37,6 @@ export const poor: readonly LinkedScenario[] = [
   },
   {
     name: "keys arrive at 128 kbit/s with a cut every 20 s",
-    finds: {},
     *play(scene, a, b) {
       const line = yield* scene.join(b, a);
       const mend = line.cut();
@@ -52,7 +49,6 @@ export const poor: readonly LinkedScenario[] = [
   },
   {
     name: "a first copy and a resync end at 16 kbit/s, with a round trip of 1 s and a cut every 30 s",
-    finds: {},
     sites: [{ nodes: 2 }, {}],
     playMs: 400_000,
     *play(scene, a, b) {
@@ -71,7 +67,6 @@ export const poor: readonly LinkedScenario[] = [
   },
   {
     name: "a value that is too large for one connection is named, holds up no other key, and arrives later",
-    finds: {},
     playMs: 400_000,
     *play(scene, a, b) {
       const line = worsened(yield* scene.join(b, a));
@@ -103,7 +98,6 @@ export const poor: readonly LinkedScenario[] = [
   },
   {
     name: "a connection that is lost without a reset does not count as a better one",
-    finds: {},
     *play(scene, a, b) {
       const line = Object.assign(yield* scene.join(b, a), { bytesPerMs: 2, lifeMs: 12_000 });
       line.cut()();
@@ -122,7 +116,6 @@ export const poor: readonly LinkedScenario[] = [
   },
   ...(["to", "from"] as const).map((direction): LinkedScenario => ({
     name: `five slow links that carry large values ${direction} a site do not delay a fast one`,
-    finds: {},
     sites: [{}, {}, {}, {}, {}, {}, {}],
     *play(scene, hub, fast, ...slow) {
       const lines: Line[] = [];
@@ -139,7 +132,6 @@ export const poor: readonly LinkedScenario[] = [
   })),
   {
     name: "each member counts the unsent keys while a link is offline, also after a restart",
-    finds: {},
     sites: [{}, { nodes: 4 }],
     *play(scene, a, b) {
       const counts = (keys: number): Routine =>

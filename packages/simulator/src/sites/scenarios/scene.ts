@@ -1,5 +1,5 @@
 /** The stage of a directed scenario with linked sites, named a, b, c and so on. They share the bucket `carts` once they are linked. */
-import { WIDE, type InjectedBug, type LinkMessage } from "@kvorum/core";
+import { WIDE, type LinkMessage } from "@kvorum/core";
 import type { Violation } from "../../run/result.js";
 import type { RunOptions } from "../../run/runner.js";
 import type { SceneOptions } from "../../scenarios/scene.js";
@@ -15,8 +15,6 @@ import type { Site } from "../site.js";
 export interface LinkedScenario {
   /** One sentence: what must hold. */
   readonly name: string;
-  /** The injected bugs that it must detect, each with the invariant that fails. */
-  readonly finds: Partial<Record<InjectedBug, string>>;
   /** Default: two sites of one member. */
   readonly sites?: readonly Partial<WorldShape>[];
   readonly keepDeletesMs?: number;
@@ -66,14 +64,6 @@ export class LinkedScene extends LinkOperator {
 
   *untilReaped(site: Site): Routine {
     yield* until(() => site.copiesOf(KEY).length === 0);
-  }
-
-  /** Restarts a site of one member with a bug of its own, or without it again. */
-  *spoil(site: Site, bug: InjectedBug | undefined): Routine {
-    if (bug === undefined) site.plants.clear();
-    else site.plants.add(bug);
-    yield* this.restart(site);
-    this.world.faulty[bug === undefined ? "delete" : "add"](site);
   }
 
   *restart(site: Site, member = "n1"): Routine {

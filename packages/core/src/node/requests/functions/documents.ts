@@ -5,7 +5,6 @@ import { EDIT_DOCUMENT } from "../../../merging/write/document-edits.js";
 import { isCurrentContext } from "../../../versions/context-token.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
 import type { Reply } from "../../api/api.js";
-import type { InjectedBug } from "../../api/injected-bugs.js";
 import { checkPatch } from "../patch-check.js";
 import type { DocumentPlan } from "../plans.js";
 import type { WriteDone } from "../put-driver.js";
@@ -27,7 +26,7 @@ export function startDocument(
   show: Show,
   reply: Reply<PutDone>,
 ): void {
-  const { primitives, buckets, injectedBugs } = rounds.node;
+  const { primitives, buckets } = rounds.node;
   const { edit, patch, operation, read, r, w, sloppy, isRemembered } = plan;
   const { action } = edit;
   const { id } = request.key;
@@ -35,7 +34,7 @@ export function startDocument(
   const hasContext = plan.context.length > 0 && !isCurrentContext(plan.context);
   const call: Call = {
     request,
-    function: injectedBugs.size === 0 ? EDIT_DOCUMENT : withBugs(injectedBugs),
+    function: EDIT_DOCUMENT,
     argument: edit,
     operation,
     receipt: operation && receiptOf(primitives, operation),
@@ -72,17 +71,4 @@ export function startDocument(
   };
   if (patch === undefined) rounds.start(call, done);
   else rounds.start(call, done, (checked) => checkPatch(primitives, patch, buckets.nameOf(id), bucket, checked));
-}
-
-function withBugs(bugs: ReadonlySet<InjectedBug>): typeof EDIT_DOCUMENT {
-  return {
-    ...EDIT_DOCUMENT,
-    run(input, primitives) {
-      let { attempt } = input;
-      if (attempt === "first" && bugs.has("update-not-rebased")) attempt = "retry";
-      if (attempt === "retry" && bugs.has("doubtful-retry-refused")) attempt = "first";
-      const made = EDIT_DOCUMENT.run({ ...input, attempt }, primitives);
-      return made.ok && bugs.has("candidates-not-carried") ? ok({ versions: made.value.versions.slice(-1) }) : made;
-    },
-  };
 }

@@ -113,7 +113,7 @@ export class Rounds {
       });
     };
     const needsPermits = round.some(({ call }) => call.action !== undefined);
-    if (needsPermits && !this.node.injectedBugs.has("permits-not-asked")) this.permits.enter(request, run);
+    if (needsPermits) this.permits.enter(request, run);
     else run(undefined);
   }
 

@@ -208,13 +208,11 @@ export class VersionsRound {
 
   /** The answer to an update from a remembered value, unless that may be applied. */
   #declined(input: FunctionInput<unknown>): Outcome<Applied> | undefined {
-    const { identity, injectedBugs } = this.writes.node;
+    const { identity } = this.writes.node;
     const mark = this.#change?.lifetime;
     const lifetime = mark && { instance: identity.instance, boot: mark.boot, birth: mark.birth };
-    let declined = judgeRemembered(input, { lifetime, isSearchComplete: this.gathered.searched.isComplete });
+    const declined = judgeRemembered(input, { lifetime, isSearchComplete: this.gathered.searched.isComplete });
     if (declined === undefined) return undefined;
-    if (injectedBugs.has("unconfirmed-runs-again")) declined = "stale";
-    if (input.attempt === "retry" && injectedBugs.has("stale-becomes-sibling")) declined = "unconfirmed";
     // The first attempt may still arrive, and read other owners. So this node must keep what has made the value stale.
     this.#mustStore ||= input.attempt === "retry" && declined === "stale";
     return ok({
