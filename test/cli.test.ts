@@ -11,7 +11,7 @@ import { useCluster, type ClusterView } from "./support/cluster.js";
 import { contextOf, kv, type Envelope, type Http, type Problem } from "./support/http.js";
 import { freePort, KvorumNode } from "./support/node.js";
 import { inTurns } from "./support/in-turns.js";
-import { kvorum, type Ended } from "./support/program.js";
+import { kvorumAsProcess as kvorum, type Ended } from "./support/program.js";
 
 const isLong = count(0, 1) === 1;
 const cluster = useCluster();

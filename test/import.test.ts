@@ -15,7 +15,7 @@ import { useCluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import { inTurns } from "./support/in-turns.js";
 import type { KvorumNode } from "./support/node.js";
-import { kvorum } from "./support/program.js";
+import { kvorumAsProcess as kvorum } from "./support/program.js";
 
 const nodeModules = fileURLToPath(new URL("../node_modules", import.meta.url));
 const VALUE_BYTES_MAX = 1024 * 1024;

@@ -1,8 +1,9 @@
-/** The program under test: `kvorum …` as a child process that ends with the test, either run to completion or watched while it serves. */
+/** The program under test: `kvorum …`, run to completion or watched while it serves. A child process ends with the test. */
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { isLong } from "../../packages/core/test/counts.js";
+import { fitsInProcess, runInProcess } from "./in-process.js";
 
 /** The program as it is shipped. */
 export const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
@@ -68,11 +69,24 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** Runs the program until it ends. `stdin` is its complete input. */
-export async function kvorum(
-  args: readonly string[],
-  options: ProgramOptions & { readonly stdin?: Uint8Array | string; readonly deadlineMs?: number } = {},
-): Promise<Ended> {
+export interface RunOptions extends ProgramOptions {
+  /** The command's complete input. */
+  readonly stdin?: Uint8Array | string;
+  readonly deadlineMs?: number;
+}
+
+/**
+ * Runs a command until it ends. Starting a process takes longer than most commands do, so a short run calls them in the
+ * test's process where that makes no difference.
+ */
+export function kvorum(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
+  if (isLong || !fitsInProcess(args, options)) return kvorumAsProcess(args, options);
+  const { env, stdin = "", deadlineMs = RUN_DEADLINE_MS } = options;
+  return runInProcess(args, { ...cleanEnvironment(), ...env }, stdin, deadlineMs);
+}
+
+/** Like {@link kvorum}, for tests of the process itself: its start, pipes, memory or exit. */
+export async function kvorumAsProcess(args: readonly string[], options: RunOptions = {}): Promise<Ended> {
   const child = spawnKvorum(args, options);
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];
