@@ -4,7 +4,7 @@ import { defineConfig } from "vitest/config";
 import { count, isLong } from "./packages/core/test/counts.js";
 import { FileReporter } from "./test/runner/file-reporter.js";
 import { LongestFirst } from "./test/runner/longest-first.js";
-import { filesInFakeTime, filesOutside } from "./test/tiers.mjs";
+import { filesInFakeTime, filesOnRuntime, filesOutside } from "./test/tiers.mjs";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -13,6 +13,11 @@ const timeoutMs = count(5, 60) * 60_000;
 
 /** Node.js loads what was built. Vitest would rewrite it, and then each call to another module goes through a getter. */
 const built = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
+
+/** Most code of a test runs too briefly to pay for its optimization. V8 has another flag for that since Node.js 22. */
+const optimizeLater = process.version.startsWith("v20.")
+  ? "--interrupt-budget=400000"
+  : "--invocation-count-for-turbofan=30000";
 
 /** For tests that compute and do not wait: one process for each core, which loads the code once and not for each file. */
 const computing = {
@@ -24,7 +29,7 @@ const computing = {
   // No core is left for V8's background work, as in `npm run sim`.
   execArgv: [
     "--always-sparkplug",
-    "--interrupt-budget=400000",
+    optimizeLater,
     "--max-inlined-bytecode-size-cumulative=300",
     "--single-threaded-gc",
     "--max-semi-space-size=32",
@@ -99,6 +104,8 @@ const overUrl = {
 const otherTier = filesOutside(process.env["KVORUM_TEST_TIER"] || undefined, source("."));
 /** Each gets a process of its own. In a shared one, what earlier files have left running would use its fake timers. */
 const inFakeTime = filesInFakeTime(source("."));
+/** test/run.mjs may give the project `unit` a newer Node.js. These files stay on the one that is under test. */
+const onRuntime = filesOnRuntime(source("."));
 
 /** Tests from outside always run on what `npm run build` made. */
 const outside = {
@@ -126,9 +133,13 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts"],
-          exclude: [...otherTier, ...inFakeTime],
+          exclude: [...otherTier, ...inFakeTime, ...onRuntime],
           ...computing,
         },
+      },
+      {
+        ...code,
+        test: { name: "unit-runtime", include: onRuntime, exclude: [...otherTier, ...inFakeTime], ...computing },
       },
       {
         ...code,

@@ -3,19 +3,27 @@
  * (tiers.mjs). `long` (npm run test:long) runs all of them, with the full counts. `--failed` repeats only the steps and
  * files that did not pass in the last run.
  */
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { Steps, Stopped } from "./runner/steps.mjs";
 import { failuresOf, timesText } from "./runner/summary.mjs";
 
 const sim = (flags) => `npm run --silent sim -- ${flags}`;
 const tests = (project) => steps.run(project, `vitest run --project '${project}*'`);
+/** For tests that only compute. */
+const computed = (project) => steps.run(project, `vitest run --project ${project}`, { env: faster });
+/** The projects `unit-runtime` and `unit-isolated` stay on the Node.js that is under test. */
+async function units() {
+  await computed("unit");
+  await steps.run("unit-runtime", "vitest run --project 'unit-*'");
+}
 const build = () => steps.run("build", "npm run --silent build", { isNeeded: true });
 /** Only the tests on real processes need them, so they are installed beside the first steps. */
 const beginPrograms = () => steps.begin("programs", "bash test/programs.sh");
 /** Seeds only compute, and have no deadline. So they get the time in which the other tests wait. */
-const beginSeeds = (name, flags) => steps.begin(name, sim(flags), { isIdle: true });
+const beginSeeds = (name, flags) => steps.begin(name, sim(flags), { isIdle: true, env: faster });
 
 async function checks() {
   const begun = [
@@ -34,7 +42,7 @@ const runs = {
     await build();
     await checks();
     const seeds = beginSeeds("sim", "--seeds 5 --first 201");
-    await tests("unit");
+    await units();
     await tests("outside");
     await seeds();
   },
@@ -42,8 +50,8 @@ const runs = {
     const programs = beginPrograms();
     await build();
     const seeds = beginSeeds("sim", "--seeds 35");
-    await tests("unit");
-    await tests("general-path");
+    await units();
+    await computed("general-path");
     await programs();
     const linked = beginSeeds("links", "--links --seeds 6 --workers 1");
     await tests("outside");
@@ -100,6 +108,28 @@ const env = {
   npm_config_logs_max: "0",
   npm_config_update_notifier: "false",
 };
+
+/**
+ * The environment of steps that only compute. Node.js 24 does that in less time, and seeds have the same digests on it.
+ * `.ci/run` installs it. Without it, and in the long run, all steps have the Node.js that runs this script.
+ */
+function withFasterNode() {
+  const named = process.env.KVORUM_TEST_FASTER_NODE;
+  if (mode === "long" || named === "") return {};
+  const node = resolve(named ?? join(root, "node_modules/.cache/checkers/node24"));
+  const { status, stdout } = spawnSync(node, ["--version"], { encoding: "utf8" });
+  if (status !== 0) {
+    if (named === undefined) return {};
+    console.error(`KVORUM_TEST_FASTER_NODE must be the path of a Node.js, and ${node} does not run`);
+    process.exit(2);
+  }
+  if (Number.parseInt(stdout.slice(1)) <= Number.parseInt(process.versions.node)) return {};
+  console.log(`Seeds and most unit tests run on Node.js ${stdout.trim()}, all else on ${process.version}.`);
+  const folder = mkdtempSync(join(scratch, "faster-"));
+  symlinkSync(node, join(folder, "node"));
+  return { PATH: [folder, env.PATH].join(delimiter) };
+}
+const faster = withFasterNode();
 
 const steps = new Steps({
   file: join(root, `test-results/${mode}.json`),

@@ -26,12 +26,18 @@ function tierOf(root, file) {
   return tier;
 }
 
-/** The files of packages that replace the global timers. */
-export function filesInFakeTime(root) {
+function unitFilesWith(pattern, root) {
   return testFiles(root).filter(
-    (file) => file.startsWith("packages/") && readFileSync(join(root, file), "utf8").includes("useFakeTimers"),
+    (file) => file.startsWith("packages/") && pattern.test(readFileSync(join(root, file), "utf8")),
   );
 }
+
+/** The files of packages that replace the global timers. */
+export const filesInFakeTime = (root) => unitFilesWith(/useFakeTimers/, root);
+
+/** The files of packages that work with Node.js's sockets, processes or channels, which differ between its versions. */
+export const filesOnRuntime = (root) =>
+  unitFilesWith(/"node:(https?|net|tls|child_process|worker_threads|diagnostics_channel)"/, root);
 
 /** The files that a run of this tier leaves out. Without a tier, all files run. */
 export function filesOutside(tier, root) {

@@ -9,6 +9,9 @@ export class LongestFirst extends BaseSequencer {
     // `npm run test:times` writes it. A file that is not listed there is short or new.
     const times = JSON.parse(readFileSync(`${root}/test/runner/times.json`, "utf8")) as Record<string, number>;
     const secondsOf = ({ moduleId }: TestSpecification): number => times[relative(root, moduleId)] ?? 0;
-    return (await super.sort(files)).toSorted((a, b) => secondsOf(b) - secondsOf(a));
+    // Vitest ends a shared worker when the next file is of another project, and with it all code that V8 has compiled.
+    return (await super.sort(files)).toSorted(
+      (a, b) => a.project.name.localeCompare(b.project.name) || secondsOf(b) - secondsOf(a),
+    );
   }
 }

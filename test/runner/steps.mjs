@@ -42,8 +42,9 @@ export class Steps {
   /**
    * Starts a step. Returns the function that shows its output and waits for its end. `isIdle`: it gets only the CPU time that the
    * others leave. `isNeeded`: the later steps depend on it, so it is never left out, and its failure ends the run.
+   * `env` replaces variables of the run's environment.
    */
-  begin(name, command, { isIdle = false, isNeeded = false } = {}) {
+  begin(name, command, { isIdle = false, isNeeded = false, env: own } = {}) {
     const before = this.results[name];
     if (this.#isStopped) throw new Stopped("the run was interrupted");
     if (before?.status === 0 && !isNeeded) return async () => {};
@@ -55,7 +56,8 @@ export class Steps {
     this.#save();
 
     const stdio = ["ignore", "pipe", "pipe"];
-    const child = spawn(`exec ${line}`, { cwd, env: { ...env, KVORUM_TEST_REPORT: report }, shell: true, stdio });
+    const variables = { ...env, ...own, KVORUM_TEST_REPORT: report };
+    const child = spawn(`exec ${line}`, { cwd, env: variables, shell: true, stdio });
     if (isIdle) setPriority(child.pid, constants.priority.PRIORITY_LOW);
     this.#running.add(child);
     let output = "";
