@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { count, isLong } from "../packages/core/test/counts.js";
+import { count } from "../packages/core/test/counts.js";
 
 const run = promisify(execFile);
 const main = fileURLToPath(new URL("../bench/dist/main.js", import.meta.url));
@@ -78,16 +78,10 @@ test.concurrent("another checkout takes turns with this one, also for documents,
 test.for([
   [["--seconds", "never"], "--seconds: a number above 0, not never\n"],
   [["--members", "2"], "--members: from 3 to 50, not 2\n"],
-  [["import", "many"], "ROWS: a number above 0, not many\n"],
+  [["growth", "keys", "many"], "COUNT: a number above 0, not many\n"],
 ] as const)("%j ends it with exit code 2 and one line", async ([args, stderr]) => {
   const failure: unknown = await run(process.execPath, [main, ...args]).catch((error: unknown) => error);
   expect(failure).toMatchObject({ code: 2, stderr });
-});
-
-// It takes a minute, and other tests cover how the order recovers.
-test.runIf(isLong)("growth: a table answers straight after a kill, a stop and the loss of its order", async () => {
-  const { stdout } = await run(process.execPath, [main, "growth", "items", "1000"]);
-  expect(stdout).toMatch(/\| build to the first Query, ms \| [\d,]+ \|/);
 });
 
 test("indexes: find equals entries after a kill and a restart, and searches and updates are measured", async () => {

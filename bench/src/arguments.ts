@@ -4,7 +4,7 @@ import { workloadNames } from "../../packages/server/dist/cli/bench/workloads.js
 import { rowNames, rows, type RowName } from "./rows.js";
 
 export const subcommands =
-  "store client repair backups migration import growth size console overload storm secure consistent ordered ranges queue indexes dynamodb stand-in watch pages links poor-links history merge requests profile".split(
+  "repair backups migration growth size storm secure consistent ranges queue indexes dynamodb links poor-links".split(
     " ",
   );
 

@@ -71,9 +71,8 @@ export async function timed<T>(work: () => Promise<T>): Promise<[seconds: number
 }
 
 /** Writes a file for `kvorum import`. */
-export function writeLines(file: string, count: number, lineOf: (at: number) => string, header = ""): Promise<void> {
+export function writeLines(file: string, count: number, lineOf: (at: number) => string): Promise<void> {
   function* lines(): Generator<string> {
-    yield header;
     for (let at = 0; at < count; at++) yield `${lineOf(at)}\n`;
   }
   return pipeline(lines(), createWriteStream(file));
