@@ -7,9 +7,13 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { count } from "../packages/core/test/counts.js";
+import { count, isLong } from "../packages/core/test/counts.js";
+import { cleanEnvironment, SHORT_LIVED } from "./support/program.js";
 
-const run = promisify(execFile);
+/** These tests are about the command, so a small ring will do. Quick gossip ends the waits for members early. */
+const SMALL = { KVORUM_PARTITIONS: "16", KVORUM_GOSSIP_INTERVAL: "200ms" };
+const env = { ...cleanEnvironment(), ...(!isLong && SMALL) };
+const run = (...args: string[]) => promisify(execFile)(process.execPath, [...SHORT_LIVED, main, ...args], { env });
 const main = fileURLToPath(new URL("../bench/dist/main.js", import.meta.url));
 
 interface Result {
@@ -28,8 +32,8 @@ async function bench(...flags: string[]): Promise<Result & { stdout: string }> {
   const folder = await mkdtemp(join(tmpdir(), "kvorum-bench-test-"));
   try {
     const out = join(folder, "result.json");
-    const brief = ["--seconds", "0.5", "--warmup", "0.05", "--rounds", "1", "--records", "200", "--concurrency", "8"];
-    const { stdout } = await run(process.execPath, [main, ...brief, ...flags, "--out", out]);
+    const brief = ["--seconds", "0.5", "--warmup", "0.05", "--rounds", "1", "--records", "50", "--concurrency", "8"];
+    const { stdout } = await run(...brief, ...flags, "--out", out);
     const result = JSON.parse(await readFile(out, "utf8")) as Result;
     for (const line of result.lines) expect(line).toMatchObject({ errors: 0 });
     // On a busy machine, a single round may end before its first answer.
@@ -80,14 +84,14 @@ test.for([
   [["--members", "2"], "--members: from 3 to 50, not 2\n"],
   [["growth", "keys", "many"], "COUNT: a number above 0, not many\n"],
 ] as const)("%j ends it with exit code 2 and one line", async ([args, stderr]) => {
-  const failure: unknown = await run(process.execPath, [main, ...args]).catch((error: unknown) => error);
+  const failure: unknown = await run(...args).catch((error: unknown) => error);
   expect(failure).toMatchObject({ code: 2, stderr });
 });
 
 test("indexes: find equals entries after a kill and a restart, and searches and updates are measured", async () => {
   const sizes = ["--members", "1", "--documents", "1000", "--records", "100", "--reads", "10"];
   const brief = ["--rounds", "1", "--seconds", "0.3", "--warmup", "0.05"];
-  const { stdout } = await run(process.execPath, [main, "indexes", ...sizes, ...brief]);
+  const { stdout } = await run("indexes", ...sizes, ...brief);
   expect(stdout).toMatch(/\| documents that find and entries list alike \| [\d,]{3,} \|/);
   expect(stdout).toMatch(/\| two indexes, an indexed field changes \|.* 0 \|$/m);
 });
