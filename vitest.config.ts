@@ -4,6 +4,7 @@ import { defineConfig } from "vitest/config";
 import { count, isLong } from "./packages/core/test/counts.js";
 import { FileReporter } from "./test/runner/file-reporter.js";
 import { LongestFirst } from "./test/runner/longest-first.js";
+import { optimizeLater, SHORT_LIVED } from "./test/support/v8.js";
 import { filesInFakeTime, filesOnRuntime, filesOutside } from "./test/tiers.mjs";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
@@ -13,11 +14,6 @@ const timeoutMs = count(5, 60) * 60_000;
 
 /** Node.js loads what was built. Vitest would rewrite it, and then each call to another module goes through a getter. */
 const built = { server: { deps: { external: [/\/packages\/[^/]+\/dist\//] } } };
-
-/** Most code of a test runs too briefly to pay for its optimization. V8 has another flag for that since Node.js 22. */
-const optimizeLater = process.version.startsWith("v20.")
-  ? "--interrupt-budget=400000"
-  : "--invocation-count-for-turbofan=30000";
 
 /** For tests that compute and do not wait: one process for each core, which loads the code once and not for each file. */
 const computing = {
@@ -29,7 +25,7 @@ const computing = {
   // No core is left for V8's background work, as in `npm run sim`.
   execArgv: [
     "--always-sparkplug",
-    optimizeLater,
+    optimizeLater(400_000),
     "--max-inlined-bytecode-size-cumulative=300",
     "--single-threaded-gc",
     "--max-semi-space-size=32",
@@ -116,6 +112,8 @@ const outside = {
   hookTimeout: timeoutMs,
   // Each file has nodes, ports and folders of its own, and waits half of its time: three at once keep two cores busy.
   maxWorkers: 3,
+  // Each file has a process of its own, which lives no longer than its nodes.
+  execArgv: SHORT_LIVED,
   // After the units, when both are asked for: those have another number of workers.
   sequence: { groupOrder: 2 },
 };

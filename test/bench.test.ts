@@ -8,7 +8,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { count, isLong } from "../packages/core/test/counts.js";
-import { cleanEnvironment, SHORT_LIVED } from "./support/program.js";
+import { cleanEnvironment } from "./support/program.js";
+import { SHORT_LIVED } from "./support/v8.js";
 
 /** These tests are about the command, so a small ring will do. Quick gossip ends the waits for members early. */
 const SMALL = { KVORUM_PARTITIONS: "16", KVORUM_GOSSIP_INTERVAL: "200ms" };

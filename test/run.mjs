@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join, resolve } from "node:path";
+import { delimiter, dirname, join, resolve } from "node:path";
 import { Steps, Stopped } from "./runner/steps.mjs";
 import { failuresOf, timesText } from "./runner/summary.mjs";
 
@@ -30,7 +30,7 @@ async function checks() {
     steps.begin("types", "tsc -p tsconfig.types.json"),
     steps.begin("playground", "tsc -p packages/playground"),
     steps.begin("lint", "oxlint --type-aware --deny-warnings"),
-    steps.begin("structure", "node test/structure.mjs"),
+    steps.begin("structure", "node test/structure.mjs", { env: faster }),
     steps.begin("format", "oxfmt --check ."),
     steps.begin("size", "size-limit"),
   ];
@@ -96,11 +96,34 @@ function nodeAlone() {
   return folder;
 }
 
+/**
+ * Node.js 24 computes in less time than 20, and seeds have the same digests on it. `.ci/run` installs it. Returns a link
+ * to it that is named `node`. Without it, and in the long run, all steps have the Node.js that runs this script.
+ */
+function findFasterNode() {
+  const named = process.env.KVORUM_TEST_FASTER_NODE;
+  if (mode === "long" || named === "") return undefined;
+  const node = resolve(named ?? join(root, "node_modules/.cache/checkers/node24"));
+  const { status, stdout } = spawnSync(node, ["--version"], { encoding: "utf8" });
+  if (status !== 0) {
+    if (named === undefined) return undefined;
+    console.error(`KVORUM_TEST_FASTER_NODE must be the path of a Node.js, and ${node} does not run`);
+    process.exit(2);
+  }
+  if (Number.parseInt(stdout.slice(1)) <= Number.parseInt(process.versions.node)) return undefined;
+  console.log(`Seeds and most unit tests run on Node.js ${stdout.trim()}, and real processes on ${process.version}.`);
+  const link = join(mkdtempSync(join(scratch, "faster-")), "node");
+  symlinkSync(node, link);
+  return link;
+}
+const fasterNode = findFasterNode();
+
 const env = {
   ...process.env,
   PATH: [join(root, "node_modules/.bin"), mode === "short" ? nodeAlone() : process.env.PATH].join(delimiter),
   // What was built runs in a third less time than the sources (vitest.config.ts).
   KVORUM_TEST_BUILT: "1",
+  KVORUM_TEST_FASTER_NODE: fasterNode,
   KVORUM_TEST_LONG: mode === "long" ? "1" : undefined,
   KVORUM_TEST_TIER: mode === "long" ? undefined : mode,
   // Otherwise npm writes its logs into the home folder, and `kvorum` the members that it has met.
@@ -109,27 +132,8 @@ const env = {
   npm_config_update_notifier: "false",
 };
 
-/**
- * The environment of steps that only compute. Node.js 24 does that in less time, and seeds have the same digests on it.
- * `.ci/run` installs it. Without it, and in the long run, all steps have the Node.js that runs this script.
- */
-function withFasterNode() {
-  const named = process.env.KVORUM_TEST_FASTER_NODE;
-  if (mode === "long" || named === "") return {};
-  const node = resolve(named ?? join(root, "node_modules/.cache/checkers/node24"));
-  const { status, stdout } = spawnSync(node, ["--version"], { encoding: "utf8" });
-  if (status !== 0) {
-    if (named === undefined) return {};
-    console.error(`KVORUM_TEST_FASTER_NODE must be the path of a Node.js, and ${node} does not run`);
-    process.exit(2);
-  }
-  if (Number.parseInt(stdout.slice(1)) <= Number.parseInt(process.versions.node)) return {};
-  console.log(`Seeds and most unit tests run on Node.js ${stdout.trim()}, all else on ${process.version}.`);
-  const folder = mkdtempSync(join(scratch, "faster-"));
-  symlinkSync(node, join(folder, "node"));
-  return { PATH: [folder, env.PATH].join(delimiter) };
-}
-const faster = withFasterNode();
+/** The environment of the steps that only compute. */
+const faster = fasterNode === undefined ? {} : { PATH: [dirname(fasterNode), env.PATH].join(delimiter) };
 
 const steps = new Steps({
   file: join(root, `test-results/${mode}.json`),

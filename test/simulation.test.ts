@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { beforeAll, describe, expect, it } from "vitest";
 import { count, isLong } from "../packages/core/test/counts.js";
-import { SHORT_LIVED } from "./support/program.js";
+import { SHORT_LIVED } from "./support/v8.js";
 
 const MAIN = fileURLToPath(new URL("../packages/simulator/cli/dist/main.js", import.meta.url));
 /** As in `npm run sim`, with less optimization, since these runs are short. */

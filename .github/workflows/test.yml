@@ -28,7 +28,7 @@ jobs:
     timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.long) && 360 || 60 }}
     # The tests need root rights, for networks and mounts of their own, and Debian's package of Chromium.
     container:
-      # The oldest release of Node.js that Kvorum supports. publish.yml tests on a newer one.
+      # The oldest release of Node.js that Kvorum supports. `.ci/run` adds Node.js 24 for seeds and most unit tests, and publish.yml tests all on it.
       image: node:20-bookworm
       options: --privileged --shm-size=1g
     steps:

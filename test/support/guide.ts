@@ -19,7 +19,8 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { expect } from "vitest";
 import { isLong } from "../../packages/core/test/counts.js";
-import { bin, cleanEnvironment, SHORT_LIVED, type ProgramOptions } from "./program.js";
+import { bin, cleanEnvironment, type ProgramOptions } from "./program.js";
+import { SHORT_LIVED } from "./v8.js";
 
 /** Go compiles its libraries at the first use. */
 const DEADLINE_MS = 300_000;

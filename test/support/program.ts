@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { isLong } from "../../packages/core/test/counts.js";
 import { fitsInProcess, runInProcess } from "./in-process.js";
+import { SHORT_LIVED } from "./v8.js";
 
 /** The program as it is shipped. */
 export const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", import.meta.url));
@@ -11,14 +12,6 @@ export const bin = fileURLToPath(new URL("../../packages/server/bin/kvorum.js", 
 const nodeProgram = process.env["KVORUM_TEST_QUICK_NODE"] ?? bin;
 const LARGE_COMMANDS = ["start", "backup", "restore", "check"];
 const RUN_DEADLINE_MS = 60_000;
-
-/**
- * Flags of Node.js for the nodes of tests. Most of them end before optimized code has paid for its compilation, and no
- * core is left for V8's other threads. A young generation of its final size saves a tenth of a start. The long run has V8 as users have it.
- */
-export const SHORT_LIVED = isLong
-  ? []
-  : ["--interrupt-budget=1000000", "--single-threaded-gc", "--min-semi-space-size=16"];
 
 /** With setpriv, the kernel ends a child also if this process is killed. `npm test` does without it. */
 const TIED =
