@@ -3,10 +3,12 @@
  * deletes in random order, and restarts in between: cleanly, by a kill at any step, or by a power cut.
  */
 import { HASH_MAX, Rng, spanUnder, type Batch, type ReadOutcome, type StorageError } from "@kvorum/core";
+import type { DiskFile } from "../src/disk.js";
 import { SimulatedDisk, type LogOptions, type LogStorage } from "@kvorum/store";
 import { describe, expect, it } from "vitest";
 import { count } from "../../core/test/counts.js";
 import { testPrimitives } from "../../core/test/primitives.js";
+import { runFile } from "../src/format/order-manifest.js";
 import { diskOptions, Ended, open, Turns } from "./crash/life.js";
 
 const SEGMENT_BYTES = 24 * 1024;
@@ -298,6 +300,20 @@ describe("a full disk", () => {
       expectAll();
     },
   );
+
+  it("I944: that an unfinished run of the order has filled takes the first write after the start", () => {
+    const rng = new Rng(6);
+    const machine = new Machine(rng);
+    const draw = drawing(rng, [500, 500]);
+    for (let n = 0; n < 30; n++) machine.apply(put(draw()));
+    machine.rest();
+    machine.called((done) => machine.disk.remove("RESERVE", done));
+    const run = machine.called((done) => machine.disk.create(runFile(999), done)) as DiskFile;
+    machine.called((done) => run.append(new Uint8Array(CAPACITY - machine.disk.usedBytes), done));
+    expect(machine.disk.freeBytesNow()).toBe(0);
+    machine.restart("killed");
+    expect(machine.apply({ meta: [{ name: "boot", value: Uint8Array.of(1) }], reserve: "start" })).toEqual([undefined]);
+  });
 
   it("gives up the damaged segments that were kept for examination", () => {
     const rng = new Rng(4);

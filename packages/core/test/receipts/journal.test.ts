@@ -236,6 +236,20 @@ test("I952: it gives way on a full disk, and keeps its newest receipts", () => {
   expect([member.copies(9_900), member.denied, member.journal.isOutOfSpace]).toEqual([1, [], true]);
 });
 
+test("it copies no pages when the disk has no room for values, although no write has been refused yet", () => {
+  const copiedBytes = (hasRoom: boolean) => {
+    const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: 0.02 * MIB });
+    Object.assign(member.storage, { hasRoom: () => hasRoom });
+    const apply = vi.spyOn(member.storage, "apply");
+    expect(member.fill(1_500).denied).toEqual([]);
+    // Only copies have no right to the reserve.
+    const writes = apply.mock.calls.flatMap(([{ records = [] }]) => records);
+    return writes.reduce((sum, { value, reserve }) => sum + (reserve === undefined ? (value?.length ?? 0) : 0), 0);
+  };
+  expect(copiedBytes(true)).toBeGreaterThan(0);
+  expect(copiedBytes(false)).toBe(0);
+});
+
 test("I590: excerpts copy a partition's receipts once, with the horizon, and tell of a full disk", () => {
   const [from, to] = [new Member().fill(12_000), new Member()];
   from.volume.lose();

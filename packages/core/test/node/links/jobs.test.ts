@@ -55,3 +55,29 @@ test("a member that stops ends its connections before its other jobs", () => {
   expect(atShop("numbering for links").tasks).toBe(0);
   expect(atShop("feeds for links").tasks).toBe(0);
 });
+
+test("I930: a member whose jobs have stopped neither shows nor stores copies for a link", () => {
+  const sites = new Sites();
+  const [hq, shop] = [sites.found("hq", 1), sites.found("shop", 3)];
+  sites.link("shop", "hq");
+  sites.wait("shop", "hq");
+  // The requests of the member that has the link are still on their way to another one when that stops.
+  const held = new Map<string, ((reply: (answer: unknown) => void) => void)[]>();
+  for (const name of shop.members.keys()) {
+    const { dispatcher } = shop.node(name);
+    const receive = dispatcher.receive.bind(dispatcher);
+    dispatcher.receive = (envelope, link) => {
+      if (!["link-copies", "link-store"].includes(envelope.message.kind)) return receive(envelope, link);
+      held.set(name, [...(held.get(name) ?? []), (reply) => receive(envelope, { ...link, hello: link.hello, reply })]);
+    };
+  }
+  hq.put("n1", "k", "v");
+  sites.timeline.until(() => held.size > 0, 10_000, "a request for a link's copies");
+  const [[name, requests]] = held;
+  const { storage } = shop.member(name);
+  shop.wait<void>((done) => shop.node(name).stop(done));
+  const [apply, replies] = [vi.spyOn(storage, "apply"), vi.fn()];
+  for (const deliver of requests) deliver(replies);
+  sites.timeline.run(100);
+  expect([apply.mock.calls.length, replies.mock.calls.length]).toEqual([0, 0]);
+});
