@@ -1,8 +1,10 @@
 /** A document whose writer has found nothing is stored with the change record of a creation, and is otherwise a put (I1131). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, test } from "vitest";
+import { meet, sites } from "../../../core/test/merging/sites.js";
+import { bytesOf, NOTHING_READ } from "../../../core/test/merging/support.js";
 import { json } from "../../src/index.js";
-import { recentRead } from "../../src/merging/recent-reads.js";
+import { recentRead, recordOfCreation } from "../../src/merging/recent-reads.js";
 import { openFake } from "../../src/testing.js";
 
 const kv = await openFake({ timeout: 30_000 });
@@ -28,6 +30,22 @@ test("so do the first saves of two editors", async () => {
   await Promise.all(editors.map((editor) => editor.close()));
   expect((await documents.get("edit"))?.value).toEqual({ 0: true, 1: true });
   expect(await recorded("edit")).toEqual([true, true]);
+});
+
+test("an element of a creation that was stored twice stays replaced", () => {
+  const written = { value: bytesOf('{"list":["draft","b"]}'), contentType: "application/json" };
+  const [a, b] = sites(undefined);
+  for (const site of [a, b]) {
+    const changes = recordOfCreation({ merging: {} } as never, written, "one call");
+    site.store({ ...written, changes }, NOTHING_READ.context, site.node);
+  }
+  a.update(({ list }) => (list[0] = "final"));
+  expect([meet(a, b).value, a.questions]).toEqual([{ list: ["final", "b"] }, {}]);
+});
+
+test("the client keeps the version of a creation with a list, which its next save may have to send along", async () => {
+  const { context } = await documents.put("list", { list: ["a"] }, { context: null });
+  expect(recentRead(context)?.read.versions).toHaveLength(1);
 });
 
 test("such a value expires at its own time", async () => {

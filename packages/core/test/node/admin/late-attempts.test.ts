@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Requester } from "../../../src/base/requester.js";
 import type { Reply } from "../../../src/node/api/api.js";
-import { create, guarded, newText, tokenOf } from "../access/guarded.js";
+import { create, guarded, newText, stranger, tokenOf } from "../access/guarded.js";
 import { TestCluster } from "../cluster.js";
 import { codeOf } from "../consensus/register-cluster.js";
 import { Bank, committed, get, put, valuesOf } from "../transactions/bank.js";
@@ -92,6 +92,57 @@ test("I1140: a setting that has waited for a hanging disk does not undo a later 
   storage.flushMs = 2;
   cluster.timeline.run(20_000);
   expect(cluster.node("n3").bucketConfig("b")).toMatchObject({ w: 1, ttl: 86_400 });
+});
+
+test.each<[string, Change]>([
+  ["a deletion", (c, reply, requester) => c.node("n1").deleteBucket("b", reply, requester)],
+  ["a setting", (c, reply, requester) => c.node("n1").setBucketConfig("b", { w: 1 }, reply, requester)],
+])("I1140: %s is not made if its caller hangs up while an earlier change of the bucket is flushed", (_, change) => {
+  // A cluster's only member hears no other, so the change gets as far as the bucket's queue.
+  const cluster = TestCluster.of(1);
+  const { storage } = cluster.member("n1");
+  const hangup = { hasHappened: false };
+  cluster.put("n1", "k", "kept");
+  const before = cluster.node("n1").bucketConfig("b");
+  storage.flushMs = 500;
+  cluster.node("n1").setBucketConfig("b", { r: 1 }, () => {});
+  change(cluster, () => {}, { hangup });
+  cluster.timeline.run(100);
+  hangup.hasHappened = true;
+  storage.flushMs = 2;
+  cluster.timeline.run(2_000);
+  expect([cluster.values("n1", "k"), cluster.node("n1").bucketConfig("b")]).toEqual([["kept"], { ...before, r: 1 }]);
+});
+
+describe("a frame of the client library that the network has delayed", () => {
+  function connected() {
+    const cluster = TestCluster.of(3);
+    const client = stranger(cluster, { process: 5 });
+    const confirm = (deletionsHeard: number) =>
+      expect(client.ask({ kind: "sending-again", atMs: cluster.timeline.nowMs, deletionsHeard })).toBe("pong");
+    return { cluster, client, confirm };
+  }
+
+  test("I1141: deletes a bucket only within the time since its client has shown that it still waits", () => {
+    const { cluster, client, confirm } = connected();
+    cluster.put("n1", "k", "later", { w: "all" });
+    const deletion = () => [client.ask({ kind: "client-delete-bucket", bucket: "b" }), cluster.values("n1", "k")];
+    expect(deletion()).toEqual(["send-again", ["later"]]);
+    confirm(0);
+    cluster.timeline.run(PAUSE_MS);
+    expect(deletion()).toEqual(["overloaded", ["later"]]);
+    confirm(0);
+    expect(deletion()[1]).toEqual([]);
+  });
+
+  test("I1144: brings no key back into a bucket that was deleted after it was sent", () => {
+    const { cluster, client, confirm } = connected();
+    expect(ask(cluster, (done) => cluster.node("n2").deleteBucket("b", done))).toBe("ok");
+    const write = () => [client.ask(cluster.putCommand("k", "v")), cluster.values("n1", "k")];
+    expect(write()).toEqual(["send-again", []]);
+    confirm(1);
+    expect(write()[1]).toEqual(["v"]);
+  });
 });
 
 describe("a write that meets a pause", () => {

@@ -101,6 +101,37 @@ describe("a snapshot of a running node that is put back", () => {
     expect(found(cluster)).toEqual([]);
   });
 
+  it("answers no member's read before it has heard the others", () => {
+    const { cluster, snapshot } = reapedSinceSnapshot();
+    for (const name of ["n1", "n2"]) delay(cluster, name, ({ kind }) => (kind === "start" ? 2_500 : 0));
+    cluster.start("n3", snapshot);
+    cluster.timeline.run(1_000);
+    const sizes: number[] = [];
+    for (const key of keys)
+      cluster.beginGet("n1", key, (got) => sizes.push(got.ok ? got.value.body.length : 0), { r: "all" });
+    expect(untilRefused(cluster)).toMatch(OLD_COPY);
+    cluster.timeline.until(() => sizes.length === keys.length, 5_000, "all answers");
+    expect([sizes.filter(Boolean), found(cluster)]).toEqual([[], []]);
+  });
+
+  it("sends no old value along with a client's write before it has heard the others", () => {
+    const { cluster, snapshot } = reapedSinceSnapshot();
+    for (const name of ["n1", "n2"]) delay(cluster, name, ({ kind }) => (kind === "start" ? 2_500 : 0));
+    cluster.start("n3", snapshot);
+    cluster.timeline.run(200);
+    // The write waits for only half of its time. Its state then has the deleted value as a sibling.
+    for (const key of keys) cluster.begin("n3", key, "new", () => {});
+    expect(untilRefused(cluster)).toMatch(OLD_COPY);
+    expect(keys.filter((key) => cluster.values("n1", key).includes("v"))).toEqual([]);
+  });
+
+  it("is refused at its first tick if its question about the start is lost", () => {
+    const { cluster, snapshot } = reapedSinceSnapshot();
+    for (const name of ["n1", "n2"]) delay(cluster, name, ({ kind }) => (kind === "start" ? Infinity : 0));
+    cluster.start("n3", snapshot);
+    expect(untilRefused(cluster) ?? "accepted").toMatch(OLD_COPY);
+  });
+
   it.each([
     ["an idle node", 1_000],
     ["a node that has just written", 0],

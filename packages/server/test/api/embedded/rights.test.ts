@@ -64,6 +64,39 @@ test("I348: an embedded program's idempotency keys belong to its token", async (
   }
 });
 
+test("I156: an embedded program's waiting watch gets no change after its token was revoked", async () => {
+  const { node, primitives, close } = await memoryNode();
+  onTestFinished(close);
+  let isRevoked = false;
+  const access = {
+    grantProblem: () => undefined,
+    identify: () => (isRevoked ? undefined : { name: "app", isValid: true, may: () => true }),
+  };
+  let answer = (): void => {};
+  const watches = { watch: (_, reply) => void (answer = () => reply({ ok: true, value: "a change" })) };
+  const api = guardedApi({ watches } as never, { access, names: node.names, primitives, token: "token" });
+  const outcome = new Promise((reply) => api.watches.watch({ bucket: "b", prefix: "" } as never, reply));
+  isRevoked = true;
+  answer();
+  expect(await outcome).toMatchObject({ ok: false, failure: { code: "unauthorized" } });
+});
+
+test("I156: an embedded program sees the conflicts of only those buckets that its token covers", async () => {
+  const { node, primitives, close } = await memoryNode();
+  onTestFinished(close);
+  const options = { primitives, timeoutMs: 60_000, close };
+  const owner = new NodeTransport({ ...options, api: node });
+  for (const bucket of ["own", "other"])
+    for (const byte of [1, 2]) await owner.put(bucket, "k", Uint8Array.of(byte), {});
+  const caller = { name: "app", isValid: true, buckets: ["own"], may: (_, bucket) => bucket === "own" };
+  const access = { grantProblem: () => undefined, identify: () => caller };
+  const api = guardedApi(node, { access, names: node.names, primitives, token: "token" });
+  const listed = async (transport: NodeTransport) =>
+    (await transport.listConflicts({ limit: 10 }, {})).conflicts.map(({ bucket }) => bucket).sort();
+  expect(await listed(owner)).toEqual(["other", "own"]);
+  expect(await listed(new NodeTransport({ ...options, api }))).toEqual(["own"]);
+});
+
 test("I654: an embedded program changes a link only if it may administer its buckets", async () => {
   const { node, close } = await memoryNode();
   onTestFinished(close);

@@ -1,0 +1,71 @@
+/** Short histories in which an edit was lost, doubled or put in another place (I905, I906). */
+import { expect, it } from "vitest";
+import { DocumentKey } from "./document-key.js";
+import { meet, sites } from "./sites.js";
+import { textOf, type Read } from "./support.js";
+
+it("a line stays before the disputed one that it was typed before, when the rivals are carried on", () => {
+  const [a, b, c] = sites({ text: "one\ntwo\n", n: 0 }, { "/text": "text" });
+  a.save({ text: "two\n" });
+  c.save({ text: "ONE\ntwo\n" }).save({ text: "title\nONE\ntwo\n" });
+  a.learn(c).save({ n: 1 });
+  b.save({ text: "one\nTWO\n" });
+  expect(meet(a, b, c).questions).toEqual({ "/text": ["title\nTWO\n", "title\nONE\nTWO\n"] });
+});
+
+it("a conflict inside an element stays when a write repeats that element's id", () => {
+  const [a, b] = sites({ lines: [{ sku: "pen", qty: 1 }] });
+  meet(
+    a.update(({ lines }) => (lines[0].qty = 2)),
+    b.update(({ lines }) => (lines[0].qty = 3)),
+  );
+  const second = { sku: "pen", qty: 9 };
+  a.update(({ lines }) => lines.push(second));
+  expect(a.questions).toEqual({ "/lines": [2, 3].map((qty) => [{ sku: "pen", qty }, second]) });
+});
+
+it("an edit of one element keeps a concurrent append, although an id repeats among the other elements", () => {
+  const line = (sku: string, qty: number) => ({ sku, qty, note: "x".repeat(400) });
+  const [a, b] = sites({ lines: [line("pen", 1), line("pen", 2), line("ink", 1)] });
+  a.update(({ lines }) => (lines[2].qty = 5));
+  b.update(({ lines }) => lines.push(line("cup", 1)));
+  const { value, questions } = meet(a, b);
+  expect([value.lines.map(({ sku, qty }) => `${qty} ${sku}`), questions]).toEqual([
+    ["1 pen", "2 pen", "5 ink", "1 cup"],
+    {},
+  ]);
+});
+
+it("an edit of an element's text leaves the conflict open if the rival has only removed a word", () => {
+  const [a, b] = sites({ steps: ["do not ship"] });
+  meet(a.save({ steps: ["do ship"] }), b.save({ steps: ["do not ship it"] }));
+  a.save({ steps: ["do not ship it today"] });
+  expect(a.questions).toEqual({ "/steps": [["do ship"], ["do not ship it today"]] });
+});
+
+it("the oldest conflicting lines lose no word when they are joined", () => {
+  const key = new DocumentKey({ "/text": "text" });
+  const read = key.edit("put", { text: "meet\n", n: 0 }) as Read;
+  const days = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "never"];
+  for (const day of days) key.edit("put", { text: `meet ${day}\n`, n: 0 }, { read });
+  key.edit("put", { ...(key.show().value as object), n: 1 }, { read: key.read() });
+  const lines = key.show().questions[0]!.candidates.map(({ value }) => value as string);
+  expect(lines.length).toBeLessThan(days.length);
+  expect(days.filter((day) => !lines.join().includes(day))).toEqual([]);
+});
+
+it("a save after a retry beside a conflict keeps the elements that others have appended", () => {
+  const key = new DocumentKey();
+  const first = key.edit("put", { title: "a", list: ["book"] }) as Read;
+  for (const title of ["b", "c"]) key.edit("put", { title, list: ["book"] }, { read: first });
+  const disputed = key.read();
+  const { versions, context } = key.edit("put", { title: "c", list: ["book", "pen"] }, { read: disputed }) as Read;
+  // A retry is answered with the context of the write's own version, without the one that carries the rival.
+  const own = versions.find(({ value }) => JSON.parse(textOf(value)).title === "c")!;
+  const read = { versions: [own], context: { vector: own.clock, stamp: context.stamp } };
+  key.edit("put", { title: "c", list: ["book", "pen", "ink"] }, { read });
+  key.edit("put", { title: "c", list: ["book", "cup"] }, { read: disputed, node: 2 });
+  const { value, questions } = key.show();
+  expect((value as { list: string[] }).list.toSorted()).toEqual(["book", "cup", "ink", "pen"]);
+  expect(questions.map(({ path }) => path)).toEqual(["/title"]);
+});
