@@ -67,7 +67,7 @@ export class Receiver {
       channel.send({ kind: "wanted", batch, places });
       const fits = ({ bodies }: LinkMessage<"states">): boolean =>
         bodies.length === keys.length && bodies.reduce((sum, { length }) => sum + length, 0) <= room;
-      const { bodies, kept = [] } = yield* channel.next("states", batch, fits);
+      const { bodies, kept } = yield* channel.next("states", batch, fits);
       arrived();
       channel.grantedBytes -= room;
       this.backlog.know(kept);

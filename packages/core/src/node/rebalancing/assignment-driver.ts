@@ -12,6 +12,7 @@ import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, sleep, wait, type Cancel, type Task } from "../../base/task.js";
 import { stepAfter, type AssignmentStep } from "../../ring/assignment-step.js";
+import { authorOf, isOpen, type PartitionAssignment } from "../../ring/assignment.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Membership } from "../membership/membership.js";
 import { ParticipantCalls, type ParticipantCallsParts, type ToTell } from "./participant-calls.js";
