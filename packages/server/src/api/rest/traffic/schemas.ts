@@ -47,7 +47,7 @@ export const memberSlowRequests = z.array(
     key: z.string(),
     sort: z.string().optional(),
     table,
-    api: z.string().meta({ description: "How it came: http, client, embedded, member" }),
+    door: z.string().meta({ description: "How it came: http, client, embedded, member" }),
     result: z.string().meta({ description: "ok, or the problem's name" }),
     trace: explainedWrite.shape.trace,
   }),
