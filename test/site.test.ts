@@ -28,7 +28,9 @@ beforeAll(async () => {
   // Vitest sets NODE_ENV, with which Vite would build for development.
   const env = { ...process.env, NODE_ENV: undefined, NODE_OPTIONS: "--max-semi-space-size=64" };
   // The build only computes, and most of what it allocates is garbage at once.
-  const PATH = [dirname(process.env["KVORUM_TEST_FASTER_NODE"] || process.execPath), process.env["PATH"]].join(delimiter);
+  const PATH = [dirname(process.env["KVORUM_TEST_FASTER_NODE"] || process.execPath), process.env["PATH"]].join(
+    delimiter,
+  );
   await run("npm", ["run", "site"], { cwd: root, env: { ...env, PATH } });
   files = new Set(readdirSync(built, { recursive: true, encoding: "utf8" }).map((file) => `/${file}`));
   const html = [...files].filter((file) => file.endsWith(".html"));

@@ -24,6 +24,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { count } from "../../packages/core/test/counts.js";
+import { readBugs } from "../../packages/simulator/cli/src/bugs/bug.js";
 import { describeManual } from "./manual/manual.js";
 import { describeRuntimes } from "./runtimes/runtimes.js";
 import { describeS3 } from "./s3.js";
@@ -218,6 +219,16 @@ describe("from a tarball", { timeout }, () => {
       const files = (await run(work, "tar", "-tzf", tarball)).split("\n");
       expect(files).toEqual(expect.arrayContaining(["package/README.md", "package/LICENSE"]));
       expect(files.filter((file) => /tsbuildinfo|\.test\.|kvorum\.mjs/.test(file))).toEqual([]);
+    }
+  });
+
+  it("neither has a known bug, or a switch for one", async () => {
+    const words = join(work, "bug-names");
+    writeFileSync(words, ["injectedBugs", ...readBugs(root).map(({ name }) => `"${name}"`)].join("\n"));
+    for (const tarball of [kvorum, client]) {
+      expect(await run(work, "tar", "-tzf", tarball)).not.toMatch(/\.patch$|\/bugs\//m);
+      const search = `tar -xzOf '${tarball}' | grep --text --only-matching --fixed-strings --file '${words}' || true`;
+      expect(await run(work, "sh", "-c", search)).toBe("");
     }
   });
 

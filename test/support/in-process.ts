@@ -13,7 +13,8 @@ const READ_FROM_IO = /^(KVORUM_|XDG_)/;
 
 export function fitsInProcess([command = ""]: readonly string[], options: ProgramOptions): boolean {
   const { env = {}, cwd, wrapper = [], program } = options;
-  if (NEED_A_PROCESS.includes(command) || cwd !== undefined || wrapper.length > 0 || program !== undefined) return false;
+  if (NEED_A_PROCESS.includes(command) || cwd !== undefined || wrapper.length > 0 || program !== undefined)
+    return false;
   return Object.keys(env).every((name) => READ_FROM_IO.test(name));
 }
 

@@ -16,10 +16,7 @@ const VALUE = "v".repeat(100);
 const OPERATIONS = 20_000;
 
 /** The nodes' processor time for one operation, in µs. */
-async function cost(
-  { pids }: Cluster,
-  operation: (at: number) => Promise<unknown>,
-): Promise<number> {
+async function cost({ pids }: Cluster, operation: (at: number) => Promise<unknown>): Promise<number> {
   await repeat(OPERATIONS / 4, operation);
   const before = cpuMicros(pids) ?? NaN;
   await repeat(OPERATIONS, operation);

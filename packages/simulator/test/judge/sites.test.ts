@@ -1,5 +1,5 @@
 // tier: more
-/** The scenarios of linked sites hold (I667). A seed of such a world can be repeated. */
+/** The scenarios of linked sites hold. A seed of such a world can be repeated. */
 import { expect, it } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";

@@ -24,7 +24,6 @@ function swept(hasRoom: boolean) {
     },
     settings: node.settings,
     partitions: cluster.founding.partitions,
-    injectedBugs: new Set(),
   });
   cluster.wait<void>((done) => journal.load({ isFirstStart: true, hasLosses: false }, done));
   const deleted = { deletions: { isDropped: () => true }, isUnswept: () => true, remainsOf: () => undefined };
