@@ -51,19 +51,16 @@ export function list<T>(item: Field<T>, most?: number): Field<readonly T[]> {
   };
 }
 
-/** An object: its fields one after the other, without their names. The decoder leaves out those that are undefined. */
+/** An object: its fields one after the other, without their names. */
 export function fields<T extends Table>(table: T): Field<ObjectOf<T>> {
-  const entries = Object.entries(table);
+  const entries = Object.entries(table).filter(([, field]) => field !== UNSENT);
   return {
     write(writer, object: Table<unknown>) {
       for (const [name, field] of entries) field.write(writer, object[name]);
     },
     read(reader, protocol) {
       const object: Record<string, unknown> = {};
-      for (const [name, field] of entries) {
-        const value = field.read(reader, protocol);
-        if (value !== undefined) object[name] = value;
-      }
+      for (const [name, field] of entries) object[name] = field.read(reader, protocol);
       return object as ObjectOf<T>;
     },
   };
@@ -93,9 +90,11 @@ function constant<T>(value: T): Field<T> {
   return { write() {}, read: () => value };
 }
 
-/** A property that has no bytes at this place. */
+const UNSENT = /* @__PURE__ */ constant(undefined);
+
+/** A property that has no bytes at this place. The decoder leaves it out. */
 export function unsent<T>(): Field<T | undefined> {
-  return constant<T | undefined>(undefined);
+  return UNSENT as Field<T | undefined>;
 }
 
 /** A field that begins with a flag. If that is set, `body` follows; otherwise the value is `unset`. */
@@ -117,7 +116,7 @@ function flagged<T>(isSet: (value: T) => boolean, body: Field<T>, unset: T): Fla
 }
 
 export const flag = /* @__PURE__ */ flagged<boolean>(Boolean, constant(true), false);
-/** A flag that is left out of its object unless it is set. */
+/** A flag that is undefined unless it is set. */
 export const optionalFlag = /* @__PURE__ */ flagged<boolean | undefined>(Boolean, constant(true), undefined);
 
 export function optional<T>(field: Field<T>): Flagged<T | undefined> {
@@ -135,10 +134,8 @@ export function packed<T extends Table<Flagged<unknown>>>(table: T): Field<Objec
     read(reader, protocol) {
       const bits = readBits(reader, entries.length);
       const object: Record<string, unknown> = {};
-      for (const [at, [name, { body, unset }]] of entries.entries()) {
-        const value = hasFlag(bits, at) ? body.read(reader, protocol) : unset;
-        if (value !== undefined) object[name] = value;
-      }
+      for (const [at, [name, { body, unset }]] of entries.entries())
+        object[name] = hasFlag(bits, at) ? body.read(reader, protocol) : unset;
       return object as ObjectOf<T>;
     },
   };
