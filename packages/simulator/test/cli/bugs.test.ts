@@ -11,12 +11,21 @@ import { changesOf, diffOf, textOf } from "../../cli/src/bugs/patch.js";
 import { BugSearch } from "../../cli/src/bugs/search.js";
 
 const [SOURCE, TEST] = ["packages/a/src/quorum.ts", "packages/a/test/quorum.test.ts"];
+/** The same tests on the built module, in a file that cannot be bundled. */
+const UNBUNDLED = "packages/a/test/built.test.ts";
 const CODE = `// Whether enough owners have replied.
 export function isEnough(replies, needed) {
   const count = replies.length;
   return count >= needed;
 }
 `;
+const TESTS = `import { expect, it } from "vitest";
+  import { isEnough } from "../src/quorum.js";
+  if (isEnough([], 0) === false) throw new Error("no start");
+  it("needs two (of three)", () => expect(isEnough([1], 2)).toBe(false));
+  it("takes all", () => expect(isEnough([1, 2, 3], 2)).toBe(true));
+  it("always fails", () => expect.fail());
+  it.skip("is skipped", () => expect.fail());`;
 const HEADER = `Bug: one reply too few is enough\nTest: ${TEST}\nCase: two (of three)\n`;
 const diffFor = (from: string, to: string): string =>
   diffOf([{ path: SOURCE, before: CODE, after: CODE.replace(from, to) }]);
@@ -32,12 +41,9 @@ class Repository {
       "vitest.config.mjs": 'export default { test: { projects: [{ test: { name: "unit" } }] } };',
       [SOURCE]: CODE,
       "packages/a/dist/quorum.js": CODE,
-      [TEST]: `import { expect, it } from "vitest";
-        import { isEnough } from "../dist/quorum.js";
-        if (isEnough([], 0) === false) throw new Error("no start");
-        it("needs two (of three)", () => expect(isEnough([1], 2)).toBe(false));
-        it("takes all", () => expect(isEnough([1, 2, 3], 2)).toBe(true));
-        it.skip("is skipped", () => expect.fail());`,
+      [TEST]: TESTS,
+      [UNBUNDLED]: `import "node:child_process";\n${TESTS.replace("/src/", "/dist/")}`,
+      "tsconfig.test.json": "{}",
     });
     mkdirSync(join(this.root, "node_modules"));
     symlinkSync(join(ROOT, "node_modules/vitest"), join(this.root, "node_modules/vitest"));
@@ -60,15 +66,18 @@ class Repository {
   }
 
   async find(patch: string): Promise<string[]> {
-    const search = new BugSearch(this.root);
-    return search.find(parseBug("bugs/x.patch", patch)).finally(() => search.close());
+    const search = new BugSearch(this.root, { checksClean: true });
+    onTestFinished(() => search.close());
+    return search.find(parseBug("bugs/x.patch", patch));
   }
 }
 
 describe("a bug", () => {
-  it("is found when its test fails, and the checkout stays as it is", async () => {
+  it.each([TEST, UNBUNDLED])("is found when %s fails, and the checkout stays as it is", async (test) => {
     const repository = new Repository();
-    expect(await repository.find(HEADER + DIFF)).toEqual([expect.stringContaining("expected true to be false")]);
+    expect(await repository.find(HEADER.replace(TEST, test) + DIFF)).toEqual([
+      expect.stringContaining("expected true to be false"),
+    ]);
     expect(repository.git("status", "--short", "packages")).toBe("");
   });
 
@@ -78,12 +87,26 @@ describe("a bug", () => {
     ["its test does not run", HEADER.replace("two (of three)", "is skipped") + DIFF, "no test of"],
     ["its test passes", HEADER.replace("two (of three)", "takes all") + DIFF, "passes with the bug"],
     ["its second test passes", `${HEADER}Test: ${TEST}\nCase: takes all\n${DIFF}`, "passes with the bug"],
+    ["its test passes in a copy", `Bug: x\nTest: ${UNBUNDLED}\nCase: takes all\n${DIFF}`, "passes with the bug"],
+    ["its test always fails", HEADER.replace("two (of three)", "always fails") + DIFF, "fails also without the bug"],
     ["it does not compile", HEADER + diffFor(">= needed", ">="), "does not compile"],
     ["it breaks the import", HEADER + diffFor(">= needed", "> needed"), "fails outside of its tests"],
     ["it uses a name that is gone", HEADER + diffFor(">= needed", "=== 0 || old"), "fails for another reason"],
     ["its test fails with another message", `${HEADER}Fails: too late\n${DIFF}`, "fails for another reason"],
   ])("is not found if %s", async (_, patch, why) => {
     await expect(new Repository().find(patch)).rejects.toThrow(why);
+  });
+
+  it("gets its own result in a run with other bugs", async () => {
+    const { root } = new Repository();
+    const diffs = [DIFF, diffFor(">= needed", ">="), diffFor(">= needed", "> needed - 1"), `${DIFF} gone\n`, DIFF];
+    const expected = diffs.map((diff) => parseBug("bugs/x.patch", HEADER + diff));
+    const search = new BugSearch(root, { expected });
+    onTestFinished(() => search.close());
+    const results: string[] = [];
+    for (const bug of expected) results.push(await search.find(bug).then(() => "found", String));
+    const told = ["^found$", "does not compile", "passes with the bug", "malformed|no longer applies", "^found$"];
+    expect(results).toEqual(told.map((pattern) => expect.stringMatching(pattern)));
   });
 
   it("needs a complete header, and a name of its own", () => {

@@ -42,15 +42,6 @@ export class CheckoutCopy {
     cpSync(join(this.root, path), join(this.folder, path), { recursive: true });
   }
 
-  /** Runs Node.js in the copy. */
-  async node(args: readonly string[], env: NodeJS.ProcessEnv = process.env): Promise<{ ok: boolean; output: string }> {
-    const child = spawn(process.execPath, args, { cwd: this.folder, env, timeout: DEADLINE_MS });
-    let output = "";
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += String(chunk)));
-    const [code] = (await once(child, "close")) as [number | null];
-    return { ok: code === 0, output };
-  }
-
   remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
   }
@@ -71,4 +62,16 @@ export class CheckoutCopy {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, text);
   }
+}
+
+export async function runNode(
+  cwd: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = process.env,
+): Promise<{ ok: boolean; output: string }> {
+  const child = spawn(process.execPath, args, { cwd, env, timeout: DEADLINE_MS });
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => (output += String(chunk)));
+  const [code] = (await once(child, "close")) as [number | null];
+  return { ok: code === 0, output };
 }

@@ -45,7 +45,7 @@ async function main(args: string[]): Promise<void> {
 }
 
 async function check(bugs: readonly Bug[], given: Given): Promise<void> {
-  const search = new BugSearch(ROOT);
+  const search = new BugSearch(ROOT, { expected: bugs, checksClean: true });
   process.on("exit", () => void search.close()).on("SIGINT", () => process.exit(130));
   await reportEach(bugs, "NOT FOUND", async (bug) => {
     const startMs = Date.now();

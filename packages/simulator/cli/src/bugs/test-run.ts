@@ -2,16 +2,15 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { PatchError, type TestFinder } from "./bug.js";
-import type { CheckoutCopy } from "./checkout-copy.js";
+import { runNode, type CheckoutCopy } from "./checkout-copy.js";
 import { STALE_NAME } from "./compile.js";
 import { textOf, type Change } from "./patch.js";
 
-/** The part of Vitest's JSON report that is used. */
-interface Report {
-  readonly testResults: readonly {
-    readonly message: string;
-    readonly assertionResults: readonly TestResult[];
-  }[];
+/** The part of Vitest's JSON report on one file that is used. */
+export interface FileReport {
+  readonly name: string;
+  readonly message: string;
+  readonly assertionResults: readonly TestResult[];
 }
 
 interface TestResult {
@@ -21,60 +20,88 @@ interface TestResult {
 }
 
 const [REPORT, BUNDLE] = ["report.json", "packages/server/dist/bundle"];
+/** As in `npm run sim`: no core is left for V8's work in the background. */
+const V8_FLAGS = [
+  "--always-sparkplug",
+  "--max-inlined-bytecode-size-cumulative=300",
+  "--single-threaded-gc",
+  "--max-semi-space-size=32",
+];
+
+/** Runs a test as `npm test` does, which also suits one that starts processes. */
+export function runInCopy(copy: CheckoutCopy, changes: readonly Change[], finder: TestFinder): Promise<FileReport> {
+  if (!existsSync(join(copy.folder, finder.file))) throw new PatchError(`there is no test file ${finder.file}`);
+  return copy.with(changes, async () => {
+    if (!finder.file.startsWith("test/")) return runProject(copy.folder, finder, "unit*");
+    try {
+      const { ok, output } = await runNode(copy.folder, ["packages/server/bundle.js"]);
+      if (!ok) throw new PatchError(`the patched code does not build: ${output}`);
+      return await runProject(copy.folder, finder, "outside");
+    } finally {
+      copy.restore(BUNDLE);
+    }
+  });
+}
+
+async function runProject(root: string, { file, cases }: TestFinder, project: string): Promise<FileReport> {
+  const args = [file, `--project=${project}`, `--testNamePattern=${patternOf(cases)}`];
+  if (cases.length === 1) args.push("--bail=1");
+  const { reports, output } = await runVitest(root, root, args);
+  const report = reports.find(({ name }) => name.endsWith(file));
+  if (report === undefined) throw new PatchError(`${file} did not run to its end: ${output}`);
+  return report;
+}
+
+export function patternOf(cases: readonly string[]): string {
+  return cases.map((name) => name.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join("|");
+}
+
+/** Runs Vitest in `root`. It leaves its report in `folder`. */
+export async function runVitest(
+  root: string,
+  folder: string,
+  args: readonly string[],
+): Promise<{ reports: readonly FileReport[]; output: string }> {
+  const env = {
+    ...Object.fromEntries(Object.entries(process.env).filter(([key]) => !/^(VITEST|KVORUM_TEST_)/.test(key))),
+    KVORUM_TEST_BUILT: "1",
+    // Recording a code cache takes longer than it saves in one test.
+    KVORUM_TEST_QUICK_NODE: join(root, "packages/server/bin/kvorum.js"),
+  };
+  const flags = ["--reporter=json", `--outputFile=${join(folder, REPORT)}`];
+  rmSync(join(folder, REPORT), { force: true });
+  const { output } = await runNode(
+    root,
+    [...V8_FLAGS, "node_modules/vitest/vitest.mjs", "run", ...args, ...flags],
+    env,
+  );
+  const { testResults = [] } = JSON.parse(textOf(folder, REPORT) || "{}") as { testResults?: FileReport[] };
+  return { reports: testResults, output };
+}
 
 /**
  * Returns the first line of each case's failure.
  * @throws PatchError if the test does not find the bug
  */
-export async function findByTest(
-  copy: CheckoutCopy,
-  changes: readonly Change[],
-  finder: TestFinder,
-): Promise<string[]> {
-  if (!existsSync(join(copy.folder, finder.file))) throw new PatchError(`there is no test file ${finder.file}`);
-  const isOutside = finder.file.startsWith("test/");
-  const report = await copy.with(changes, async () => {
-    if (!isOutside) return runTest(copy, finder, "unit*");
-    try {
-      const { ok, output } = await copy.node(["packages/server/bundle.js"]);
-      if (!ok) throw new PatchError(`the patched code does not build: ${output}`);
-      return await runTest(copy, finder, "outside");
-    } finally {
-      copy.restore(BUNDLE);
-    }
+export function findingsIn(report: FileReport, { file, cases, fails = "" }: TestFinder): string[] {
+  return cases.map((name) => {
+    const failure = failureOf(report, file, name);
+    if (failure === undefined) throw new PatchError(`"${name}" passes with the bug`);
+    const isExpected = fails === "" ? !STALE_NAME.test(failure) : new RegExp(fails).test(failure);
+    if (!isExpected) throw new PatchError(`"${name}" fails for another reason: ${failure}`);
+    return failure.split("\n")[0] ?? "";
   });
-  return finder.cases.map((name) => failureIn(report, finder, name));
 }
 
-async function runTest(copy: CheckoutCopy, { file, cases }: TestFinder, project: string): Promise<Report> {
-  const env = {
-    ...Object.fromEntries(Object.entries(process.env).filter(([key]) => !/^(VITEST|KVORUM_TEST_)/.test(key))),
-    KVORUM_TEST_BUILT: "1",
-    // Recording a code cache takes longer than it saves in one test.
-    KVORUM_TEST_QUICK_NODE: join(copy.folder, "packages/server/bin/kvorum.js"),
-  };
-  const pattern = cases.map((name) => name.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join("|");
-  const flags = [`--project=${project}`, `--testNamePattern=${pattern}`, "--reporter=json", `--outputFile=${REPORT}`];
-  if (cases.length === 1) flags.push("--bail=1");
-  rmSync(join(copy.folder, REPORT), { force: true });
-  const { output } = await copy.node(["node_modules/vitest/vitest.mjs", "run", file, ...flags], env);
-  const report = textOf(copy.folder, REPORT);
-  if (report === "") throw new PatchError(`${file} did not run to its end: ${output}`);
-  return JSON.parse(report) as Report;
-}
-
-function failureIn({ testResults }: Report, { file, fails = "" }: TestFinder, name: string): string {
-  const tests = testResults
-    .flatMap(({ assertionResults }) => assertionResults)
-    .filter(({ fullName }) => fullName.includes(name));
+/**
+ * The message of the first failed test that has this text in its name.
+ * @throws PatchError if no such test was run
+ */
+export function failureOf({ message, assertionResults }: FileReport, file: string, name: string): string | undefined {
+  const tests = assertionResults.filter(({ fullName }) => fullName.includes(name));
   const failure = tests.find(({ status }) => status === "failed")?.failureMessages.join("\n");
-  if (failure === undefined) {
-    const broken = testResults.find(({ message }) => message !== "");
-    if (broken !== undefined) throw new PatchError(`${file} fails outside of its tests: ${broken.message}`);
-    if (tests.some(({ status }) => status === "passed")) throw new PatchError(`"${name}" passes with the bug`);
-    throw new PatchError(`no test of ${file} that has "${name}" in its name was run`);
-  }
-  const isExpected = fails === "" ? !STALE_NAME.test(failure) : new RegExp(fails).test(failure);
-  if (!isExpected) throw new PatchError(`"${name}" fails for another reason: ${failure}`);
-  return failure.split("\n")[0] ?? "";
+  if (failure !== undefined) return failure;
+  if (message !== "") throw new PatchError(`${file} fails outside of its tests: ${message}`);
+  if (tests.some(({ status }) => status === "passed")) return undefined;
+  throw new PatchError(`no test of ${file} that has "${name}" in its name was run`);
 }
