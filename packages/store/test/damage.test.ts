@@ -172,3 +172,19 @@ describe("damage", () => {
     expect(touched).toBeGreaterThan(20);
   }, 3_600_000);
 });
+
+describe("a store without its manifest (I1162)", () => {
+  async function openedWithout(...names: string[]): Promise<LogStorage> {
+    const { disk } = await filled(new Rng(1));
+    for (const name of names) await new Promise((done) => disk.remove(name, done));
+    return opened(disk);
+  }
+
+  it("keeps its facts, and says that records may be lost", async () => {
+    expect(await lossesOf(await openedWithout("MANIFEST"))).toMatchObject({ records: true, facts: false });
+  });
+
+  it("misses a segment that has left only its index file", async () => {
+    expect((await openedWithout("MANIFEST", "00000001.log")).report.missingSegments).toBe(1);
+  });
+});

@@ -1,5 +1,7 @@
 /** Short histories in which an edit was lost, doubled or put in another place (I905, I906). */
 import { expect, it } from "vitest";
+import { hasChangesOfRival } from "../../src/merging/values/containment.js";
+import { RulesAt } from "../../src/merging/values/rules.js";
 import { DocumentKey } from "./document-key.js";
 import { meet, sites } from "./sites.js";
 import { textOf, type Read } from "./support.js";
@@ -36,11 +38,9 @@ it("an edit of one element keeps a concurrent append, although an id repeats amo
   ]);
 });
 
-it("an edit of an element's text leaves the conflict open if the rival has only removed a word", () => {
-  const [a, b] = sites({ steps: ["do not ship"] });
-  meet(a.save({ steps: ["do ship"] }), b.save({ steps: ["do not ship it"] }));
-  a.save({ steps: ["do not ship it today"] });
-  expect(a.questions).toEqual({ "/steps": [["do ship"], ["do not ship it today"]] });
+it("a text has the changes of a rival that has only removed a word if it lacks that word too", () => {
+  const hasChanges = (written: string) => hasChangesOfRival(["do not ship", "do ship", written], RulesAt.root({}));
+  expect(["do not ship today", "do ship today"].map(hasChanges)).toEqual([false, true]);
 });
 
 it("the oldest conflicting lines lose no word when they are joined", () => {

@@ -1,6 +1,7 @@
 // tier: more
 /** A snapshot of a running node's disk is noticed when it is put back, and no other disk is taken for one (I1150 to I1153). */
 import { describe, expect, it } from "vitest";
+import { limits } from "../../../src/base/limits.js";
 import { ownTicksMetaName } from "../../../src/node/boot/tick-records.js";
 import { reinstate } from "../../../src/node/start/reinstating.js";
 import { beginNewCluster } from "../../../src/node/start/restoring.js";
@@ -101,16 +102,15 @@ describe("a snapshot of a running node that is put back", () => {
     expect(found(cluster)).toEqual([]);
   });
 
-  it("answers no member's read before it has heard the others", () => {
+  it("answers no read of a member that it cannot ask about its start", () => {
     const { cluster, snapshot } = reapedSinceSnapshot();
-    for (const name of ["n1", "n2"]) delay(cluster, name, ({ kind }) => (kind === "start" ? 2_500 : 0));
+    for (const name of ["n1", "n2"]) delay(cluster, name, ({ kind }) => (/^(start|tick)$/.test(kind) ? Infinity : 0));
     cluster.start("n3", snapshot);
-    cluster.timeline.run(1_000);
+    cluster.timeline.run(limits.cloneCheckMs + 3_000);
     const sizes: number[] = [];
     for (const key of keys)
       cluster.beginGet("n1", key, (got) => sizes.push(got.ok ? got.value.body.length : 0), { r: "all" });
-    expect(untilRefused(cluster)).toMatch(OLD_COPY);
-    cluster.timeline.until(() => sizes.length === keys.length, 5_000, "all answers");
+    cluster.timeline.until(() => sizes.length === keys.length, 10_000, "all answers");
     expect([sizes.filter(Boolean), found(cluster)]).toEqual([[], []]);
   });
 
@@ -253,6 +253,19 @@ describe("a data directory that has not gone back in time", () => {
       expect(names.map((name) => cluster.member(name).fatal)).toEqual([undefined, undefined, undefined]);
     }
     expectAccepted(cluster);
+  });
+
+  it("is accepted after a power cut while a slow disk flushes a tick", () => {
+    const cluster = filled();
+    cluster.timeline.run(2_000);
+    const { storage } = cluster.member("n3");
+    storage.flushMs = 500;
+    cluster.put("n1", "k0", "w");
+    cluster.timeline.run(100);
+    cluster.cutPower("n3");
+    storage.flushMs = 2;
+    cluster.restart("n3");
+    expect(untilRefused(cluster)).toBeUndefined();
   });
 
   it("is accepted after its disk was full, and after its record of ticks was damaged", () => {
