@@ -188,6 +188,12 @@ describe("I349: a first attempt that arrives after its retry", () => {
 });
 
 describe("receipts", () => {
+  it("keep the retry of a delete that has found nothing from deleting a later value", () => {
+    const key = new Key();
+    key.round(remove(1), put(2));
+    expect(key.round(retry(remove(1)), read)).toEqual(["version 1", "has version 2"]);
+  });
+
   it("end after their time, and a tombstone stays until then", () => {
     const key = new Key();
     key.round(put(1), remove(2));

@@ -351,3 +351,13 @@ describe("how many replies are needed", () => {
     expect(neededReplies(3, 3, 2)).toEqual({ kind: "impossible", count: 3 });
   });
 });
+
+it.each(["a", "d"])("a write to two sets of owners reports the fallback for %s, which is in only one", (owner) => {
+  const accumulator = new PutAccumulator([
+    { needed: 3, members: ["a", "b", "c"] },
+    { needed: 3, members: ["b", "c", "d"] },
+  ]);
+  accumulator.addFallback("e", owner);
+  for (const member of members.filter((each) => each !== owner)) accumulator.reply(member, "durable");
+  expect([accumulator.received, accumulator.fallbacks]).toEqual([3, 1]);
+});

@@ -92,6 +92,17 @@ test("I557: a kill after the order was emptied does not bring its last batch bac
   expect(await range(await opened(disk.killed(options), SIZES), "e", "f")).toEqual([]);
 });
 
+test("I557: a kill keeps a new entry after a merge has deleted the batch of the last one", async () => {
+  const disk = new SimulatedDisk(options);
+  const start = (on = disk) => opened(on, { orderBytes: SIZES.orderBytes });
+  const first = await start();
+  await change(first, "added", ["e1"]);
+  await close(first);
+  await close(await start());
+  await change(await start(), "added", ["e2"]);
+  expect(await range(await start(disk.killed(options)), "e", "f")).toEqual(["e1", "e2"]);
+});
+
 test("I559: a start and a page read a few blocks, with few runs and bounded memory", async () => {
   const sizes = { ...SIZES, orderBytes: 256 * 1024 };
   const disk = await filled(200_000, sizes);

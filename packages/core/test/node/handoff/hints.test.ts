@@ -6,6 +6,7 @@ import { rankOf } from "../../../src/ports/reserve.js";
 import { hintPrefix } from "../../../src/replication/hint.js";
 import { live } from "../../../src/versions/key-state.js";
 import { TestCluster } from "../cluster.js";
+import { valueOf } from "../consensus/register-cluster.js";
 
 /** No value in these tests expires, so any time will do. */
 const NOW = 0;
@@ -381,5 +382,32 @@ describe("a hint", () => {
     restart(cluster, owners[0]);
     drained(cluster);
     cluster.timeline.until(() => seen() === 0, 5_000, "n5 shows none", 10);
+  });
+});
+
+describe("a copy that a write counts on", () => {
+  it("goes to no other owner while the fallback's reply may be on its way, though its hint is overdue", () => {
+    const { cluster, key, owners } = five({ hintRedirectAfterMs: 1, messageLifeMs: 3_000 });
+    kill(cluster, owners[0]);
+    expect(cluster.put(owners[1], key, "v", { w: 3 })).toMatchObject({ ok: true, value: { fallbacks: 1 } });
+    cluster.timeline.run(2_000);
+    expect(hints(cluster)).toBe(1);
+    drained(cluster);
+  });
+
+  it("is not taken by a member that has recorded its own removal", () => {
+    const { cluster, key, owners } = five();
+    cluster.put(owners[0], key, "v");
+    const [id, { body }] = [cluster.id("b", key), valueOf(cluster.get(owners[0], key))];
+    const leaver = cluster.node("n5");
+    const { memberTable } = leaver.membership;
+    leaver.leave("n5", () => {});
+    cluster.timeline.until(() => !memberTable.isMember("n5"), 60_000, "n5 has removed itself", 1);
+    // From a coordinator that has not heard of the removal yet.
+    const target = { name: owners[1], instance: memberTable.instanceOf(owners[1])! };
+    const message = { kind: "store-hint", id, body, ...target } as const;
+    cluster.member(owners[0]).endpoint!.send("n5:7401", { requestId: 1, deadlineMs: 1_000, message });
+    cluster.timeline.run(20);
+    expect([hintsAt(cluster, "n5"), cluster.member("n5").storage.disk.get(cluster.place(key))]).toEqual([0, undefined]);
   });
 });

@@ -29,6 +29,7 @@ import type { Message } from "../../../src/wire/messages.js";
 import { refusalKindOf } from "../../../src/wire/refusal.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
+import { valueOf } from "../consensus/register-cluster.js";
 
 const EVIL = 666;
 const PLACEHOLDER = "XXXXXXXX";
@@ -197,6 +198,21 @@ describe("an invalid fact in gossip", () => {
     expect(cluster.log.some((line) => line.includes("n2 error invalid facts were skipped"))).toBe(true);
     expect(cluster.node("n2").membership.memberTable.members()).toHaveLength(3);
   });
+});
+
+it("I165: a repair takes a state from another owner, and none from a member that does not own its key", () => {
+  const cluster = TestCluster.of(4);
+  const [to, owner] = cluster.owners("k") as [string, string];
+  const outsider = [...cluster.members.keys()].find((name) => !cluster.owners("k").includes(name))!;
+  cluster.put("n1", "other", "v");
+  const states = [{ id: cluster.id("b", "k"), body: valueOf(cluster.get("n1", "other")).body }];
+  const isStoredFrom = (from: string): boolean => {
+    const message = { kind: "merge", states, wanted: [] } as const;
+    cluster.member(from).endpoint!.send(`${to}:7401`, { requestId: 7, deadlineMs: 1_000, message });
+    cluster.timeline.run(20);
+    return cluster.member(to).storage.disk.get(cluster.place("k")) !== undefined;
+  };
+  expect([outsider, owner].map(isStoredFrom)).toEqual([false, true]);
 });
 
 describe("a forwarded command with an invalid key", () => {

@@ -230,3 +230,12 @@ test("a member that has built an index past a damaged record does not answer for
   shelf.indexes = [BY_PARTS];
   expect(failureOf(shelf.page("n1", { index: "parts", equal: [] }))?.code).toBe("quorum-not-met");
 });
+
+test("an item with a concurrent delete beside its value has no single value, as in a read of it", () => {
+  const shelf = new Shelf("ordered", { members: 1 });
+  const { cluster } = shelf;
+  const { id } = shelf.keyOf("k", "1");
+  const { context } = valueOf(cluster.put("n1", "", "old", { id }));
+  for (const value of ["new", undefined]) valueOf(cluster.put("n1", "", value, { id, context }));
+  expect(valueOf(shelf.page("n1", { key: "k" })).items.map(({ value }) => value)).toEqual([undefined]);
+});
