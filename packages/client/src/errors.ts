@@ -2,7 +2,14 @@
  * The errors with which calls reject. Each has a class and a stable code; errors of writes also tell whether the write may have had an
  * effect.
  */
-import type { Effect, Failure, FailureCode, FailureReason, Trace } from "@kvorum/core/client";
+import {
+  NO_VALUE,
+  type Effect,
+  type Failure,
+  type FailureCode,
+  type FailureReason,
+  type Trace,
+} from "@kvorum/core/client";
 import type { PartlyMerged, Question, UnmergedPath } from "./results/question.js";
 import type { Sibling } from "./results/sibling.js";
 
@@ -226,6 +233,11 @@ export function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** For a patch or an update with `ifExists`. */
+export function noValueError(trace?: Trace): KvorumError {
+  return errorOf({ ...NO_VALUE.failure, ...(trace && { trace }) });
+}
+
 /** Advice in terms of this client's functions. The node's own message is written for all interfaces. */
 const advice: Partial<Record<FailureCode, string>> = {
   "too-many-siblings": "resolve them with `update`, or `put` the result with the `context` of a `get`",
@@ -235,7 +247,9 @@ const advice: Partial<Record<FailureCode, string>> = {
 /** Converts a node's error. Codes without a class of their own become a plain {@link KvorumError}. */
 export function errorOf(failure: Failure): KvorumError {
   const { code, effect, trace } = failure;
-  const words = advice[code];
+  // That is the only such condition which a typed client sends for an available key.
+  const isOld = failure.reason === "needs-versions";
+  const words = isOld ? "`ifExists` needs every member to run release 0.5 or later" : advice[code];
   const detail = words === undefined ? failure.detail : `${failure.detail}; ${words}`;
   switch (code) {
     case "quorum-not-met":

@@ -237,14 +237,14 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   async touch(
     key: Key,
     ttl: Duration,
-    options: Omit<UpdateOptions<T>, "ttl"> = NO_OPTIONS,
+    options: Omit<UpdateOptions<T>, "ttl" | "ifExists"> = NO_OPTIONS,
   ): Promise<Written | undefined> {
     key = copyOfKey(key);
     const deadline = this.#deadline(options);
     try {
       if (options !== NO_OPTIONS) options = taken("touch", copyOfOptions("touch", options));
       checkOptions({ ...options, ttl });
-      const touch = new BucketTouch(this.#versions, { ...options, ttl: secondsOf(ttl) });
+      const touch = new BucketTouch(this.#versions, { ...options, ttl: secondsOf(ttl), ifExists: false });
       return await touch.run(key, () => null as T, deadline);
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error, deadline.timeoutMs);

@@ -77,7 +77,7 @@ export function patchAsUpdate<T, Result>(
     requests,
     key,
     change,
-    { explain: options.explain, ttl: options.ttl ?? defaults.ttl },
+    { explain: options.explain, ifExists: options.ifExists, ttl: options.ttl ?? defaults.ttl },
     deadline,
   );
 }

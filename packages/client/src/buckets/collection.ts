@@ -29,7 +29,7 @@ export interface ItemCalls<Sort, T, Found, In = never> {
     options?: UpdateOptions<T>,
   ): Promise<Resolved<T>>;
   patch(sort: Sort, patch: Operations | MergePatch<T>, options?: PatchOptions): Promise<Resolved<T>>;
-  touch(sort: Sort, ttl: Duration, options?: Omit<UpdateOptions<T>, "ttl">): Promise<Written | undefined>;
+  touch(sort: Sort, ttl: Duration, options?: Omit<UpdateOptions<T>, "ttl" | "ifExists">): Promise<Written | undefined>;
 }
 
 /** `bucket.collection(key)` gives it, and sends nothing. Each item has its own versions, context and expiry. */

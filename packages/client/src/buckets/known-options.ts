@@ -14,7 +14,7 @@ import { checkLaterOptions } from "./option-check.js";
 const CALL = "signal timeout";
 const READ = `${CALL} explain r sloppy hedge`;
 const WRITE = `${CALL} explain w sloppy context idempotencyKey ifAbsent ttl expires expireIn`;
-const PATCH = `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch`;
+const PATCH = `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch ifExists`;
 const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
 const LIST = `${CALL} prefix pageSize limit`;
 const VALUES = `${LIST} cursor`;
@@ -27,7 +27,7 @@ const names = {
   getSiblings: READ,
   put: WRITE,
   delete: WRITE,
-  update: `${READ} resolve w ttl expireIn`,
+  update: `${READ} resolve w ttl expireIn ifExists`,
   touch: `${READ} resolve w`,
   patch: PATCH,
   keys: LIST,
@@ -41,7 +41,7 @@ const names = {
   bucket: `${OPEN} r w sloppy codec resolve`,
   documents: `${OPEN} r w sloppy initial`,
   "documents.get": READ,
-  "documents.update": `${CALL} explain r w sloppy ttl expireIn initial`,
+  "documents.update": `${CALL} explain r w sloppy ttl expireIn initial ifExists`,
   "documents.put": WRITE,
   "documents.patch": PATCH,
   "documents.decide": `${CALL} explain r w sloppy context idempotencyKey`,
@@ -56,9 +56,9 @@ const names = {
   "consistent get": `${CALL} explain hedge`,
   "consistent put": `${CONDITIONAL} ifAbsent ttl expires expireIn`,
   "consistent delete": CONDITIONAL,
-  "consistent update": `${CALL} explain ttl expireIn`,
+  "consistent update": `${CALL} explain ttl expireIn ifExists`,
   "consistent touch": `${CALL} explain`,
-  "consistent patch": `${CONDITIONAL} ttl expires expireIn mergePatch`,
+  "consistent patch": `${CONDITIONAL} ttl expires expireIn mergePatch ifExists`,
   "consistent entries": VALUES,
   "consistent range": `${VALUES} start end reverse`,
   "consistent find": `${VALUES} equal start end reverse`,
@@ -82,6 +82,7 @@ const synonyms: readonly (readonly [RegExp, string])[] = [
   [/^(expir|ttl|timetolive|lifetime|maxage|[ep]x$)/i, "ttl"],
   [/^(timeout|deadline)/i, "timeout"],
   [/^abort/i, "signal"],
+  [/^(xx$|upsert|mustexist|exists)/i, "ifExists"],
   [/^(nx|ifn|onlyif)/i, "ifAbsent"],
   [/^(max|count|take)/i, "limit"],
   [/^(desc|backward)/i, "reverse"],

@@ -63,6 +63,7 @@ const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["name", (value) => writerProblem(value as string)],
   ["token", (value) => (typeof value === "function" ? undefined : tokenProblem(String(value)))],
   ["mergePatch", isFlag],
+  ["ifExists", isFlag],
   ["start", isText],
   ["end", isText],
   ["reverse", isFlag],

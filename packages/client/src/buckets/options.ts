@@ -84,6 +84,8 @@ export interface ResolveOptions<T> extends ReadOptions {
 
 /** Options of `update`. The timeout covers reading, changing and writing together. */
 export interface UpdateOptions<T> extends ReadOptions {
+  /** `true`: if the key has no value, the call rejects with the code `not-found` instead of creating it, also with `initial`. */
+  readonly ifExists?: boolean | undefined;
   /** How many replicas must store the new value durably. */
   readonly w?: QuorumArg | undefined;
   /** Seconds until the new value expires. Default: the value keeps what is left of its expiry. */
@@ -93,7 +95,8 @@ export interface UpdateOptions<T> extends ReadOptions {
 }
 
 /** Options of `patch`. Without `ttl` and `expires`, here or at the bucket object, the value keeps its expiry. */
-export interface PatchOptions extends Omit<PutOptions, "context" | "ifAbsent">, Pick<ReadOptions, "r"> {
+export interface PatchOptions
+  extends Omit<PutOptions, "context" | "ifAbsent">, Pick<UpdateOptions<never>, "r" | "ifExists"> {
   /** `true`: it is a JSON Merge Patch, also if it has a field called `increment`, `add`, `remove` or `set`, or is no object. Set it for patches that your users make. */
   readonly mergePatch?: boolean | undefined;
 }

@@ -50,19 +50,30 @@ export async function patched<T>(
   const { codec, name, transport } = versions;
   const body = patchBody(codec, patch, options.mergePatch);
   const { bytes, type } = body;
-  const { r = versions.options.r, w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires } = options;
+  const {
+    r = versions.options.r,
+    w,
+    sloppy,
+    signal,
+    timeout,
+    explain,
+    idempotencyKey,
+    ttl,
+    expires,
+    ifExists,
+  } = options;
   const each = { w, sloppy, signal, timeout, explain, idempotencyKey, ttl, expires };
   if (versions.hasSchema || body.isSuspect) {
     const read = await versions.read(key, { r, sloppy, signal, timeout: deadline.left("read") });
     const merge =
       read.versions.length === 0 ? undefined : mergeVersions(read.versions, read.merging.merge ?? NO_RULES, MERGING);
     const old = merge?.bytes && { bytes: merge.bytes, contentType: merge.contentType };
-    // The owner refuses siblings that do not merge.
-    if (merge === undefined || old !== undefined)
+    // The owner refuses siblings that do not merge, and with `ifExists` a missing key.
+    if (merge === undefined ? !ifExists : old !== undefined)
       await checkPatch(versions, key, { patch: body, old, idempotencyKey }, deadline);
     each.timeout = deadline.left("codec");
   }
-  const writing = { ...writingOf(each, versions.options, type), patch: { r } };
+  const writing = { ...writingOf(each, versions.options, type), patch: { r }, ifVersion: ifExists ? "*" : undefined };
   const written = await transport.put(name, key, bytes, writing).catch(async (error: unknown) => {
     // The node only names the open paths. A read finds the same ones, and throws a ConflictError with all that a program needs to decide.
     if (error instanceof KvorumError && error.code === "siblings" && error.effect === "none") {

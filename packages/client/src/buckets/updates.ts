@@ -2,6 +2,7 @@
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { contextText } from "../results/context-text.js";
+import { noValueError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../base/key.js";
 import type { Basis } from "../merging/recent-reads.js";
 import { Undecided } from "../resolvers/resolver.js";
@@ -14,7 +15,7 @@ import { writingOf } from "./asked.js";
 import { foundValue, writtenOf, type Resolved } from "./found.js";
 import { contentTypeOf } from "./kept.js";
 import type { BucketOptions, UpdateOptions } from "./options.js";
-import { decoded, encoded } from "./values.js";
+import { decoded, encoded, isThenable } from "./values.js";
 import type { Current, Versions } from "./versions.js";
 
 /**
@@ -44,14 +45,33 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     readonly asked: UpdateOptions<T>,
   ) {
     ({ name: this.name, transport: this.transport, codec: this.codec, options: this.options } = versions);
-    const { r = this.options.r, w = this.options.w, sloppy = this.options.sloppy, explain = false } = asked;
+    const {
+      r = this.options.r,
+      w = this.options.w,
+      sloppy = this.options.sloppy,
+      explain = false,
+      ifExists = false,
+    } = asked;
     // A traced update shows its own requests, so it shares none.
-    this.sharing = [this.transport, r, w, sloppy, explain && this];
+    this.sharing = [this.transport, r, w, sloppy, ifExists, explain && this];
   }
 
   run<Result>(key: Key, change: (current: T | undefined) => T | Promise<T>, deadline: Deadline): Promise<Result> {
-    const update = new Update<T, Result>(this, this, key, change, this.asked, deadline);
+    const guarded = (current: T | undefined): T | Promise<T> => {
+      const changed = change(current);
+      return isThenable(changed) ? this.#ifStillThere(key, changed, deadline) : changed;
+    };
+    const update = new Update<T, Result>(this, this, key, this.asked.ifExists ? guarded : change, this.asked, deadline);
     return lines.update(update, clusterKeyOf(this, key));
+  }
+
+  /** The write can have no condition, so this reads again: the key may have been deleted while the change was waiting. */
+  async #ifStillThere(key: Key, changed: PromiseLike<T>, deadline: Deadline): Promise<T> {
+    const value = await changed;
+    const { signal, r, sloppy } = this.asked;
+    const now = await this.versions.read(key, { signal, r, sloppy, timeout: deadline.left("read") });
+    if (now.siblings.length === 0) throw noValueError();
+    return value;
   }
 
   async read({ key }: Leader, _: number, deadline: Deadline): Promise<Base> {

@@ -65,7 +65,7 @@ export interface DeleteOptions
   readonly attempt?: number | undefined;
   /** Of a retry: milliseconds since the first attempt began. Undefined if that is not known. */
   readonly ageMs?: number | undefined;
-  /** Only if the register has a value of this version. */
+  /** Only if the register has a value of this version. `*`: if the key has any value; that also goes for patches and updates of documents. */
   readonly ifVersion?: string | undefined;
 }
 

@@ -31,7 +31,11 @@ export interface ConsistentItemCalls<Sort, T, In = never> {
     options?: ConsistentUpdateOptions,
   ): Promise<Versioned<T>>;
   patch(sort: Sort, patch: Operations | MergePatch<T>, options?: ConsistentPatchOptions): Promise<Versioned<T>>;
-  touch(sort: Sort, ttl: Duration, options?: Omit<ConsistentUpdateOptions, "ttl">): Promise<VersionWritten | undefined>;
+  touch(
+    sort: Sort,
+    ttl: Duration,
+    options?: Omit<ConsistentUpdateOptions, "ttl" | "ifExists">,
+  ): Promise<VersionWritten | undefined>;
 }
 
 /** What a transaction needs of a collection. It does not search, so a collection that a program has wrapped needs no `find`. */

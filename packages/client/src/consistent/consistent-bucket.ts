@@ -187,7 +187,9 @@ export class ConsistentBucket<T, In = never> {
         const read = await registers.read(key, { signal }, deadline);
         const old = read && heldIn(read);
         const mayApply =
-          ifVersion === undefined || (old !== undefined && ["*", old.version].includes(versionOfTag(ifVersion)));
+          old === undefined
+            ? ifVersion === undefined && !each.ifExists
+            : ["*", old.version].includes(versionOfTag(ifVersion ?? "*"));
         if (mayApply) await checkPatch(registers, key, { patch: call.patch, old, idempotencyKey }, deadline);
       }
       const written = await registers.write(key, bytes, type, { ...each, patch: { r: undefined } }, deadline);
@@ -201,7 +203,7 @@ export class ConsistentBucket<T, In = never> {
   touch(
     key: Key,
     ttl: Duration,
-    options: Omit<ConsistentUpdateOptions, "ttl"> = NO_OPTIONS,
+    options: Omit<ConsistentUpdateOptions, "ttl" | "ifExists"> = NO_OPTIONS,
   ): Promise<VersionWritten | undefined> {
     return this.#call("touch", key, options, (key, each, deadline) => {
       checkOptions({ ttl: ttl ?? null });

@@ -57,10 +57,13 @@ export interface ConsistentPutOptions extends ConsistentDeleteOptions, Pick<PutO
 
 /** Without `ttl` and `expires`, here or at the bucket object, the value keeps its expiry. */
 export interface ConsistentPatchOptions
-  extends ConsistentDeleteOptions, Pick<PatchOptions, "ttl" | "expires" | "mergePatch"> {}
+  extends ConsistentDeleteOptions, Pick<PatchOptions, "ttl" | "expires" | "mergePatch" | "ifExists"> {}
 
 /** The timeout covers all attempts together. */
-export interface ConsistentUpdateOptions extends Pick<UpdateOptions<never>, "signal" | "timeout" | "explain" | "ttl"> {}
+export interface ConsistentUpdateOptions extends Pick<
+  UpdateOptions<never>,
+  "signal" | "timeout" | "explain" | "ttl" | "ifExists"
+> {}
 
 export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | "resolve"> {}
 

@@ -13,7 +13,7 @@ import { decoded, encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { ConditionFailedError, KvorumError, ValidationError } from "../errors.js";
+import { ConditionFailedError, KvorumError, noValueError, ValidationError } from "../errors.js";
 import { clusterKeyOf, hasSort, type ItemKey, type Key } from "../base/key.js";
 import type { ReadResult } from "../results/read-result.js";
 import type { PutOptions as RawPutOptions, WriteResult } from "../connection/request-options.js";
@@ -24,6 +24,7 @@ import { Deadline } from "../waits/deadline.js";
 import type { ConsistentKinds } from "./kinds.js";
 import type {
   ConsistentBucketOptions,
+  ConsistentPatchOptions,
   ConsistentPutOptions,
   ConsistentReadOptions,
   Versioned,
@@ -120,11 +121,12 @@ export class Registers<T> {
     key: Key,
     bytes: Uint8Array | undefined,
     contentType: string,
-    options: ConsistentPutOptions & Pick<RawPutOptions, "patch" | "keepsValue" | "isNextStep">,
+    options: ConsistentPutOptions & ConsistentPatchOptions & Pick<RawPutOptions, "patch" | "keepsValue" | "isNextStep">,
     deadline: Deadline,
   ): Promise<WriteResult> {
-    const { signal, explain, idempotencyKey, ifVersion, ifAbsent, ttl, expires, patch, keepsValue, isNextStep } =
-      options;
+    const { signal, explain, idempotencyKey, ifAbsent, ttl, expires, patch, keepsValue, isNextStep } = options;
+    const needsValue = options.ifExists === true && (options.ifVersion ?? "*") === "*";
+    const ifVersion = needsValue ? "*" : options.ifVersion;
     if (ifVersion !== undefined && ifAbsent === true)
       throw new ValidationError("bad-parameter", "ifVersion and ifAbsent cannot be combined: pass only one");
     return this.kinds.using(this.name, this.wantsOrder(key), deadline, () => {
@@ -133,7 +135,9 @@ export class Registers<T> {
       const { name, transport } = this;
       const sent =
         bytes === undefined ? transport.delete(name, key, writing) : transport.put(name, key, bytes, writing);
-      return ifVersion === undefined && ifAbsent !== true ? sent : sent.catch(refuseCondition);
+      return ifVersion === undefined && ifAbsent !== true
+        ? sent
+        : sent.catch((error) => refuseCondition(error, needsValue));
     });
   }
 
@@ -180,9 +184,10 @@ export class Registers<T> {
 }
 
 /** The proposer looks for earlier attempts before it refuses a write, so none of them has taken effect. */
-function refuseCondition(error: unknown): never {
+function refuseCondition(error: unknown, needsValue: boolean): never {
   const hasFailed = error instanceof KvorumError && (error.code === "condition-failed" || error.code === "exists");
-  throw hasFailed ? new ConditionFailedError(error.message, { trace: error.trace }) : error;
+  if (!hasFailed) throw error;
+  throw needsValue ? noValueError(error.trace) : new ConditionFailedError(error.message, { trace: error.trace });
 }
 
 /** Undefined if the key has no value. */

@@ -29,7 +29,11 @@ export interface DocumentCalls<Sort, T, out Missing extends undefined = undefine
   decide(sort: Sort, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
   decide(sort: Sort, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
   delete(sort: Sort, options?: WriteOptions | PutOptions): Promise<Written>;
-  touch(sort: Sort, ttl: Duration, options?: Omit<DocumentUpdateOptions, "ttl">): Promise<Document<T> | undefined>;
+  touch(
+    sort: Sort,
+    ttl: Duration,
+    options?: Omit<DocumentUpdateOptions, "ttl" | "ifExists">,
+  ): Promise<Document<T> | undefined>;
   edit(sort: Sort, options?: EditorOptions): Editor<T>;
 }
 

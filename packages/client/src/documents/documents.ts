@@ -135,7 +135,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never>
   touch(
     key: Key,
     ttl: Duration,
-    options: Omit<DocumentUpdateOptions, "ttl"> = NO_OPTIONS,
+    options: Omit<DocumentUpdateOptions, "ttl" | "ifExists"> = NO_OPTIONS,
   ): Promise<Document<T> | undefined> {
     return this.#call("touch", key, options, (editing, { r, w, sloppy, explain }) => {
       checkOptions({ ttl: ttl ?? null });

@@ -83,7 +83,8 @@ export class Editing<T> {
       return lines.update(
         patchAsUpdate<T, Document<T>>(steps, new DocumentRequests(steps, options), { key, patch, options }, deadline),
       );
-    await checkPatch(steps, key, { patch, old: old ?? initial, idempotencyKey: options.idempotencyKey }, deadline);
+    if (old !== undefined || !options.ifExists)
+      await checkPatch(steps, key, { patch, old: old ?? initial, idempotencyKey: options.idempotencyKey }, deadline);
     return standing(await this.#write({ ...edit, only: old?.only }, options).catch(refusePatch));
   }
 

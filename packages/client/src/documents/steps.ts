@@ -2,7 +2,7 @@
 import { sharedLimits, type DocumentWrite, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf } from "../buckets/asked.js";
 import { msOf } from "../buckets/durations.js";
-import type { BucketOptions, CallOptions, PutOptions, ReadOptions } from "../buckets/options.js";
+import type { BucketOptions, CallOptions, PatchOptions, PutOptions, ReadOptions } from "../buckets/options.js";
 import { rememberSource } from "../buckets/sources.js";
 import { encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
@@ -63,7 +63,12 @@ export class DocumentSteps<T> implements Target<T> {
     return this.transport.get(this.name, key, reading);
   }
 
-  async write(key: Key, edit: Edit, options: PutOptions & Pick<ReadOptions, "r">, deadline: Deadline): Promise<Edited> {
+  async write(
+    key: Key,
+    edit: Edit,
+    options: PutOptions & Pick<PatchOptions, "r" | "ifExists">,
+    deadline: Deadline,
+  ): Promise<Edited> {
     const { bytes, contentType, action, hasLost, only, isImmediate, initial } = edit;
     const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - (initial?.length ?? 0);
     if (initial !== undefined && room < 0)
@@ -75,6 +80,7 @@ export class DocumentSteps<T> implements Target<T> {
     const writing = writingOf(options, defaults, contentType);
     writing.signal = deadline.ends.signal;
     writing.timeoutMs = deadline.left("write");
+    if (options.ifExists === true) writing.ifVersion = "*";
     writing.isNextStep = action === "update";
     writing.document = { action, hasLost, only, isImmediate, initial, r: options.r ?? this.options.r, read };
     const done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;

@@ -16,6 +16,7 @@ export class DocumentRequests implements Requests {
   readonly sharing: readonly unknown[];
   readonly merges = true;
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
+  readonly #ifExists: boolean;
   /** Set from a read that holds up other writers, until its write. */
   #turn: { readonly key: Key; readonly context: string } | undefined;
 
@@ -27,8 +28,9 @@ export class DocumentRequests implements Requests {
     const own = steps.options;
     const { r = own.r, w = own.w, sloppy = own.sloppy } = options;
     this.#quorums = { r, w, sloppy };
+    this.#ifExists = options.ifExists === true;
     // A session has its own transport, which must see its requests.
-    this.sharing = [steps.transport, r, w, sloppy];
+    this.sharing = [steps.transport, r, w, sloppy, this.#ifExists];
   }
 
   async read({ key }: Leader, lostForMs: number, deadline: Deadline): Promise<Base> {
@@ -67,7 +69,7 @@ export class DocumentRequests implements Requests {
           only,
           read: read.body,
         };
-        const writing = { ttl, expires, explain, r, w, sloppy, context: read.contextText };
+        const writing = { ttl, expires, explain, r, w, sloppy, ifExists: this.#ifExists, context: read.contextText };
         return this.#committed(key, held, await this.steps.write(key, edit, writing, deadline), deadline);
       },
     };

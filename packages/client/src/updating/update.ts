@@ -1,11 +1,11 @@
 /** One call of `update`: its change, how far it has come, and its result. */
 import { tell } from "../buckets/found.js";
 import { contentTypeOf } from "../buckets/kept.js";
-import type { PutOptions } from "../buckets/options.js";
+import type { UpdateOptions } from "../buckets/options.js";
 import { accepted, isThenable } from "../buckets/values.js";
 import type { Source } from "../codecs/edits/source.js";
 import { mayReadOtherwise } from "../codecs/merge-aids.js";
-import { KvorumError, type Wait } from "../errors.js";
+import { KvorumError, noValueError, type Wait } from "../errors.js";
 import type { Key } from "../base/key.js";
 import { after } from "../waits/after.js";
 import { inTime, type Deadline } from "../waits/deadline.js";
@@ -39,7 +39,7 @@ export class Update<T, Result = unknown> {
     readonly requests: Requests,
     readonly key: Key,
     readonly change: (current: T | undefined) => T | Promise<T>,
-    readonly options: Pick<PutOptions, "ttl" | "explain">,
+    readonly options: Pick<UpdateOptions<T>, "ttl" | "explain" | "ifExists">,
     readonly deadline: Deadline,
   ) {
     this.result = new Promise((resolve, reject) => ([this.#resolve, this.#reject] = [resolve, reject]));
@@ -51,6 +51,7 @@ export class Update<T, Result = unknown> {
 
   /** Runs the change on a value of its own, so that one which modifies its argument spoils no other. Never throws or rejects. */
   try(held: Held | undefined): Tried<T> | Promise<Tried<T>> {
+    if (held === undefined && this.options.ifExists === true) return { error: noValueError() };
     const { target, change, deadline } = this;
     let source: Source | undefined;
     let initial: Uint8Array | undefined;

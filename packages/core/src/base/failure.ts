@@ -53,6 +53,8 @@ export type FailureReason = "other-call" | "needs-versions" | "not-an-update";
 /** The wire has no field for the reason, so these texts stand for it there, and must not change (wire/failure-codec.ts). */
 export const reasonTexts = {
   "other-call": "this idempotency key was used for another call",
+  "needs-versions":
+    "only a consistent bucket can honour a condition on the version, and this one is available; there, a write follows a read by its context",
   "not-an-update": "only an update can start from a remembered value",
 } as const;
 
@@ -116,6 +118,9 @@ export function abridged(text: string, charsMax = 4096): string {
   const [head, tail] = [text.slice(0, charsMax / 2), text.slice(1 - charsMax / 2)];
   return `${head.replace(/[\ud800-\udbff]$/, "")}…${tail.replace(/^[\udc00-\udfff]/, "")}`;
 }
+
+/** Refuses a patch or an update that must not create its key (I1220). */
+export const NO_VALUE = /* @__PURE__ */ fail("not-found", "the key has no value, and this write must not create it");
 
 /** Ends a read or a list whose connection has closed. No client ever receives it. */
 export const CLIENT_GONE = /* @__PURE__ */ fail("stopping", "the client is gone");

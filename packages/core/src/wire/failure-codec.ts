@@ -27,8 +27,7 @@ export function writeFailure(writer: Writer, failure: Failure): void {
 
 /** Released members send only the text. This is the one place where a failure's text becomes its `reason`. */
 function reasonOf(detail: string): FailureReason | undefined {
-  if (detail === reasonTexts["other-call"]) return "other-call";
-  return detail === reasonTexts["not-an-update"] ? "not-an-update" : undefined;
+  return (Object.keys(reasonTexts) as FailureReason[]).find((reason) => reasonTexts[reason] === detail);
 }
 
 export function readFailure(reader: Reader): Failure {

@@ -79,7 +79,7 @@ export interface PutCommand {
   readonly w: QuorumArg | undefined;
   readonly sloppy: boolean;
   readonly ifAbsent: boolean;
-  /** In a consistent bucket: the key must have a value, of any version or of one of these. */
+  /** The key must have a value, of any version or of one of these. An available bucket takes only `any`, for a patch or a document's update. */
   readonly ifMatch?: "any" | readonly string[] | undefined;
   /** In a consistent bucket: the key must not have a value of one of these versions. */
   readonly ifNoneMatch?: readonly string[] | undefined;

@@ -10,7 +10,7 @@ import type { TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import type { DocumentAction, OlderRelease } from "../../base/document-action.js";
 import { editBytesMax } from "../../base/document-size.js";
-import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
+import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
 import { compareDots, parseDot } from "../../versions/actor.js";
 import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
@@ -41,6 +41,7 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly value: Uint8Array;
   readonly contentType: string;
   readonly ifAbsent: boolean;
+  readonly ifExists?: boolean | undefined;
   /** See `DocumentWrite` for these three. */
   readonly only?: string | undefined;
   readonly initial?: Uint8Array | undefined;
@@ -81,6 +82,7 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
   run(input, primitives) {
     if (input.attempt === "done") return ok({ versions: [] });
     if (hasLost(input)) return UPDATE_LOST;
+    if (input.argument.ifExists === true && valuesOf(input.versions).length === 0) return NO_VALUE;
     const made = new Editor(input, primitives)[input.argument.action]();
     const mayDiscard = input.argument.action !== "decide" && input.argument.action !== "touch";
     return made.ok ? ok({ versions: made.value, mayDiscard }) : made;

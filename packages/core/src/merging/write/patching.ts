@@ -9,7 +9,7 @@
  */
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
-import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
+import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.js";
 import type { Computation } from "../../base/primitives.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { valueAt } from "../values/answers.js";
@@ -92,6 +92,7 @@ export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
 /** Without a TTL or an expiry, the patched value expires when the last of its versions would have. */
 export interface PatchArgument extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
   readonly patch: SentPatch;
+  readonly ifExists?: boolean | undefined;
 }
 
 /**
@@ -114,6 +115,7 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
       const result = old?.bytes ?? bytesOfText(printJson(json?.draft ?? {}), text);
       return ok({ versions: [], result, isDraft: old === undefined && merge !== undefined });
     }
+    if (merge === undefined && argument.ifExists === true) return NO_VALUE;
     if (merge !== undefined && merge.open.length > 0) return fail("siblings", conflictsMessage(merge));
     if (merge !== undefined && json === undefined) return notJson(merge);
     const result = patched({ patch: argument.patch, old, valueBytesMax }, merge?.value, text);

@@ -43,6 +43,7 @@ export interface PutPlan extends VersionPlan, Quorum {
 export interface PatchPlan extends Quorum, Pick<PutCommand, "operation" | "writer" | "ttlSeconds" | "expiresAtMs"> {
   readonly kind: "patch";
   readonly patch: SentPatch;
+  readonly ifExists: boolean;
   readonly r: QuorumArg;
 }
 

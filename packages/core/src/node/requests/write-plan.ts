@@ -21,8 +21,7 @@ type OfAll = "value" | "contentType" | "operation" | "writer" | "ttlSeconds" | "
 type OfAvailable = "context" | "w" | "sloppy" | "changes" | "touch" | "replacesOwn" | "document";
 type OfRegisters = "ifMatch" | "ifNoneMatch" | "keepsValue";
 
-export const NO_VERSIONS =
-  "only a consistent bucket can honour a condition on the version, and this one is available; there, a write follows a read by its context";
+export const NO_VERSIONS = reasonTexts["needs-versions"];
 
 const NEEDS_VERSIONS = fail("bad-parameter", NO_VERSIONS, "none", { reason: "needs-versions" });
 const NOT_AN_UPDATE = fail("bad-parameter", reasonTexts["not-an-update"], "none", { reason: "not-an-update" });
@@ -41,8 +40,10 @@ export function planWrite(
   const refusal = sizeRefusal(command, valueBytesMax);
   if (refusal !== undefined) return refusal;
   if (isRegister(id)) return registerPlan(command, bucket);
-  // An available bucket cannot honour these (I382).
-  if (ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true) return NEEDS_VERSIONS;
+  // A write that starts from the key's value can require one. An available bucket honours no other condition of these (I382).
+  const startsFromValue = patch !== undefined || document?.action === "patch" || document?.action === "update";
+  const isHonoured = ifMatch === undefined || (ifMatch === "any" && startsFromValue);
+  if (!isHonoured || ifNoneMatch !== undefined || keepsValue === true) return NEEDS_VERSIONS;
   if (document !== undefined) return documentPlan(command, document, bucket);
   if (ifAbsent && (value === undefined || patch !== undefined))
     return fail("bad-parameter", `in an available bucket, ${ONLY_PUTS}`);
@@ -84,7 +85,8 @@ function patchPlan(command: PutCommand, bucket: BucketConfig): Outcome<PatchPlan
   const patch = sentPatch(command);
   if (!patch.ok) return patch;
   const r = command.patch?.r ?? bucket.r;
-  return ok({ kind: "patch", patch: patch.value, operation, writer, ttlSeconds, expiresAtMs, r, w, sloppy });
+  const ifExists = command.ifMatch === "any";
+  return ok({ kind: "patch", patch: patch.value, ifExists, operation, writer, ttlSeconds, expiresAtMs, r, w, sloppy });
 }
 
 function documentPlan(command: PutCommand, document: DocumentWrite, bucket: BucketConfig): Outcome<DocumentPlan> {
@@ -105,6 +107,7 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       value,
       contentType,
       ifAbsent,
+      ifExists: command.ifMatch === "any",
       ttlSeconds,
       expiresAtMs,
       writer,

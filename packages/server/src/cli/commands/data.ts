@@ -26,7 +26,7 @@ import {
   type KeyOptions,
 } from "../cli.js";
 import { tellQuestions } from "../documents.js";
-import { CliError, exitCodes, usageError } from "../exit.js";
+import { CliError, exitCodes, notFoundError, usageError } from "../exit.js";
 import { readAll } from "../io.js";
 import { plural } from "../output.js";
 import { hintingAtTable, type Outcome } from "../table-names.js";
@@ -37,6 +37,7 @@ interface DataOptions extends GetOptions {
   readonly blind?: boolean;
   readonly contentType?: string;
   readonly ifAbsent?: boolean;
+  readonly ifExists?: boolean;
   readonly ifVersion?: string;
   readonly ttl?: string;
   readonly type?: keyof typeof patchTypes;
@@ -140,6 +141,9 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .option(
       "--ttl <duration>",
       "expire the value after this time, such as 30m, or none to remove its TTL (default: unchanged)",
+    )
+    .addOption(
+      new Option("--if-exists", "do not create the key: exit with 3 if it has no value").conflicts("ifVersion"),
     )
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption("patch"));
@@ -308,19 +312,21 @@ async function patchValue(
     if (problem !== undefined) throw usageError(problem);
   }
   const contentType = options.type === undefined ? patchTypeFor(body.toString()) : patchTypes[options.type];
+  const ifExists = options.ifExists === true;
   const {
     value,
     version,
     questions = 0,
-  } = await written(options, true, (each) => api.patch(bucket, key, body, { ...each, contentType })).catch(
-    (error: unknown) => {
-      if (!(error instanceof CliError) || error.exit !== exitCodes.siblings) throw error;
-      throw new CliError(error.exit, {
-        ...error.problem,
-        detail: `${error.message}; use --document to patch JSON that has unresolved conflicts`,
-      });
-    },
-  );
+  } = await written(ifExists ? { ...options, ifVersion: "*" } : options, true, (each) =>
+    api.patch(bucket, key, body, { ...each, contentType }),
+  ).catch((error: unknown) => {
+    if (ifExists && error instanceof CliError && error.problem.status === 412) throw notFoundError({ bucket, ...key });
+    if (!(error instanceof CliError) || error.exit !== exitCodes.siblings) throw error;
+    throw new CliError(error.exit, {
+      ...error.problem,
+      detail: `${error.message}; use --document to patch JSON that has unresolved conflicts`,
+    });
+  });
   await printValue(cli, value.at(-1) === 0x0a ? value : Buffer.concat([value, Buffer.from("\n")]), options);
   if (version !== undefined) cli.say(cli.colours.dim(`version ${version}`));
   await tellQuestions(cli, api, { bucket, ...key }, questions, options);

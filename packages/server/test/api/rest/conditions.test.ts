@@ -66,7 +66,9 @@ test.each([
 
 test("an available bucket refuses what it cannot honour, and changes nothing (I382)", async () => {
   const asked = [
-    ...methods.flatMap((method) => ['"tag"', "*"].map((tag) => ask(method, "carts/k", { "if-match": tag }))),
+    ...methods.map((method) => ask(method, "carts/k", { "if-match": '"tag"' })),
+    ...["GET", "HEAD", "PUT", "DELETE"].map((method) => ask(method, "carts/k", { "if-match": "*" })),
+    ask("PUT", "carts/k?siblings=document", { "if-match": "*" }),
     ask("PUT", "carts/k", { "if-none-match": '"tag"' }),
     ask("PATCH", "carts/k", { "if-none-match": "*" }),
     ask("DELETE", "carts/k", { "if-none-match": "*" }),
@@ -74,6 +76,19 @@ test("an available bucket refuses what it cannot honour, and changes nothing (I3
   for (const { status } of await Promise.all(asked)) expect(status).toBe(400);
   expect((await ask("GET", "carts/k?local=true")).headers).not.toHaveProperty("kvorum-context");
 });
+
+test.each(["carts/plain", "carts/document?siblings=document", "seats/exists"])(
+  "a PATCH of %s with If-Match: * changes a value, and creates none (I1220)",
+  async (path) => {
+    const [key = ""] = path.split("?");
+    const patch = (): Promise<Answer> => ask("PATCH", path, { "if-match": "*" });
+    expect((await patch()).json()).toMatchObject({ status: 412, type: "urn:kvorum:condition-failed", effect: "none" });
+    await ask("PUT", key);
+    expect((await patch()).status).toBe(200);
+    await ask("DELETE", key);
+    expect([(await patch()).status, (await ask("GET", key)).status]).toEqual([412, 404]);
+  },
+);
 
 test.each(["if-match", "if-none-match"])(
   "a bucket is neither changed nor deleted on the condition %s (I382)",
@@ -184,6 +199,16 @@ describe("the command line", () => {
   const kvorum = (line: string, stdin = ""): Promise<CliRun> =>
     runCli([...line.split(" "), "--url", `http://127.0.0.1:${api.port}`], { stdin });
   const versionIn = ({ err }: CliRun): string | undefined => /^version (.*)$/m.exec(err)?.[1];
+
+  test.each(["carts cli", "carts cli-document --document", "seats cli"])(
+    "patch %s --if-exists exits with 3 for a missing key (I1220)",
+    async (names) => {
+      const { exit, json } = await kvorum(`patch ${names} {"n":1} --if-exists --json`);
+      expect([exit, json]).toMatchObject([3, { type: "urn:kvorum:not-found" }]);
+      await kvorum(`put ${names} {}`);
+      expect(await kvorum(`patch ${names} {"n":1} --if-exists`)).toMatchObject({ exit: 0, out: '{"n":1}\n' });
+    },
+  );
 
   test("writes, patches and deletes by version", async () => {
     expect((await kvorum("bucket names --consistent")).out).toMatch(/consistency +consistent/);

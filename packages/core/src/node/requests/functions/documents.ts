@@ -48,7 +48,7 @@ export function startDocument(
     action,
     isRemembered,
     checksSize: true,
-    isUnprovenFine: (action === "update" && !isRemembered) || (action === "put" && !edit.ifAbsent),
+    isUnprovenFine: (action === "update" && !isRemembered && !edit.ifExists) || (action === "put" && !edit.ifAbsent),
   };
   const done: WriteDone<Applied> = (outcome) => {
     if (!outcome.ok) return reply(outcome);

@@ -19,12 +19,12 @@ export function startPatch(
   reply: Reply<PutDone>,
 ): void {
   const { primitives, buckets } = rounds.node;
-  const { patch, operation, r, w, sloppy, ttlSeconds, expiresAtMs, writer } = plan;
+  const { patch, ifExists, operation, r, w, sloppy, ttlSeconds, expiresAtMs, writer } = plan;
   const { id } = request.key;
   const call: Call = {
     request,
     function: PATCH_VERSIONS,
-    argument: { patch, ttlSeconds, expiresAtMs, writer } satisfies PatchArgument,
+    argument: { patch, ifExists, ttlSeconds, expiresAtMs, writer } satisfies PatchArgument,
     operation,
     receipt: operation && receiptOf(primitives, operation),
     needs: "quorum",

@@ -85,5 +85,11 @@ export function writing(
     requestId: exchange.id,
     caller: exchange.caller.name,
   });
-  return (reply) => node.put(asked, named, reply);
+  if (ifMatch !== "any") return (reply) => node.put(asked, named, reply);
+  // A failed precondition is 412 in every kind of bucket (RFC 9110 §13.1.1).
+  return (reply) =>
+    node.put(asked, named, (outcome) => {
+      const isMissing = !outcome.ok && outcome.failure.code === "not-found";
+      reply(isMissing ? { ok: false, failure: { ...outcome.failure, code: "condition-failed" } } : outcome);
+    });
 }

@@ -323,7 +323,8 @@ export const conditions: readonly Parameter[] = [
     in: "header",
     description:
       "Proceed only if the value has one of these ETags, or with * if a value exists; otherwise fail with 412. " +
-      "Weak tags never match. Requires a strongly consistent bucket; other buckets return 400",
+      "Weak tags never match. An eventually consistent (available) bucket accepts only *, on a PATCH or on a PUT " +
+      "with rebase=true, and otherwise returns 400",
     schema: text,
   },
   {
