@@ -61,7 +61,7 @@ beforeAll(async () => {
 test("a search takes values, bounds and a direction, stays in the address, and shows merged documents", async () => {
   const opened = await open("/data/issues");
   const { page } = opened;
-  await page.getByRole("row", { name: "byTag /tags/*, /created ready" }).waitFor();
+  await page.getByRole("row", { name: /^byTag .* \/tags\/\* has a value in 3 of 6 documents .* ready$/ }).waitFor();
   await opened.picture("indexes-keys");
   await page.getByLabel("Search by").selectOption("byOwner");
   const owner = field(page, "/owner is");

@@ -23,6 +23,8 @@ it("finds work through nodes of both releases, and the earlier one refuses an up
     { timeout: 60_000 },
   );
   onTestFinished(() => kv.close());
+  await kv.configure("orders", { indexes: { bySku: { paths: ["/lines/*/sku"] } }, w: "all" });
+  await kv.documents("orders").put("o1", { lines: { first: { sku: "pen" } } });
   await kv.configure("b", { merge: { "/n": "sum" }, indexes: { byN: { paths: ["/n"] } }, w: "all" });
   const documents = kv.documents("b");
   const expected = Array.from({ length: 30 }, (_, n) => `k${n}`);
@@ -57,6 +59,11 @@ it("finds work through nodes of both releases, and the earlier one refuses an up
     await documents.patch(expected.at(-1) as string, { increment: { "/n": 30 } });
     await expectFound();
   }
+
+  // The earlier release gave this document no entry (I1241).
+  const withPen: string[] = [];
+  for await (const { key } of kv.documents("orders").find("bySku", { equal: ["pen"] })) withPen.push(key);
+  expect(withPen).toEqual(["o1"]);
 
   const last = cluster().node(2);
   await last.stop();

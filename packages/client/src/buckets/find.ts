@@ -2,7 +2,7 @@
 import { indexFilterProblem, indexNameProblem, keyProblem, type IndexFilter } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
 import { shownKey } from "../base/key.js";
-import type { FindPage } from "../transports/transport.js";
+import type { FindPage, FindQuery } from "../transports/transport.js";
 import type { WithCursor } from "./cursors.js";
 import type { RangeOptions } from "./options.js";
 import { resultsOf, type ValueList, type ValueSource } from "./value-lists.js";
@@ -24,26 +24,17 @@ export function findOf<Found extends object, Names>(
   options: FindOptions,
 ): AsyncGenerator<Found & Names & WithCursor, void, undefined> {
   const { bucket, transport, consistent } = source;
-  const { prefix, start, end, reverse } = options;
+  const filter = filterOf(options);
   const unknown = NO_FILTERS.find((name) => (options as Record<string, unknown>)[name] !== undefined);
   // Checked here, because JSON would turn undefined and NaN into null, and a date into a string.
   const problem =
     (unknown &&
       `find() has no option ${unknown}: it filters by equal, prefix, start and end, and collection(key) searches one key`) ??
     indexNameProblem(index) ??
-    indexFilterProblem(options) ??
+    indexFilterProblem(filter) ??
     (key === undefined ? undefined : keyProblem(key, true));
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-  const query = {
-    index,
-    key,
-    equal: options.equal?.slice(),
-    prefix,
-    start,
-    end,
-    reverse,
-    r: consistent ? undefined : options.r,
-  };
+  const query = { index, key, ...filter, reverse: options.reverse, r: consistent ? undefined : options.r };
   type Item = FindPage["items"][number];
   const list: ValueList<Item> = {
     name: undefined,
@@ -58,4 +49,15 @@ export function findOf<Found extends object, Names>(
         cursor,
   };
   return resultsOf<Found, Names, Item>(source, list, options);
+}
+
+/** A copy, which is not checked yet. A bigint becomes the nearest number, and its digits go with it. */
+function filterOf({ equal = [], prefix, start, end }: IndexFilter): IndexFilter & Pick<FindQuery, "digits"> {
+  if (!Array.isArray(equal)) return { equal };
+  const isBig = (value: unknown): value is bigint => typeof value === "bigint";
+  const near = <Value>(value: Value): Value | number => (isBig(value) ? Number(value) : value);
+  const list = (values: readonly unknown[]): string =>
+    values.map((value) => (isBig(value) || typeof value === "number" ? String(value) : "null")).join();
+  const digits = [...equal, start, end].some(isBig) ? `[[${list(equal)}],${list([start, end])}]` : undefined;
+  return { equal: equal.map(near), prefix, start: near(start), end: near(end), digits };
 }

@@ -216,8 +216,8 @@ export class RawClient implements Transport {
   }
 
   async find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
-    const { index, key, equal, prefix, start, end, reverse = false, limit, r, cursor = "" } = query;
-    const filter = JSON.stringify({ equal, prefix, start, end });
+    const { index, key, equal, prefix, start, end, digits, reverse = false, limit, r, cursor = "" } = query;
+    const filter = JSON.stringify({ equal, prefix, start, end, digits });
     const message = {
       kind: "client-find",
       bucket: checked(bucket),

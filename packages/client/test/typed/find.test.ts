@@ -161,3 +161,23 @@ test("a program may edit the settings that it has read, and pass them back", asy
   expect((await kv.configuration("b")).indexes).toEqual({ byN });
   expect(await kv.configure("b", config)).toEqual(config);
 });
+
+test("I1240: a bigint is compared exactly, and a number that may have been rounded is refused", async () => {
+  const kv = await fake();
+  await kv.configure("b", { indexes: { byN } });
+  const documents = kv.documents<{ n: bigint | number }>("b", { bigint: true });
+  const id = 1234567890123456789n;
+  for (const [key, n] of Object.entries({ a: id - 1n, b: id, c: id + 1n, far: 1e30 })) await documents.put(key, { n });
+  const found = async (options: Parameters<typeof documents.find>[1]): Promise<string> =>
+    (await collect(documents.find("byN", options))).map(({ key }) => key).join(" ");
+  expect(await found({ equal: [id] })).toBe("b");
+  expect(await found({ start: id, end: id + 2n })).toBe("b c");
+  expect(await found({ start: 0, end: id })).toBe("a");
+  for (const rounded of [{ equal: [Number(id)] }, { start: Number(id) }, { end: Number(id) }])
+    await expect(found(rounded)).rejects.toMatchObject({
+      code: "bad-parameter",
+      message: expect.stringContaining("bigint"),
+    });
+  expect(await found({ equal: [1e30] })).toBe("far");
+  expect(await found({ start: 1e18, end: Number.MAX_VALUE })).toBe("a b c far");
+});

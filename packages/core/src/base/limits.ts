@@ -506,8 +506,10 @@ export const limits = /* @__PURE__ */ (() =>
     pageBytesMax: 4 * 1024 * 1024,
     /** A bound of a range or of an index query, with its key. */
     boundBytesMax: 64 * 1024,
-    /** How many distinct elements of an array are indexed per document. Queries do not find the remaining elements. */
+    /** How many distinct elements of an array, or fields of an object, a `*` indexes per document. Queries do not find the remaining ones. */
     indexElementsMax: 256,
+    /** How many documents the status of an index reads to count those that have each of its paths. */
+    indexSampleMax: 1_000,
     /** The maximum number of segments in a parallel scan. */
     segmentsMax: 1_000_000,
     /** When a read may be repeated that has failed because a collection was still being sorted, or an index built. */

@@ -99,11 +99,12 @@ export function serveItems(
 ): void {
   if (request.kind === "client-find") {
     const { bucket, index, key, reverse, limit, r, cursor } = request;
-    const filter: IndexFilter | undefined = jsonObjectOf(request.filter);
+    const filter: (IndexFilter & { readonly digits?: unknown }) | undefined = jsonObjectOf(request.filter);
     if (filter === undefined) return reply(fail("bad-parameter", "the filter is no JSON object"));
     const { equal, prefix, start, end } = filter;
     const query = { bucket, index, key, equal, prefix, start, end, reverse, limit, r, cursor: cursor || undefined };
-    return api.find(query, options, answered(reply, findSaid));
+    const digits = typeof filter.digits === "string" ? filter.digits : undefined;
+    return api.find({ ...query, digits }, options, answered(reply, findSaid));
   }
   if (request.kind === "client-entries") {
     const { bucket, prefix, limit, cursor } = request;

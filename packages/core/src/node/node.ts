@@ -30,7 +30,7 @@ import type { MembersHistory } from "./admin/value-history.js";
 import { clusterView, digestsView, placeView, ringView } from "./admin/views.js";
 import type * as api from "./api/api.js";
 import type { Attempts } from "./api/attempts.js";
-import type { FindQuery, FoundPage, IndexView } from "./api/bucket-indexes.js";
+import type { FindQuery, FoundPage, IndexListQuery, IndexView } from "./api/bucket-indexes.js";
 import type { StreamAccess } from "./api/streams.js";
 import type { Functions } from "./api/functions.js";
 import type { JobsView, JobView } from "./api/jobs.js";
@@ -285,7 +285,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#rangeParts.finds.find(query, options, reply);
   }
 
-  listIndexes(bucket: string, timeoutMs: number, reply: api.Reply<readonly IndexView[]>): void {
+  listIndexes(query: IndexListQuery, timeoutMs: number, reply: api.Reply<readonly IndexView[]>): void {
     const { environment, peers, membership, configuredIndexes } = this.#parts;
     const options = {
       environment,
@@ -293,10 +293,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       membership,
       configuredIndexes,
       indexes: this.indexes,
+      ranges: this.ranges,
+      states: this.#parts.states,
       apiReports: this.apiReports,
     };
     this.#intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
-      this.#admin.requests.run(indexReport(options, bucket, leftMs), answer),
+      this.#admin.requests.run(indexReport(options, query, leftMs), answer),
     );
   }
 

@@ -2,6 +2,7 @@
  * JSON values as parts of an index key (docs/formats/order.md). The parts' UTF-8 bytes are in the order of the values:
  * null, false, true, numbers, strings. The first character of a part names the value's type.
  */
+import { jsonProblem } from "../base/json-text.js";
 import { sharedLimits } from "../base/limits.js";
 import { utf8Length } from "../base/names.js";
 
@@ -87,11 +88,12 @@ export function indexFilterProblem({ equal = [], prefix, start, end }: IndexFilt
 
 /** A value as a person types it: JSON, or else a string. {@link indexValueProblem} refuses lists and objects. */
 export function indexValueOf(text: string): IndexValue {
-  try {
-    return JSON.parse(text) as IndexValue;
-  } catch {
-    return text;
-  }
+  return JSON.parse(jsonOfTyped(text)) as IndexValue;
+}
+
+/** The same as JSON text, in which a number keeps all its digits. */
+export function jsonOfTyped(text: string): string {
+  return jsonProblem(text) === undefined ? text : JSON.stringify(text);
 }
 
 export function indexValueProblem(name: string, value: unknown): string | undefined {

@@ -2,6 +2,8 @@
 import type { IndexSetting, IndexSettings, IndexView } from "@kvorum/core";
 import { indexNameProblem, indexSettingsProblem } from "@kvorum/core/checks";
 import { InvalidArgumentError } from "commander";
+import type { Cli } from "./cli.js";
+import { plural, printable } from "./output.js";
 
 /** An index's name and its new setting; undefined removes the index. */
 export type IndexChange = readonly [name: string, index: IndexSetting | undefined];
@@ -32,4 +34,22 @@ export function buildText({ ready, progress, members }: IndexView): string {
   const silent = members.filter((member) => member.progress === null).map(({ node }) => node);
   const built = `${Math.floor(progress * 100)} % built`;
   return silent.length === 0 ? built : `${built}, no response from ${silent.join(", ")}`;
+}
+
+/** `of 20 documents, 20 with /owner, 3 with /due`; undefined if the bucket has none. */
+export function sampleText({ paths, sample }: IndexView): string | undefined {
+  if (sample === undefined || sample.documents === 0) return undefined;
+  const counts = paths.map((path, at) => `${sample.withPath[at]} with ${path}`);
+  return `of ${sample.isWhole ? "" : "the first "}${plural(sample.documents, "document")}, ${counts.join(", ")}`;
+}
+
+export function warnOfPaths(cli: Cli, { name, paths, sample }: IndexView): void {
+  if (sample === undefined || sample.documents === 0) return;
+  const unused = paths.filter((_, at) => sample.withPath[at] === 0);
+  const none = sample.isWhole ? "no document" : `none of the first ${plural(sample.documents, "document")}`;
+  for (const path of unused) cli.say(`warning: ${none} has a value at ${printable(path)} for the index ${name}`);
+  if (unused.length > 0)
+    cli.say(
+      "a path leads to a string, number or boolean: /address/city is a nested field, /tags/* each element of a list",
+    );
 }

@@ -40,7 +40,8 @@ export function isWithin({ prefix, start, end }: IndexFilter, value: IndexValue)
 /** Several for a path with a `*`. */
 function valuesAt(value: unknown, [name, ...below]: readonly string[]): IndexValue[] {
   if (name === undefined) return [typeof value === "object" || value === undefined ? null : (value as IndexValue)];
-  if (name === "*") return Array.isArray(value) ? value.flatMap((element) => valuesAt(element, below)) : [];
+  if (name === "*")
+    return typeof value === "object" ? Object.values(value ?? {}).flatMap((each) => valuesAt(each, below)) : [];
   return valuesAt(typeof value === "object" ? (value as Record<string, unknown> | null)?.[name] : undefined, below);
 }
 

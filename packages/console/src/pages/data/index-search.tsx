@@ -1,6 +1,6 @@
 /** A search by one of a bucket's indexes: its fields, which the page's address keeps, and the documents that match. */
 import type { IndexSetting } from "@kvorum/core";
-import { indexFilterProblem, indexValueOf, indexValueProblem } from "@kvorum/core/checks";
+import { indexFilterProblem, indexValueOf, indexValueProblem, jsonOfTyped } from "@kvorum/core/checks";
 import { route } from "../../app/router.js";
 import { idOf, type KeyName } from "../../data/names.js";
 import { Empty, Trouble } from "../../parts/states.js";
@@ -75,7 +75,9 @@ function Results({ bucket, index, setting: { paths, local = false }, isBuilding 
   const lacking = paths.slice(equal.length, valuesNeeded(paths));
   if (lacking.length > 0)
     return (
-      <Empty title={`Type a value for ${names(lacking)}`}>This index finds documents by one element of a list.</Empty>
+      <Empty title={`Type a value for ${names(lacking)}`}>
+        This index finds documents by one element of a list, or one field of an object.
+      </Empty>
     );
 
   // The address keeps the bounds while no path is left for them, so that they return when a value is removed.
@@ -86,9 +88,10 @@ function Results({ bucket, index, setting: { paths, local = false }, isBuilding 
     indexFilterProblem({ prefix, start, end });
   if (problem !== undefined) return <Trouble error={new Error(problem)} />;
 
+  const [from, to] = bounds.map((text) => text && jsonOfTyped(text));
   const query = {
     ...{ key, prefix, reverse: entered("reverse"), limit: PAGE_ROWS },
-    ...{ equal: JSON.stringify(equal), start: JSON.stringify(start), end: JSON.stringify(end) },
+    ...{ equal: `[${equalTexts(paths).map(jsonOfTyped).join()}]`, start: from, end: to },
   };
   return (
     <Pages

@@ -5,7 +5,7 @@ import { go, link } from "../../app/router.js";
 import { useResource } from "../../data/resource.js";
 import { Icon } from "../../parts/icon.js";
 import { Empty, Trouble } from "../../parts/states.js";
-import { names } from "../../parts/text.js";
+import { count, names } from "../../parts/text.js";
 import { readIndexes } from "./actions.js";
 import { IndexSearch } from "./index-search.js";
 import type { BucketConfig } from "./types.js";
@@ -50,6 +50,7 @@ export function Indexes({ bucket, config, chosen }: Props) {
                 <td>
                   <code>{paths.join(", ")}</code>
                   {local === true && <span class="dim"> within each key</span>}
+                  <Sample of={viewOf(name)} />
                 </td>
                 <td>
                   <State of={viewOf(name)} />
@@ -82,6 +83,22 @@ export function Indexes({ bucket, config, chosen }: Props) {
 /** An index is also not ready while too many members are down. */
 function isBuilding(view: IndexView | undefined): boolean {
   return view?.ready === false && view.progress < 1;
+}
+
+function Sample({ of: view }: { readonly of: IndexView | undefined }) {
+  if (view?.sample === undefined || view.sample.documents === 0) return null;
+  const { documents, isWhole, withPath } = view.sample;
+  return (
+    <>
+      {view.paths.map((path, at) => (
+        <small key={at} class={withPath[at] === 0 ? "sample" : "sample dim"}>
+          {withPath[at] === 0 && <Icon shape="open" />} <code>{path}</code> has a value in {withPath[at] || "none"} of{" "}
+          {isWhole ? "" : "the first "}
+          {count(documents, "document")}
+        </small>
+      ))}
+    </>
+  );
 }
 
 function State({ of: view }: { readonly of: IndexView | undefined }) {

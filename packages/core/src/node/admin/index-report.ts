@@ -1,16 +1,23 @@
-/** Lists the indexes in a bucket's settings, and asks all members how far they have built them (I1006). */
+/** Lists the indexes in a bucket's settings, and asks all members how far they have built them (I1006). It also counts the documents that have each path (I1242). */
 import { fail, ok, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
 import { all, waitFor, type Task } from "../../base/task.js";
-import type { IndexView } from "../api/bucket-indexes.js";
-import { peerIdOf, type IndexReads } from "../api/ranges.js";
+import type { IndexListQuery, IndexSample, IndexView } from "../api/bucket-indexes.js";
+import { namesOfPaths } from "../api/index-settings.js";
+import { peerIdOf, type IndexReads, type ItemPage, type RangeReads } from "../api/ranges.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
+import { documentIn, valuesAt } from "../order/document-indexes.js";
+import { shownValues } from "../order/indexed-values.js";
+import type { States } from "../replica/states.js";
 import { allNames, type Members } from "./ask-members.js";
 import { INDEXES_TOPIC, type ApiReports } from "./api-reports.js";
 
 export interface IndexReportOptions extends Members {
   readonly configuredIndexes: Pick<ConfiguredIndexes, "named">;
   readonly indexes: Pick<IndexReads, "isReady">;
+  readonly ranges: Pick<RangeReads, "scan">;
+  readonly states: States;
   readonly apiReports: Pick<ApiReports, "gather">;
 }
 
@@ -19,7 +26,7 @@ const ASK_MS = 1_000;
 
 export function* indexReport(
   options: IndexReportOptions,
-  bucket: string,
+  { bucket, withSample = false }: IndexListQuery,
   timeoutMs: number,
 ): Task<Outcome<IndexView[]>> {
   const problem = bucketProblem(bucket);
@@ -31,9 +38,9 @@ export function* indexReport(
     waitFor(`the owners to tell whether ${name} is built`, (done) =>
       options.indexes.isReady(bucket, peerIdOf(definition), askMs, done),
     );
-  const [reports, answers] = yield* all([
-    options.apiReports.gather(INDEXES_TOPIC + bucket, askMs),
-    all(named.map(readiness)),
+  const [[reports, answers], samples] = yield* all([
+    all([options.apiReports.gather(INDEXES_TOPIC + bucket, askMs), all(named.map(readiness))]),
+    samplesOf(options, bucket, withSample ? named : [], askMs),
   ]);
   const views = named.map(({ name, paths, local = false, definition }, at): IndexView => {
     const members = allNames(options).map((node) => ({
@@ -43,9 +50,45 @@ export function* indexReport(
     const shares = members.flatMap(({ progress }) => progress ?? []);
     const progress = shares.reduce((sum, share) => sum + share, 0) / Math.max(1, shares.length);
     const answer = answers[at] as Outcome<boolean>;
-    return { name, paths, local, ready: answer.ok && answer.value, progress, members };
+    return {
+      name,
+      paths,
+      local,
+      ready: answer.ok && answer.value,
+      progress,
+      members,
+      ...(samples[at] && { sample: samples[at] }),
+    };
   });
   return ok(views);
+}
+
+/** For each index; none if the documents cannot be read. It reads documents and not entries, so it need not wait for a build. */
+function* samplesOf(
+  { ranges, states }: IndexReportOptions,
+  bucket: string,
+  named: readonly ConfiguredIndex[],
+  timeoutMs: number,
+): Task<IndexSample[]> {
+  if (named[0] === undefined) return [];
+  const [{ definition }, { primitives }] = [named[0], states];
+  const page = yield* waitFor<Outcome<ItemPage>>(`documents of ${bucket}`, (done) =>
+    ranges.scan({ bucket, limit: limits.indexSampleMax, orFewer: true }, { via: "node", timeoutMs }, done),
+  );
+  if (!page.ok) return [];
+  const documents = page.value.items.map(({ got }) =>
+    shownValues(primitives, states.decode(got.body), definition).map(
+      (value) => documentIn(value, primitives.text) ?? null,
+    ),
+  );
+  const isIndexed = (value: unknown): boolean => value !== undefined && typeof value !== "object";
+  return named.map((index) => ({
+    documents: documents.length,
+    isWhole: page.value.cursor === null,
+    withPath: namesOfPaths(index).map(
+      (names) => documents.filter((shown) => shown.some((json) => valuesAt(json, names).some(isIndexed))).length,
+    ),
+  }));
 }
 
 /** `json`: a member's shares by the ids of the indexes. */

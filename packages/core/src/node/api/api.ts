@@ -16,7 +16,7 @@ import type { GetCommand, Got, OperationTag, PutCommand, PutDone } from "../../w
 import type { Transact, Transacted } from "../../wire/transaction-messages.js";
 import type { Attempts } from "./attempts.js";
 import type { BackupPauseApi } from "./backup-pause.js";
-import type { FindQuery, FoundPage, IndexView } from "./bucket-indexes.js";
+import type { FindQuery, FoundPage, IndexListQuery, IndexView } from "./bucket-indexes.js";
 import type { CutApi } from "./cuts.js";
 import type { Functions } from "./functions.js";
 import type { IndexSettings } from "./index-settings.js";
@@ -175,7 +175,7 @@ export interface NodeApi {
    */
   find(query: FindQuery, options: RequestOptions, reply: Reply<FoundPage>): void;
   /** The indexes in the bucket's settings, with the progress of their builds. It waits at most a second for other members, and does not fail without them. */
-  listIndexes(bucket: string, timeoutMs: number, reply: Reply<readonly IndexView[]>): void;
+  listIndexes(query: IndexListQuery, timeoutMs: number, reply: Reply<readonly IndexView[]>): void;
   listConflicts(query: ConflictQuery, timeoutMs: number, reply: Reply<ConflictViews>): void;
   /** Names of all buckets that are configured or hold a key. */
   listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void;

@@ -10,6 +10,8 @@ export interface FindQuery extends IndexFilter, Omit<PageQuery, "orFewer"> {
   readonly key?: string | undefined;
   /** Begins at the end. */
   readonly reverse?: boolean | undefined;
+  /** The JSON text `[equal, start, end]`, whose numbers have all their digits. Without it, a large number may have been rounded. */
+  readonly digits?: string | undefined;
 }
 
 export interface FoundItem extends PageItem {
@@ -23,6 +25,12 @@ export interface FoundPage {
   readonly cursor: string | null;
 }
 
+export interface IndexListQuery {
+  readonly bucket: string;
+  /** Reads documents for {@link IndexView.sample}. */
+  readonly withSample?: boolean;
+}
+
 export interface IndexView {
   readonly name: string;
   readonly paths: readonly string[];
@@ -33,4 +41,15 @@ export interface IndexView {
   readonly progress: number;
   /** All members. `progress` is null for one that has not answered, and 0 for one that has not heard of the index. */
   readonly members: readonly { readonly node: string; readonly progress: number | null }[];
+  /** Undefined unless it was asked for, and the documents could be read in time. */
+  readonly sample?: IndexSample | undefined;
+}
+
+/** What the bucket's first documents have at the paths of an index. It reveals a mistyped path, at which an index finds nothing. */
+export interface IndexSample {
+  readonly documents: number;
+  /** Whether the bucket has no other documents. */
+  readonly isWhole: boolean;
+  /** For each path: how many of the documents have a string, a number or a boolean there. */
+  readonly withPath: readonly number[];
 }

@@ -5,7 +5,7 @@ import { namesOfPointer } from "../../merging/values/paths.js";
 import type { MergeRule, MergeRules } from "../../merging/values/rules.js";
 
 export interface IndexSetting {
-  /** JSON Pointers, such as `/due`. The index is sorted by their values. One path may have one `*`, for each element of a list. */
+  /** JSON Pointers, such as `/due`. The index is sorted by their values. One path may have one `*`, for each element of a list or field of an object. */
   readonly paths: readonly string[];
   /** `true`: each key of an ordered bucket has an index of its own items, and a search asks only that key's owners. */
   readonly local?: boolean | undefined;

@@ -3,6 +3,7 @@
  * members as can do that, and asks all others if that is not enough.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
+import { isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Placement } from "../../ring/placement.js";
 import type { AskCandidates, CandidatesSaid, Message } from "../../wire/messages.js";
@@ -130,15 +131,23 @@ export class Cover {
   }
 
   #makeDo(): void {
+    if (this.#isEachCoveredOnce && this.read.makeDo()) this.#end(ok(this.#answers));
+  }
+
+  get #isEachCoveredOnce(): boolean {
     const answers = [...this.#answers.values()];
-    const isEachCovered = this.#missing.every((_, partition) => answers.some((said) => covers(said, partition) > 0));
-    if (isEachCovered && this.read.makeDo()) this.#end(ok(this.#answers));
+    return this.#missing.every((_, partition) => answers.some((said) => covers(said, partition) > 0));
   }
 
   #giveUp(): void {
     this.#makeDo();
     const partition = this.#missing.findIndex((missing) => missing > 0);
-    const detail = `too few replicas of partition ${partition} responded to the index query in time; try again`;
+    const advice = isRegister(this.read.order.prefix)
+      ? "a consistent bucket needs a majority of them, so try again when more nodes are up"
+      : this.#isEachCoveredOnce
+        ? "try again, or search with r: 1 (--r 1, r=1), which the nodes that are up can serve but which may miss recent writes"
+        : "some partition has no replica that is up, so try again when more nodes are";
+    const detail = `too few replicas of partition ${partition} responded to the index query in time; ${advice}`;
     this.#end(this.#isBuilding ? NOT_BUILT : fail("quorum-not-met", detail));
   }
 

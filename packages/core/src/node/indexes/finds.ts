@@ -1,5 +1,5 @@
 /** Searches by the indexes in a bucket's settings: checks a query against its index, and turns its JSON values into a span (I1000). */
-import { fail, ok, type Outcome } from "../../base/failure.js";
+import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyKind } from "../../base/key-id.js";
 import { keyProblem } from "../../base/names.js";
 import { boundsOfFilter, indexFilterProblem, partOfValue } from "../../ordering/index-values.js";
@@ -8,11 +8,13 @@ import { cursorBehind, restAt } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { FindQuery, FoundPage } from "../api/bucket-indexes.js";
 import { EACH, indexNameProblem, namesOfPaths } from "../api/index-settings.js";
-import { peerIdOf, type IndexQuery, type ItemPage } from "../api/ranges.js";
+import { peerIdOf, type IndexDefinition, type IndexQuery, type ItemPage } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { takePage, type PageIntakeParts, type PagePlan } from "../ranges/page-intake.js";
+import type { PageRead } from "../ranges/page-read.js";
 import { unconfirmed } from "../requests/unconfirmed-refusals.js";
+import { exactBoundsOf, meetsExactly, type ExactBound } from "./exact-numbers.js";
 import type { Indexes } from "./indexes.js";
 
 export interface FindsParts extends PageIntakeParts {
@@ -23,6 +25,7 @@ interface Search extends PagePlan {
   readonly index: ConfiguredIndex;
   readonly query: IndexQuery;
   readonly list: ListName;
+  readonly exact: readonly ExactBound[];
 }
 
 const FOREIGN_CURSOR =
@@ -50,8 +53,22 @@ export class Finds {
         if (!planned.ok) return unconfirmed(planned);
         return ok((search = planned.value));
       },
-      run: (read) => this.indexes.fill(read, search.query, search.index.definition),
+      run: (read) => this.indexes.fill(read, search.query, this.#checkOf(read, search, asked)),
     });
+  }
+
+  /** The index as the search checks its candidates: a document with other digits has no place in it. */
+  #checkOf(read: PageRead, { index: { definition }, exact }: Search, { digits }: FindQuery): IndexDefinition {
+    if (exact.length === 0) return definition;
+    const onRounded = ({ text }: { readonly text: string }): void => {
+      const detail = `a document has ${abridged(text, 40)}, which a JavaScript number cannot tell from a number of this search; search with a bigint`;
+      if (digits === undefined) read.answer(fail("bad-parameter", detail));
+    };
+    const { text } = this.parts.environment.primitives;
+    return {
+      ...definition,
+      keysOf: (value, key) => (meetsExactly(exact, value, text, onRounded) ? definition.keysOf(value, key) : []),
+    };
   }
 
   #plan(asked: FindQuery, kind: KeyKind): Outcome<Search> {
@@ -66,12 +83,17 @@ export class Finds {
     if (problem !== undefined) return fail("bad-parameter", `the index ${index.name} ${problem}`);
     // `IndexQuery.key` only chooses the owners, which also have the items of other keys.
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
-    const query = { bucket, index: peerIdOf(index.definition), key, equal, ...boundsOfFilter(asked), reverse, limit };
+    const [bounds, exact] = [boundsOfFilter(asked), exactBoundsOf(asked, index)];
+    // A number that is less than the end may round to the same double, so the span includes that place.
+    if (exact.some((bound) => bound.kind === "end")) bounds.end += "+";
+    const query = { bucket, index: peerIdOf(index.definition), key, equal, ...bounds, reverse, limit };
     // The name has the paths and not the index's id, so that a cursor outlives a change of the merge rules.
     const list = ["find", bucket, index.paths, equal, asked.prefix ?? null, reverse] as const;
     const plan = this.indexes.plan(query, kind);
     const span = cursor === undefined ? plan.span : restAt(plan.span, plan.head, bareCursor(list, cursor) ?? "");
-    return span === undefined ? fail("bad-parameter", FOREIGN_CURSOR) : ok({ ...plan, span, index, query, list });
+    return span === undefined
+      ? fail("bad-parameter", FOREIGN_CURSOR)
+      : ok({ ...plan, span, index, query, list, exact });
   }
 }
 

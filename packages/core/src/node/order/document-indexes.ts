@@ -16,10 +16,10 @@ import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
  * Raise it when a release merges the same versions to another value, or computes other index keys. Every index then gets
  * a new id and is built again, because a write could not remove the entries that the earlier release has stored.
  */
-const MERGE_VERSION = 2;
+const MERGE_VERSION = 3;
 /**
  * The version in the id by which members ask each other. It stays when the merge changes, so that finds work during a rolling
- * upgrade: another release's entries are candidates like any others. Raise it only when the same value gets other index keys.
+ * upgrade: another release's entries are candidates like any others. Raise it only when the same value loses index keys, or gets others.
  */
 const PEER_VERSION = 1;
 const PLACE_IN_LIST = /^(?:0|[1-9]\d*)$/;
@@ -43,7 +43,7 @@ export function documentIndexes(
 
   const mergedOf = (_: unknown, versions: readonly Sibling[]): IndexedValue | undefined => {
     try {
-      if (!hasRule && agreeOn(fields, versions, primitives.text)) return undefined;
+      if (!hasRule && !fields.includes(EACH) && agreeOn(fields, versions, primitives.text)) return undefined;
       const shown = showDocument(withReleases(versions, release02), rules, primitives);
       return shown && { value: shown.bytes, contentType: shown.contentType };
     } catch (error) {
@@ -79,16 +79,14 @@ export function documentIndexes(
   return definitions;
 }
 
-/** One index key, or with a `*` one for each distinct element of the list there. */
+/** One index key, or with a `*` one for each distinct element of the list or field of the object there. */
 function keysIn(json: Json, paths: readonly Names[], onCut: (() => void) | undefined): string[][] {
   const listed = paths.findIndex((names) => names.includes(EACH));
   const parts = paths.map((names, at) => (at === listed ? "" : partOfValue(valueAt(json, names))));
   if (listed < 0) return [parts];
-  const names = paths[listed] as Names;
-  const [list, below] = [valueAt(json, names.slice(0, names.indexOf(EACH))), names.slice(names.indexOf(EACH) + 1)];
   const distinct = new Set<string>();
-  for (const element of isJsonList(list) ? list : NO_KEYS) {
-    const part = partOfValue(valueAt(element, below));
+  for (const value of valuesAt(json, paths[listed] as Names)) {
+    const part = partOfValue(value);
     if (distinct.size === limits.indexElementsMax && !distinct.has(part)) {
       onCut?.();
       break;
@@ -96,6 +94,15 @@ function keysIn(json: Json, paths: readonly Names[], onCut: (() => void) | undef
     distinct.add(part);
   }
   return Array.from(distinct, (part) => parts.with(listed, part));
+}
+
+/** One value, which is undefined if the path leads nowhere. With a `*`, one for each element or field there. */
+export function valuesAt(json: Json, names: Names): (Json | undefined)[] {
+  const at = names.indexOf(EACH);
+  if (at < 0) return [valueAt(json, names)];
+  const [parent, below] = [valueAt(json, names.slice(0, at)), names.slice(at + 1)];
+  const children = isJsonList(parent) ? parent : isJsonObject(parent) ? Object.values(parent) : NO_KEYS;
+  return children.map((child) => valueAt(child, below));
 }
 
 function valueAt(json: Json, names: Names): Json | undefined {
@@ -122,7 +129,7 @@ function agreeOn(fields: Names, versions: readonly Sibling[], text: TextCodec): 
 let last: { readonly value: IndexedValue; readonly json: Json | undefined } | undefined;
 
 /** Undefined if the value is not JSON. */
-function documentIn(value: IndexedValue, text: TextCodec): Json | undefined {
+export function documentIn(value: IndexedValue, text: TextCodec): Json | undefined {
   if (last?.value !== value) last = { value, json: parsed(value, text) };
   return last.json;
 }

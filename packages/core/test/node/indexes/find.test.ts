@@ -382,3 +382,33 @@ test("the largest indexes fit into a bucket's fact beside the largest rules", ()
     }),
   );
 });
+
+test("I1241: a * covers the fields of an object, also at the top and in a merge", () => {
+  const indexes = { byLine: { paths: ["/lines/*/sku"] }, byAny: { paths: ["/*"] } };
+  const library = indexed({ indexes, merge: { "/lines/*/n": "sum" } }, "plain");
+  library.save("fields", { lines: { a: { sku: "x" }, b: { sku: "y" }, c: { sku: "x" } } });
+  library.save("list", { lines: [{ sku: "x" }] });
+  expect(["x", "y"].map((sku) => library.found({ index: "byLine", equal: [sku] }))).toEqual([
+    ["fields", "list"],
+    ["fields"],
+  ]);
+  valueOf(library.configure({ merge: null }));
+  library.save("raced", { a: 1, b: 2 });
+  library.race("raced", [
+    { a: 3, b: 2 },
+    { a: 1, b: 4 },
+  ]);
+  expect([1, 2, 3, 4].map((n) => library.found({ index: "byAny", equal: [n] }).length)).toEqual([0, 0, 1, 1]);
+});
+
+test.each([
+  ["plain", /r: 1/],
+  ["consistent", /majority/],
+] as const)("with two of three replicas down, a find in a %s bucket says what would help", (kind, advice) => {
+  const library = indexed({ indexes: { byN } }, kind);
+  library.save("k", { n: 1 });
+  expect(withN(library, 1)).toEqual(["k"]);
+  for (const other of ["n2", "n3"]) library.cluster.cut("n1", other);
+  expect(failureOf(library.findPage({ index: "byN" }))?.detail).toMatch(advice);
+  if (kind === "plain") expect(library.found({ index: "byN", r: 1 })).toEqual(["k"]);
+});

@@ -72,7 +72,9 @@ export class Library extends Shelf {
 
   views(by = "n1"): readonly IndexView[] {
     return valueOf(
-      this.cluster.wait<Outcome<readonly IndexView[]>>((done) => this.cluster.node(by).listIndexes("b", 5_000, done)),
+      this.cluster.wait<Outcome<readonly IndexView[]>>((done) =>
+        this.cluster.node(by).listIndexes({ bucket: "b" }, 5_000, done),
+      ),
     );
   }
 

@@ -1,12 +1,12 @@
 /** `buckets` and `bucket`: which buckets there are, and how one is configured. */
-import type { BucketChange, BucketConfig, MergeRule, MergeRules } from "@kvorum/core";
+import type { BucketChange, BucketConfig, IndexView, MergeRule, MergeRules } from "@kvorum/core";
 import { changesSettings, indexesToBuild, mergeRuleNames, mergeRuleText } from "@kvorum/core/checks";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { formatDuration } from "../../config/duration.js";
 import { secondsOf } from "../http/request-options.js";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, type Cli, type ClientOptions } from "../cli.js";
-import { buildText, changedIndexes, indexChanges, type IndexChange } from "../index-text.js";
+import { buildText, changedIndexes, indexChanges, sampleText, warnOfPaths, type IndexChange } from "../index-text.js";
 import { printable } from "../output.js";
 import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
@@ -123,6 +123,10 @@ async function deleteBucket(cli: Cli, api: KvorumApi, bucket: string, options: B
 
 async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: BucketOptions): Promise<void> {
   const config = await configure(cli, api, bucket, options);
+  const asked = config.indexes === undefined ? Promise.resolve([]) : api.indexes(bucket);
+  // The JSON has only the settings, so a script gets it even if the indexes' status cannot be read.
+  const views = await (options.json === true ? asked.catch(() => []) : asked);
+  for (const view of views) warnOfPaths(cli, view);
   if (options.json === true) return await cli.printJson(config);
   const { consistency = "available", conflicts, r, w, n, changes = changesSettings[0], merge = {} } = config;
   const ttl = config.ttl === undefined ? "none" : formatDuration(config.ttl * 1_000);
@@ -132,7 +136,7 @@ async function showBucket(cli: Cli, api: KvorumApi, bucket: string, options: Buc
       consistency === "consistent" ? { ...kind, ttl, n } : { ...kind, conflicts, ttl, r, w, n, changes },
     ),
     ...Object.entries(merge).map(([path, rule]) => ["merge", printable(`${path}=${mergeRuleText(rule)}`)] as const),
-    ...(config.indexes === undefined ? [] : await indexRows(api, bucket)),
+    ...views.map(indexRow),
   ];
   await cli.print(columns(cli.colours, ["setting", "value"], rows));
 }
@@ -160,11 +164,10 @@ async function configure(cli: Cli, api: KvorumApi, bucket: string, options: Buck
   return after;
 }
 
-async function indexRows(api: KvorumApi, bucket: string): Promise<(readonly [string, string])[]> {
-  return (await api.indexes(bucket)).map((view) => [
-    view.local ? "local index" : "index",
-    printable(`${view.name}=${view.paths.join(",")} (${buildText(view)})`),
-  ]);
+function indexRow(view: IndexView): readonly [string, string] {
+  const sample = sampleText(view);
+  const state = `(${buildText(view)})${sample === undefined ? "" : ` ${sample}`}`;
+  return [view.local ? "local index" : "index", printable(`${view.name}=${view.paths.join(",")} ${state}`)];
 }
 
 /** Several rules may stand in one argument. A separator counts only between a rule and a path, because names may contain it. */

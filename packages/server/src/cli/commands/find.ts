@@ -1,19 +1,18 @@
 /** `find`: lists the documents that match in one of a bucket's indexes. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { indexFilterProblem, indexNameProblem, indexValueOf, keyProblem } from "@kvorum/core/checks";
-import type { IndexValue } from "@kvorum/core";
+import { indexFilterProblem, indexNameProblem, indexValueOf, jsonOfTyped, keyProblem } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
 import { addClientCommand, addTimeoutOption, wholeNumber, type Cli } from "../cli.js";
 import { printItems } from "../documents.js";
 import { CliError, usageError } from "../exit.js";
-import { buildText } from "../index-text.js";
+import { buildText, warnOfPaths } from "../index-text.js";
 import { refuseTable } from "../table-names.js";
 import { list, type AskPage, type ListOptions } from "./entries.js";
 
 interface FindOptions extends ListOptions {
   readonly key?: string;
-  readonly equal?: readonly IndexValue[];
+  readonly equal?: readonly string[];
   readonly start?: string;
   readonly end?: string;
   readonly reverse?: boolean;
@@ -37,7 +36,7 @@ export function addFindCommand(program: Command, cli: Cli): void {
       "--equal <value>",
       "match this value in the index's first field; repeat it for the following fields; parsed as JSON, or " +
         "else taken as a string",
-      (text, earlier: readonly IndexValue[] | undefined) => [...(earlier ?? []), indexValueOf(text)],
+      (text, earlier: readonly string[] | undefined) => [...(earlier ?? []), text],
     )
     .option("--prefix <prefix>", "in the first field without --equal: match strings that begin with this prefix")
     .option("--start <value>", "in the first field without --equal: start at this value (inclusive)")
@@ -56,20 +55,23 @@ export function addFindCommand(program: Command, cli: Cli): void {
 }
 
 async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, options: FindOptions): Promise<void> {
-  const { key, equal, prefix, reverse, r, timeout } = options;
-  // These are read here, because commander would take a parser's null for an empty string.
-  const [start, end] = [options.start, options.end].map((text) => (text === undefined ? text : indexValueOf(text)));
-  // JSON would turn a number that is too large into null, and the server takes an empty key for none.
+  const { key, equal = [], prefix, reverse, r, timeout } = options;
+  const bounds = [options.start, options.end];
+  const [start, end] = bounds.map((text) => (text === undefined ? text : indexValueOf(text)));
+  // The server takes an empty key for none.
   const problem =
     indexNameProblem(index) ??
-    indexFilterProblem({ equal, prefix, start, end }) ??
+    indexFilterProblem({ equal: equal.map(indexValueOf), prefix, start, end }) ??
     (key === undefined ? undefined : keyProblem(key, true));
   if (problem !== undefined) throw usageError(problem);
   await refuseTable(api, bucket);
-  const filter = { key, equal: JSON.stringify(equal), prefix, start: JSON.stringify(start), end: JSON.stringify(end) };
+  const [from, to] = bounds.map((text) => (text === undefined ? text : jsonOfTyped(text)));
+  const filter = { key, equal: `[${equal.map(jsonOfTyped).join()}]`, prefix, start: from, end: to };
+  let found = 0;
   const ask: AskPage = async (limit, cursor, siblings) => {
     const search = { ...filter, reverse, r, timeout, limit, cursor, siblings };
     const page = await whenBuilt(cli, api, { bucket, index, timeout }, () => api.find(bucket, index, search));
+    found += page.entries.length;
     return [page.entries, page.cursor];
   };
   // An index goes by the merged value, so that is what the results show.
@@ -77,6 +79,10 @@ async function find(cli: Cli, api: KvorumApi, bucket: string, index: string, opt
   const { rows, cursor } = await list(cli, ask, shown);
   if (options.json === true) await printItems(cli, shown, { entries: rows, cursor });
   else if (cursor !== null) cli.say(`there may be more: continue with --cursor ${cursor}`);
+  if (found > 0) return;
+  // The search has succeeded, also if its status cannot be read.
+  const views = await api.indexes(bucket).catch(() => []);
+  for (const view of views) if (view.name === index) warnOfPaths(cli, view);
 }
 
 /** Repeats a request that is refused as `overloaded`, which is the response while the index is being built. */

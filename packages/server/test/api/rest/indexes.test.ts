@@ -112,7 +112,7 @@ describe("on the command line", () => {
     expect(added.err).toContain("building the index byStock;");
     const ruled = await kvorum("bucket shop --merge /stock=sum");
     expect(ruled.err).toContain("byStock again, because the merge rules");
-    expect(ruled.err).not.toContain("byName");
+    expect(ruled.err).not.toContain("building the index byName");
     expect((await kvorum("find shop byStock --end 6")).out).toBe('lamp\t{"stock":5}\n');
     expect((await kvorum("find shop byStock --start 6")).out).toBe("");
     const { out } = await kvorum("bucket shop --index byName=none");
@@ -132,4 +132,58 @@ describe("on the command line", () => {
     expect((await kvorum(`bucket typed --index ${text}`)).exit).toBe(2);
     expect((await get("buckets/typed")).indexes).toBeUndefined();
   });
+});
+
+describe("I1240: numbers that a double cannot tell apart", () => {
+  const ID = "12345678901234567";
+  const keysOf = async (index: string, parameters: Record<string, string>) =>
+    (await find(`ids/${index}`, parameters)).entries.map(({ key }) => key).join(" ");
+
+  beforeAll(async () => {
+    await kvorum("bucket ids --index byId=/id --index byRef=/refs/*,/id");
+    const ids = { a: `${ID}01`, b: `${ID}89`, c: `${ID}90`, d: "1234567890123456800", minus: `-${ID}89` };
+    for (const [key, id] of Object.entries({ ...ids, tenth: "0.10000000000000001", more: "0.100000000000000000001" }))
+      await ask("PUT", `kv/ids/${key}`, `{"id":${id},"refs":[${ID}02,${id}]}`);
+    for (const line of ["find ids byId", "find ids byRef --equal 1"]) expect((await kvorum(line)).exit).toBe(0);
+  });
+
+  test.each([
+    ["byId", { equal: `[${ID}89]` }, "b"],
+    ["byId", { equal: `[${ID}89]`, limit: "1" }, "b"],
+    ["byId", { equal: `[${ID}88]` }, ""],
+    ["byId", { equal: "[1234567890123456800]" }, "d"],
+    ["byId", { equal: "[1.234567890123456789e18]" }, "b"],
+    ["byId", { equal: "[0.100000000000000000001]" }, "more"],
+    ["byId", { start: `${ID}89` }, "b c d"],
+    ["byId", { start: "1", end: `${ID}90` }, "a b"],
+    ["byId", { start: `${ID}02`, end: "1234567890123456800", reverse: "true" }, "c b"],
+    ["byId", { end: `-${ID}88` }, "minus"],
+    ["byId", { end: `-${ID}89` }, ""],
+    ["byRef", { equal: `[${ID}90]` }, "c"],
+    ["byRef", { equal: `[${ID}02,${ID}01]` }, "a"],
+    ["byRef", { equal: `[${ID}02]`, start: `${ID}90` }, "c d"],
+  ])("%s %j", async (index, parameters, keys) => expect(await keysOf(index, parameters)).toBe(keys));
+
+  test("the command line keeps their digits", async () => {
+    const found = async (filter: string) => (await kvorum(`find ids byId ${filter}`)).out.match(/^\w+/gm);
+    expect(await found(`--equal ${ID}89`)).toEqual(["b"]);
+    expect(await found(`--start ${ID}89 --end ${ID}91`)).toEqual(["b", "c"]);
+  });
+});
+
+test("I1242: the status counts the documents that have each path, and the commands warn of none", async () => {
+  expect((await kvorum("bucket people --index good=/address/city,/tags/*")).err).not.toContain("warning");
+  await ask("PUT", "kv/people/ada", '{"address":{"city":"Bonn"},"tags":["a"],"created":1}');
+  await ask("PUT", "kv/people/bob", '{"address":{},"tags":["b"],"created":2}');
+  const { out, err } = await kvorum("bucket people --index bad=/address.city,/tags[],/tags,/created");
+  expect(out).toContain("(ready) of 2 documents, 1 with /address/city, 2 with /tags/*");
+  expect(err.match(/(?<=no document has a value at )\S+/g)).toEqual(["/address.city", "/tags[]", "/tags"]);
+  expect((await kvorum("bucket people --json")).err).toContain("no document has a value at /tags[]");
+  const { indexes } = documents.IndexList.parse(await get("indexes/people?progress=true"));
+  expect(indexes[1]?.sample).toEqual({ documents: 2, isWhole: true, withPath: [0, 0, 0, 2] });
+  expect(await kvorum("find people bad --equal Bonn")).toMatchObject({
+    exit: 0,
+    err: expect.stringContaining("no document has a value at /address.city"),
+  });
+  expect((await kvorum("find people good --equal Rome --equal a")).err).not.toContain("warning");
 });

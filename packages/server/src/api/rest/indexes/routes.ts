@@ -30,7 +30,7 @@ function list(exchange: Exchange, target: Target): void {
   const timeoutMs = timeoutOf(exchange, query);
   const answer = (): void =>
     exchange.ask<readonly IndexView[]>(
-      (reply) => node.listIndexes(bucket, timeoutMs, reply),
+      (reply) => node.listIndexes({ bucket, withSample: showsProgress }, timeoutMs, reply),
       (views) => {
         const brief = views.map(({ name, paths, local, ready }) => ({ name, paths, local, ready }));
         exchange.json(200, { indexes: showsProgress ? views : brief });
@@ -58,6 +58,7 @@ function find(exchange: Exchange, target: Target): void {
     prefix,
     start: jsonOf(query, "start"),
     end: jsonOf(query, "end"),
+    digits: `[${query.get("equal") || "[]"},${query.get("start") || "null"},${query.get("end") || "null"}]`,
     reverse: reverseOf(query),
     r,
     ...pageOf(api, query),

@@ -1,0 +1,54 @@
+/** An index sorts numbers as doubles, so neighboring IDs of 19 digits share a place. A search for such a number compares all digits (I1240). */
+import type { TextCodec } from "../../base/bytes.js";
+import { isLost } from "../../base/json-text.js";
+import { compareDecimals, JsonNumber, type Decimal } from "../../merging/values/decimal.js";
+import { isJsonList, isJsonNumber, parseJson, type Json } from "../../merging/values/json.js";
+import type { FindQuery } from "../api/bucket-indexes.js";
+import { namesOfPaths, type IndexSetting } from "../api/index-settings.js";
+import type { IndexedValue } from "../api/ranges.js";
+import { valuesAt } from "../order/document-indexes.js";
+
+export interface ExactBound {
+  readonly kind: "equal" | "start" | "end";
+  /** Of the path to which it applies. */
+  readonly names: readonly string[];
+  readonly number: Decimal;
+}
+
+/** The numbers of a valid query that a double does not tell from their neighbors. Most queries have none. */
+export function exactBoundsOf({ equal = [], start, end, digits }: FindQuery, index: IndexSetting): ExactBound[] {
+  const parsed = digits === undefined ? undefined : parseJson(digits);
+  const written = parsed?.ok === true && isJsonList(parsed.value) ? parsed.value.flat() : [];
+  return [...equal, start, end].flatMap((double, at): ExactBound[] => {
+    if (typeof double !== "number") return [];
+    const given = written[at] as Json | undefined;
+    const number = isJsonNumber(given) ? meaningOf(given) : double;
+    if (typeof number === "number" && Math.abs(number) <= Number.MAX_SAFE_INTEGER) return [];
+    const kind = at < equal.length ? "equal" : at === equal.length ? "start" : "end";
+    return [{ kind, names: namesOfPaths(index)[Math.min(at, equal.length)] as string[], number }];
+  });
+}
+
+/** `onRounded` hears of each stored number that is not a double, but rounds to one of the bounds. */
+export function meetsExactly(
+  bounds: readonly ExactBound[],
+  { value }: IndexedValue,
+  text: TextCodec,
+  onRounded: (stored: JsonNumber) => void,
+): boolean {
+  const parsed = parseJson(text.decode(value, 0, value.length));
+  const meets = ({ kind, number }: ExactBound, stored: Decimal): boolean => {
+    const [double, wanted] = [Number(String(stored)), Number(String(number))];
+    if (double === wanted && stored instanceof JsonNumber) onRounded(stored);
+    const order = double === wanted ? compareDecimals(stored, number) : double - wanted;
+    return kind === "equal" ? order === 0 : kind === "start" ? order >= 0 : order < 0;
+  };
+  const numbersAt = ({ names }: ExactBound): Decimal[] =>
+    parsed.ok ? valuesAt(parsed.value, names).filter(isJsonNumber).map(meaningOf) : [];
+  return bounds.every((bound) => numbersAt(bound).some((stored) => meets(bound, stored)));
+}
+
+/** Another spelling of a double, such as 0.10000000000000001, means that double. */
+function meaningOf(number: Decimal): Decimal {
+  return typeof number === "number" || isLost(number.text) ? number : Number(number.text);
+}
