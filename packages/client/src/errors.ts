@@ -44,6 +44,14 @@ export interface KvorumErrorDetails {
   readonly trace?: Trace | undefined;
 }
 
+/** An item that a list has left out. `error` is what `get` throws for it. */
+export interface Unreadable {
+  readonly key: string;
+  /** In an ordered bucket. */
+  readonly sort?: string | undefined;
+  readonly error: KvorumError;
+}
+
 /** Base class of all errors of this client. `code` is stable; `message` is for people and may change. */
 export class KvorumError extends Error {
   override readonly name: string = "KvorumError";
@@ -51,6 +59,8 @@ export class KvorumError extends Error {
   readonly effect: Effect;
   /** The path of the request, if the call had `explain: true` and a member answered. */
   declare readonly trace?: Trace;
+  /** If a list throws this after its last readable item: the first 100 items that it has left out. It is not enumerable. */
+  declare readonly unreadable?: readonly Unreadable[];
 
   constructor(code: KvorumErrorCode, message: string, details: KvorumErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });

@@ -9,6 +9,7 @@ export type { WithCursor } from "./buckets/cursors.js";
 export type { Duration } from "./buckets/durations.js";
 export type { FindOptions } from "./buckets/find.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
+export type { ItemChanges, OfItem } from "./buckets/items.js";
 export type { Conflict } from "./buckets/lists.js";
 export type { Live, LiveOptions } from "./buckets/live.js";
 export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
@@ -28,11 +29,12 @@ export type {
   ReadOptions,
   ResolveOptions,
   SchemaBucketOptions,
+  UnreadableOptions,
   UpdateOptions,
   WriteOptions,
 } from "./buckets/options.js";
 export type { MergePatch, Operations } from "./buckets/patch.js";
-export type { Listed, Sorted } from "./buckets/value-lists.js";
+export type { Listed, Listing, Sorted } from "./buckets/value-lists.js";
 export type { WatchEvent, WatchOptions } from "./buckets/watch.js";
 export type { Codec, InputOf, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text } from "./codecs/codecs.js";
@@ -64,6 +66,7 @@ export {
   type KvorumErrorDetails,
   type Unmerged,
   type UnmergedPath,
+  type Unreadable,
 } from "./errors.js";
 export type { ItemKey, Key } from "./base/key.js";
 export { connect, Kvorum, type ConnectOptions } from "./kvorum.js";

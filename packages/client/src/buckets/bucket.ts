@@ -10,11 +10,12 @@ import type { Transport } from "../transports/transport.js";
 import { Deadline } from "../waits/deadline.js";
 import { NO_OPTIONS } from "./asked.js";
 import { putEach, runBatch } from "./bulk-calls.js";
-import { collectionOf, type Collection } from "./collection.js";
+import type { Collection } from "./collection.js";
 import type { WithCursor } from "./cursors.js";
 import { msOf, secondsOf, type Duration } from "./durations.js";
 import { errorAt } from "./error-at.js";
 import { tell, writtenOf, type Resolved, type Siblings, type Written } from "./found.js";
+import { collectionOf } from "./items.js";
 import { keeping } from "./kept.js";
 import { copyOfOptions, taken } from "./known-options.js";
 import { conflictsOf, keysOf, type Conflict } from "./lists.js";
@@ -38,7 +39,15 @@ import type {
 } from "./options.js";
 import { patched, type MergePatch, type Operations } from "./patch.js";
 import { BucketTouch, BucketUpdate } from "./updates.js";
-import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "./value-lists.js";
+import {
+  entriesOf,
+  listing,
+  rangeOf,
+  type Listed,
+  type Listing,
+  type Sorted,
+  type ValueSource,
+} from "./value-lists.js";
 import { Versions } from "./versions.js";
 import { liveOf, type Live, type LiveOptions } from "./live.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "./watch.js";
@@ -260,14 +269,16 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. An error of the codec or the resolver ends the list,
-   * and names its key.
+   * Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. Items on which the codec or the resolver
+   * fails are reported at the end: see `onUnreadable`.
    */
-  entries(
-    options: EntriesOptions<T> & { readonly resolve: Resolver<T> },
-  ): AsyncGenerator<Listed<Resolved<T>> & WithCursor, void>;
-  entries(options?: EntriesOptions<T>): AsyncGenerator<Listed<Found> & WithCursor, void>;
-  async *entries(options: EntriesOptions<T> = {}): AsyncGenerator<unknown, void> {
+  entries(options: EntriesOptions<T> & { readonly resolve: Resolver<T> }): Listing<Listed<Resolved<T>> & WithCursor>;
+  entries(options?: EntriesOptions<T>): Listing<Listed<Found> & WithCursor>;
+  entries(options: EntriesOptions<T> = {}): Listing<unknown> {
+    return listing(this.#entries(options));
+  }
+
+  async *#entries(options: EntriesOptions<T>): AsyncGenerator<unknown, void> {
     checkOptions(taken("entries", options));
     yield* entriesOf(this.#sourceFor(options), { timeout: this.#options.timeout, ...options });
   }
@@ -285,7 +296,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Yields the result of `read` at once, and again after each change that {@link watch} would report with these options (docs/guide/live.md).
-   * During an outage it yields the last result with an `error`, and retries. Any other error, also of `read`, ends the loop.
+   * It skips a result that equals the last one. During an outage it yields the last result with an `error`, and retries. Any other error, also of `read`, ends the loop.
    */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
     return liveOf({ name: this.name, transport: this.#transport }, read, options);
@@ -293,7 +304,9 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
   collection(key: string): Collection<T, Found, In> {
-    return collectionOf<T, Found, In>(this, key, (options = {}) => this.#range(key, options));
+    const range = (options: RangeOptions<T> = {}): Listing<unknown> => listing(this.#range(key, options));
+    // The cast adds the overload by which a resolver among the options changes the result.
+    return collectionOf<Collection<T, Found, In>>(this, key, { range: range as Collection<T, Found>["range"] });
   }
 
   async *#range(key: string, options: RangeOptions<T>): AsyncGenerator<Sorted<Resolved<T> | Siblings<T>>, void> {

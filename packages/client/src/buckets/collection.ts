@@ -1,10 +1,12 @@
-/** The items of one key in an ordered bucket. Each call is the bucket's own, for the item with that sort key. */
-import { itemOf, type ItemKey } from "../base/key.js";
+/** The type of a `Bucket`'s collections: the items of one key in an ordered bucket. items.ts implements it. */
 import type { Resolver } from "../resolvers/resolver.js";
 import type { WithCursor } from "./cursors.js";
 import type { Duration } from "./durations.js";
 import type { Resolved, Siblings, Written } from "./found.js";
+import type { ItemChanges, OfItem } from "./items.js";
+import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "./many.js";
 import type {
+  BatchOptions,
   PatchOptions,
   PutOptions,
   RangeOptions,
@@ -14,7 +16,8 @@ import type {
   WriteOptions,
 } from "./options.js";
 import type { MergePatch, Operations } from "./patch.js";
-import type { Sorted } from "./value-lists.js";
+import type { Listing, Sorted } from "./value-lists.js";
+import type { WatchEvent, WatchOptions } from "./watch.js";
 
 /** The calls on one item, as a `Bucket` describes them for one key. `Sort` names the item. */
 export interface ItemCalls<Sort, T, Found, In = never> {
@@ -33,35 +36,23 @@ export interface ItemCalls<Sort, T, Found, In = never> {
 }
 
 /** `bucket.collection(key)` gives it, and sends nothing. Each item has its own versions, context and expiry. */
-export interface Collection<T, Found = Resolved<T>, In = never> extends ItemCalls<string, T, Found, In> {
+export interface Collection<T, Found = Resolved<T>, In = never>
+  extends ItemCalls<string, T, Found, In>, ItemChanges<Found> {
   readonly key: string;
   /**
    * Lists items in the order of their sort keys' UTF-8 bytes, each with what `get` would give. It is no snapshot: an item that is written meanwhile may or
-   * may not appear. An error of the codec or the resolver ends the list, and names its item.
+   * may not appear. Items on which the codec or the resolver fails are reported at the end: see `onUnreadable`.
    */
-  range(
-    options: RangeOptions<T> & { readonly resolve: Resolver<T> },
-  ): AsyncGenerator<Sorted<Resolved<T>> & WithCursor, void>;
-  range(options?: RangeOptions<T>): AsyncGenerator<Sorted<Found> & WithCursor, void>;
-}
-
-export function collectionOf<T, Found, In>(
-  bucket: ItemCalls<ItemKey, T, Found, In>,
-  key: string,
-  range: (options?: RangeOptions<T>) => AsyncGenerator<unknown, void>,
-): Collection<T, Found, In> {
-  const get = async (sort: string, options?: ResolveOptions<T>): Promise<unknown> =>
-    await bucket.get(itemOf(key, sort), options);
-  return {
-    key,
-    // The casts add the overloads, by which a resolver among the options changes the result.
-    get: get as Collection<T, Found>["get"],
-    range: range as Collection<T, Found>["range"],
-    getSiblings: async (sort, options) => await bucket.getSiblings(itemOf(key, sort), options),
-    put: async (sort, value, options) => await bucket.put(itemOf(key, sort), value, options),
-    delete: async (sort, options) => await bucket.delete(itemOf(key, sort), options),
-    update: async (sort, change, options) => await bucket.update(itemOf(key, sort), change, options),
-    patch: async (sort, patch, options) => await bucket.patch(itemOf(key, sort), patch, options),
-    touch: async (sort, ttl, options) => await bucket.touch(itemOf(key, sort), ttl, options),
-  };
+  range(options: RangeOptions<T> & { readonly resolve: Resolver<T> }): Listing<Sorted<Resolved<T>> & WithCursor>;
+  range(options?: RangeOptions<T>): Listing<Sorted<Found> & WithCursor>;
+  getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Found>[]>;
+  putMany(entries: Iterable<OfItem<Entry<T | In>>>, options?: Omit<PutOptions, "context">): Promise<PutOutcome[]>;
+  batch<const O extends readonly OfItem<BatchOperation<T | In>>[]>(
+    operations: O,
+    options?: BatchOptions,
+  ): Promise<BatchOutcomes<O, { get: { readonly found: Found | undefined }; put: Written; delete: Written }>>;
+  watch(
+    options: Omit<WatchOptions, "key"> & { readonly resolve: Resolver<T> },
+  ): AsyncGenerator<WatchEvent<Resolved<T>>, void>;
+  watch(options?: Omit<WatchOptions, "key">): AsyncGenerator<WatchEvent<Found>, void>;
 }

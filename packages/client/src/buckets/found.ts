@@ -73,7 +73,7 @@ export interface Siblings<T> {
   readonly trace?: Trace;
 }
 
-class FoundSiblings<T> implements Siblings<T> {
+export class FoundSiblings<T> implements Siblings<T> {
   declare readonly trace?: Trace;
 
   constructor(

@@ -17,7 +17,7 @@ const WRITE = `${CALL} explain w sloppy context idempotencyKey ifAbsent ttl expi
 const PATCH = `${CALL} explain r w sloppy idempotencyKey ttl expires expireIn mergePatch ifExists`;
 const CONDITIONAL = `${CALL} explain idempotencyKey ifVersion`;
 const LIST = `${CALL} prefix pageSize limit`;
-const VALUES = `${LIST} cursor`;
+const VALUES = `${LIST} cursor onUnreadable`;
 const DEFAULTS = "timeout hedge resolve";
 /** What `documents`, `bucket` and `consistentBucket` all take. */
 const OPEN = "timeout hedge schema bigint migrate ordered ttl";
@@ -37,7 +37,7 @@ const names = {
   watch: "signal key prefix cursor resolve",
   "consistent watch": "signal key prefix cursor",
   live: "signal key prefix",
-  conflicts: `${CALL} limit`,
+  conflicts: `${CALL} limit onUnreadable`,
   bucket: `${OPEN} r w sloppy codec resolve`,
   documents: `${OPEN} r w sloppy initial`,
   "documents.get": READ,

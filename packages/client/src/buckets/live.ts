@@ -6,6 +6,7 @@ import { isPassing } from "../base/retryable.js";
 import type { Transport } from "../transports/transport.js";
 import { pause, type CallEnds } from "../waits/aborts.js";
 import { errorAt } from "./error-at.js";
+import { fingerprintOf } from "./fingerprint.js";
 import { taken } from "./known-options.js";
 import { checkOptions } from "./option-check.js";
 import { watchProblem, type WatchOptions } from "./watch.js";
@@ -24,7 +25,7 @@ const RETRY_MS = 1_000;
  */
 const CONFIRM_MS = 1_000;
 
-/** Changes that arrive during a read, or while the program is busy, cause one further read together. `prepare`: as in `watchOf`. */
+/** Changes that arrive during a read, or while the program is busy, cause one further read together. A result that equals the last one is skipped. `prepare`: as in `watchOf`. */
 export async function* liveOf<R>(
   { name: bucket, transport }: { readonly name: string; readonly transport: Transport },
   read: () => R | Promise<R>,
@@ -40,6 +41,8 @@ export async function* liveOf<R>(
   const scope = { bucket, key: key ?? "", prefix: prefix ?? "" };
   const isAborted = (): boolean => signal?.aborted === true;
   let value: R | undefined;
+  /** Of the last result that the program got, unless an error came after it. */
+  let shown: string | undefined;
   let cursor = "";
   let isStale = true;
   let isUnconfirmed = false;
@@ -61,13 +64,16 @@ export async function* liveOf<R>(
       if (!isTemporary(error)) throw errorAt(place, error);
       // The loss of one member is no trouble for the program, unless the next attempt fails too.
       if (isStale) {
+        shown = undefined;
         yield { value, error: errorAt(place, error) as KvorumError };
         await beforeRetry({ signal, closed: transport.closed });
       }
       isStale = true;
       continue;
     }
-    if (!isAborted()) yield { value, error: undefined };
+    const before = shown;
+    shown = fingerprintOf(value);
+    if (!isAborted() && (shown === undefined || shown !== before)) yield { value, error: undefined };
   }
 }
 

@@ -26,6 +26,9 @@ const isFunction: Check = (value, name) =>
     ? undefined
     : `${name} is a function of the siblings, or one of resolvers, called: resolvers.lww()`;
 
+const isCallback: Check = (value, name) =>
+  typeof value === "function" ? undefined : `${name} is a function, not ${shown(value)}`;
+
 const isText: Check = (value, name) =>
   typeof value === "string" ? undefined : `${name} is a string, not ${shown(value)}`;
 
@@ -68,7 +71,8 @@ const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["end", isText],
   ["reverse", isFlag],
   ["ordered", isFlag],
-  ["onChange", (value) => (typeof value === "function" ? undefined : `onChange is a function, not ${shown(value)}`)],
+  ["onChange", isCallback],
+  ["onUnreadable", isCallback],
   [
     "delay",
     (value) => (isNumber(msOf(value, "delay"), 0, 60_000) ? undefined : `delay is 0-60000 ms, not ${shown(value)}`),

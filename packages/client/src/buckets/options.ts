@@ -3,6 +3,7 @@ import type { QuorumArg, Trace } from "@kvorum/core/client";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { JsonOptions } from "../codecs/options.js";
 import type { Codec } from "../codecs/codec.js";
+import type { Unreadable } from "../errors.js";
 import type { AnyResolver, Resolver } from "../resolvers/resolver.js";
 import type { Duration } from "./durations.js";
 
@@ -121,10 +122,20 @@ export interface CursorOptions {
   readonly cursor?: string | null | undefined;
 }
 
-export interface EntriesOptions<T> extends KeysOptions, CursorOptions, Pick<ResolveOptions<T>, "resolve"> {}
+export interface UnreadableOptions {
+  /**
+   * Called for each item on which the codec, the schema or the resolver fails. The list waits for a promise that it returns. Without
+   * this option, the list gives all other items, and then throws an error that has those items in `unreadable`.
+   */
+  readonly onUnreadable?: ((item: Unreadable) => unknown) | undefined;
+}
+
+export interface EntriesOptions<T>
+  extends KeysOptions, CursorOptions, UnreadableOptions, Pick<ResolveOptions<T>, "resolve"> {}
 
 /** Sort keys are compared by their UTF-8 bytes. An item is listed if it meets all of `prefix`, `start` and `end`. */
-export interface RangeOptions<T> extends CallOptions, CursorOptions, Pick<ResolveOptions<T>, "r" | "resolve"> {
+export interface RangeOptions<T>
+  extends CallOptions, CursorOptions, UnreadableOptions, Pick<ResolveOptions<T>, "r" | "resolve"> {
   /** Only sort keys that begin with this text. */
   readonly prefix?: string | undefined;
   /** The least sort key, which is included. */

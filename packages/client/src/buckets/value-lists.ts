@@ -7,13 +7,29 @@ import type { EntryPage, RangePage, Transport } from "../transports/transport.js
 import { startOf, withCursor, type WithCursor } from "./cursors.js";
 import { errorAt } from "./error-at.js";
 import { pagesOf, type AskPage } from "./lists.js";
-import type { CursorOptions, KeysOptions, RangeOptions } from "./options.js";
+import type { CursorOptions, KeysOptions, RangeOptions, UnreadableOptions } from "./options.js";
+import { UnreadableItems } from "./unreadable.js";
 
 /** What `entries` gives for each key, or in an ordered bucket for each item: its names, and what `get` would give. */
 export type Listed<Found> = Found & ItemKey;
 
 /** What `range` gives for each item: its sort key, and what `get` would give. */
 export type Sorted<Found> = Found & { readonly sort: string };
+
+/** The results of `entries`, `range` or `find`, for a `for await` loop. */
+export type Listing<Result> = AsyncGenerator<Result, void> & {
+  /** Reads the rest of the list into memory. It rejects if the loop would. */
+  toArray(): Promise<Result[]>;
+};
+
+export function listing<Result>(results: AsyncGenerator<Result, void>): Listing<Result> {
+  const toArray = async (): Promise<Result[]> => {
+    const all: Result[] = [];
+    for await (const result of results) all.push(result);
+    return all;
+  };
+  return Object.assign(results, { toArray });
+}
 
 export interface ValueSource<Found extends object> {
   readonly bucket: string;
@@ -47,18 +63,25 @@ export async function* resultsOf<
 >(
   source: ValueSource<Found>,
   list: ValueList<Item>,
-  options: KeysOptions & CursorOptions,
+  options: KeysOptions & CursorOptions & UnreadableOptions,
 ): AsyncGenerator<Found & Names & WithCursor, void, undefined> {
   let count = 0;
+  const unreadable = new UnreadableItems(options);
   const pages = pagesOf(list.place, options, list.ask, startOf(list.name, options.cursor), () => count);
   // Each promise costs a tenth of what an item does, so there is only that of the `yield`.
   for await (const page of pages) {
     for (const item of page) {
       options.signal?.throwIfAborted();
       const { key = list.key as string, sort } = item;
-      const given = foundOf(source, sort === undefined ? { key } : { key, sort }, item.read);
-      const found: (Found & { key?: string; sort?: string }) | undefined =
-        given instanceof Promise ? await given : given;
+      const names = sort === undefined ? { key } : { key, sort };
+      let found: (Found & { key?: string; sort?: string }) | undefined;
+      try {
+        refuseOtherKind(source.consistent, item.read);
+        const given = source.foundOf(names, item.read);
+        found = given instanceof Promise ? await given : given;
+      } catch (error) {
+        await unreadable.add(names, errorAt(shownKey(source.bucket, names), error));
+      }
       if (found === undefined) continue;
       if (list.key === undefined) found.key = key;
       if (sort !== undefined) found.sort = sort;
@@ -66,11 +89,12 @@ export async function* resultsOf<
       yield withCursor(found as Found & Names, list.name, list.behind(item));
     }
   }
+  unreadable.throwIfAny();
 }
 
 export function entriesOf<Found extends object>(
   source: ValueSource<Found>,
-  options: KeysOptions & CursorOptions,
+  options: KeysOptions & CursorOptions & UnreadableOptions,
 ): AsyncGenerator<Listed<Found> & WithCursor, void, undefined> {
   const { bucket, transport, consistent } = source;
   const { prefix = "" } = options;
@@ -134,21 +158,4 @@ export function refuseOtherKind(consistent: boolean, { version }: ReadResult): v
     "bad-parameter",
     "the bucket is consistent: open it with consistentBucket, not with bucket or documents",
   );
-}
-
-function foundOf<Found extends object>(
-  source: ValueSource<Found>,
-  key: ItemKey,
-  read: ReadResult,
-): Found | undefined | Promise<Found | undefined> {
-  const rethrow = (error: unknown): never => {
-    throw errorAt(shownKey(source.bucket, key), error);
-  };
-  try {
-    refuseOtherKind(source.consistent, read);
-    const found = source.foundOf(key, read);
-    return found instanceof Promise ? found.catch(rethrow) : found;
-  } catch (error) {
-    return rethrow(error);
-  }
 }

@@ -1,15 +1,19 @@
-/** The items of one key in a bucket that is consistent and ordered. Each call is the bucket's own, for the item with that sort key. */
+/** The type of a consistent bucket's collections: the items of one key in an ordered bucket. buckets/items.ts implements it. */
 import type { WithCursor } from "../buckets/cursors.js";
 import type { Duration } from "../buckets/durations.js";
-import { findOf } from "../buckets/find.js";
+import type { ItemChanges, OfItem } from "../buckets/items.js";
+import type { BatchOutcomes, GetOutcome } from "../buckets/many.js";
+import type { CallOptions } from "../buckets/options.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
-import { rangeOf, type Listed, type Sorted } from "../buckets/value-lists.js";
-import { itemOf, type ItemKey } from "../base/key.js";
+import type { Listed, Listing, Sorted } from "../buckets/value-lists.js";
 import type {
+  ConsistentBatchOperation,
   ConsistentDeleteOptions,
+  ConsistentEntry,
   ConsistentFindOptions,
   ConsistentPatchOptions,
   ConsistentPutOptions,
+  ConsistentPutOutcome,
   ConsistentRangeOptions,
   ConsistentReadOptions,
   ConsistentUpdateOptions,
@@ -38,7 +42,7 @@ export interface ConsistentItemCalls<Sort, T, In = never> {
   ): Promise<VersionWritten | undefined>;
 }
 
-/** What a transaction needs of a collection. It does not search, so a collection that a program has wrapped needs no `find`. */
+/** What a transaction needs of a collection. So a collection that a program has wrapped needs none of the other methods. */
 export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<string, T, In> {
   readonly key: string;
   /**
@@ -49,33 +53,19 @@ export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<stri
 }
 
 /** `bucket.collection(key)` gives it, and sends nothing. Each item has its own version and expiry. */
-export interface ConsistentCollection<T, In = never> extends ConsistentItems<T, In> {
+export interface ConsistentCollection<T, In = never> extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
+  range(options?: ConsistentRangeOptions): Listing<Sorted<Versioned<T>> & WithCursor>;
   /** As `ConsistentBucket.find`, for an index with `local: true`. It lists only this key's items, and asks only its owners. */
-  find(index: string, options?: ConsistentFindOptions): AsyncGenerator<Sorted<Listed<Versioned<T>>> & WithCursor, void>;
-}
-
-export function consistentCollectionOf<T, In>(
-  bucket: ConsistentItemCalls<ItemKey, T, In>,
-  key: string,
-): ConsistentCollection<T, In> {
-  const { registers } = bucket;
-  return {
-    key,
-    registers,
-    get: async (sort, options) => await bucket.get(itemOf(key, sort), options),
-    put: async (sort, value, options) => await bucket.put(itemOf(key, sort), value, options),
-    delete: async (sort, options) => await bucket.delete(itemOf(key, sort), options),
-    update: async (sort, change, options) => await bucket.update(itemOf(key, sort), change, options),
-    patch: async (sort, patch, options) => await bucket.patch(itemOf(key, sort), patch, options),
-    touch: async (sort, ttl, options) => await bucket.touch(itemOf(key, sort), ttl, options),
-    async *range(options = {}) {
-      const each = await registers.listing("consistent range", options, true);
-      yield* rangeOf(registers.sourceFor(each), key, each);
-    },
-    async *find(index, options = {}) {
-      const each = await registers.listing("consistent find", options, true);
-      // A key that is undefined by mistake must not turn this into a search of the whole bucket.
-      yield* findOf<Versioned<T>, Sorted<ItemKey>>(registers.sourceFor(each), index, key ?? "", each);
-    },
-  };
+  find(index: string, options?: ConsistentFindOptions): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
+  getMany(sorts: Iterable<string>, options?: ConsistentReadOptions): Promise<GetOutcome<Versioned<T>>[]>;
+  putMany(
+    entries: Iterable<OfItem<ConsistentEntry<T | In>>>,
+    options?: Omit<ConsistentPutOptions, "ifVersion">,
+  ): Promise<ConsistentPutOutcome[]>;
+  batch<const O extends readonly OfItem<ConsistentBatchOperation<T | In>>[]>(
+    operations: O,
+    options?: CallOptions,
+  ): Promise<
+    BatchOutcomes<O, { get: { readonly found: Versioned<T> | undefined }; put: VersionWritten; delete: unknown }>
+  >;
 }

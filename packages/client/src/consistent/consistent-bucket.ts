@@ -7,23 +7,24 @@ import type { Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { findOf } from "../buckets/find.js";
 import { tell } from "../buckets/found.js";
+import { collectionOf } from "../buckets/items.js";
 import { ownTypeOf } from "../buckets/kept.js";
 import { copyOfOptions, taken } from "../buckets/known-options.js";
 import { keysOf } from "../buckets/lists.js";
 import { forEachInOrder, forEachKey, keyedByEntry, optionsOfEntry, unknownOperation } from "../buckets/many.js";
 import type { BatchOutcomes, GetOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
-import type { CallOptions, CursorOptions, KeysOptions } from "../buckets/options.js";
+import type { CallOptions, CursorOptions, KeysOptions, UnreadableOptions } from "../buckets/options.js";
 import { afterPatch, patchBody, type MergePatch, type Operations } from "../buckets/patch.js";
-import { entriesOf, type Listed } from "../buckets/value-lists.js";
+import { entriesOf, listing, rangeOf, type Listed, type Listing, type Sorted } from "../buckets/value-lists.js";
 import { liveOf, type Live, type LiveOptions } from "../buckets/live.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
-import { copyOfKey, shownKey, type ItemKey, type Key } from "../base/key.js";
+import { copyOfKey, shownKey, type Key } from "../base/key.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Deadline } from "../waits/deadline.js";
-import { consistentCollectionOf, type ConsistentCollection } from "./collection.js";
+import type { ConsistentCollection } from "./collection.js";
 import type {
   ConsistentBatchOperation,
   ConsistentDeleteOptions,
@@ -32,6 +33,7 @@ import type {
   ConsistentPatchOptions,
   ConsistentPutOptions,
   ConsistentPutOutcome,
+  ConsistentRangeOptions,
   ConsistentReadOptions,
   ConsistentUpdateOptions,
   Versioned,
@@ -223,7 +225,13 @@ export class ConsistentBucket<T, In = never> {
   }
 
   /** Lists the keys like {@link keys}, each with what `get` would give; in an ordered bucket, every item. Each is read at a moment of its own. */
-  async *entries(options: KeysOptions & CursorOptions = {}): AsyncGenerator<Listed<Versioned<T>> & WithCursor, void> {
+  entries(options: KeysOptions & CursorOptions & UnreadableOptions = {}): Listing<Listed<Versioned<T>> & WithCursor> {
+    return listing(this.#entries(options));
+  }
+
+  async *#entries(
+    options: KeysOptions & CursorOptions & UnreadableOptions,
+  ): AsyncGenerator<Listed<Versioned<T>> & WithCursor, void> {
     const each = await this.registers.listing("consistent entries", options);
     yield* entriesOf(this.registers.sourceFor(each), each);
   }
@@ -232,28 +240,44 @@ export class ConsistentBucket<T, In = never> {
    * Lists the JSON values that match in one of the bucket's indexes, as `Documents.find` does. It shows each write that was acknowledged
    * before it began. It is no snapshot, so it cannot keep a field unique: use a transaction for that.
    */
-  async *find(
+  find(index: string, options: ConsistentFindOptions = {}): Listing<Listed<Versioned<T>> & WithCursor> {
+    return listing(this.#find(index, undefined, options));
+  }
+
+  async *#find<Names>(
     index: string,
-    options: ConsistentFindOptions = {},
-  ): AsyncGenerator<Listed<Versioned<T>> & WithCursor, void> {
-    const each = await this.registers.listing("consistent find", options);
-    yield* findOf<Versioned<T>, ItemKey>(this.registers.sourceFor(each), index, undefined, each);
+    key: string | undefined,
+    options: ConsistentFindOptions,
+  ): AsyncGenerator<Versioned<T> & Names & WithCursor, void> {
+    const each = await this.registers.listing("consistent find", options, key === undefined ? undefined : true);
+    yield* findOf<Versioned<T>, Names>(this.registers.sourceFor(each), index, key, each);
+  }
+
+  async *#range(key: string, options: ConsistentRangeOptions): AsyncGenerator<Sorted<Versioned<T>> & WithCursor, void> {
+    const each = await this.registers.listing("consistent range", options, true);
+    yield* rangeOf(this.registers.sourceFor(each), key, each);
   }
 
   /** As {@link Bucket.watch}. It shows only writes that have taken effect. The keys of one transaction are separate changes. */
-  async *watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Versioned<T>>, void> {
+  watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Versioned<T>>, void> {
+    return this.#watch(options, false);
+  }
+
+  async *#watch(options: WatchOptions, isOfItems: boolean): AsyncGenerator<WatchEvent<Versioned<T>>, void> {
     checkOptions(taken("consistent watch", options));
-    yield* watchOf(this.registers.sourceFor({ signal: options.signal }), options, () => this.#createToWatch(options));
+    yield* watchOf(this.registers.sourceFor({ signal: options.signal }), options, () =>
+      this.#createToWatch(options, isOfItems),
+    );
   }
 
   /** As {@link Bucket.live}. */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
-    return liveOf(this.registers, read, options, () => this.#createToWatch(options));
+    return liveOf(this.registers, read, options, () => this.#createToWatch(options, false));
   }
 
-  #createToWatch({ signal, key, prefix, cursor }: WatchOptions): Promise<void> {
+  #createToWatch({ signal, key, prefix, cursor }: WatchOptions, isOfItems: boolean): Promise<void> {
     const { registers } = this;
-    const isOrdered = registers.options.ordered === true || Boolean(key && prefix);
+    const isOrdered = isOfItems || registers.options.ordered === true || Boolean(key && prefix);
     // Only an ordered bucket lets a watch of sort keys begin.
     const check = key && prefix && !cursor ? "confirm" : "confirmUnlessDeleted";
     return registers.kinds[check](this.name, isOrdered, registers.deadline({ signal }));
@@ -261,7 +285,18 @@ export class ConsistentBucket<T, In = never> {
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */
   collection(key: string): ConsistentCollection<T, In> {
-    return consistentCollectionOf(this, key);
+    const { registers } = this;
+    // A key that is undefined by mistake must not turn a search or a watch into one of the whole bucket.
+    const scope = { key: key ?? "" };
+    return collectionOf<ConsistentCollection<T, In>>(this, key, {
+      registers,
+      range: (options = {}) => listing(this.#range(key, options)),
+      find: (index, options = {}) => listing(this.#find(index, scope.key, options)),
+      // If one of these creates the bucket, it must make it ordered.
+      watch: (options) => this.#watch({ ...options, ...scope }, true),
+      live: (read, options) =>
+        liveOf(registers, read, { ...options, ...scope }, () => this.#createToWatch({ ...options, ...scope }, true)),
+    });
   }
 
   /** Copies the key, checks the options, starts the call's time, and names the key in errors. */

@@ -7,6 +7,7 @@ import type { Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { findOf, type FindOptions } from "../buckets/find.js";
 import { tell, type Written } from "../buckets/found.js";
+import { collectionOf } from "../buckets/items.js";
 import { copyOfOptions, limitOf, taken } from "../buckets/known-options.js";
 import { conflictsOf } from "../buckets/lists.js";
 import type { Live, LiveOptions } from "../buckets/live.js";
@@ -14,18 +15,34 @@ import { forEachKey } from "../buckets/many.js";
 import type { BatchOperation, BatchOutcomes, Entry, GetOutcome, PutOutcome } from "../buckets/many.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { BatchOptions, CallOptions, KeysOptions, ListOptions, PatchOptions } from "../buckets/options.js";
-import type { CursorOptions, PutOptions, RangeOptions, ReadOptions, WriteOptions } from "../buckets/options.js";
+import type {
+  CursorOptions,
+  PutOptions,
+  RangeOptions,
+  ReadOptions,
+  UnreadableOptions,
+  WriteOptions,
+} from "../buckets/options.js";
 import type { MergePatch, Operations } from "../buckets/patch.js";
-import { entriesOf, rangeOf, type Listed, type Sorted, type ValueSource } from "../buckets/value-lists.js";
+import { UnreadableItems } from "../buckets/unreadable.js";
+import {
+  entriesOf,
+  listing,
+  rangeOf,
+  type Listed,
+  type Listing,
+  type Sorted,
+  type ValueSource,
+} from "../buckets/value-lists.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { ValidationError } from "../errors.js";
-import { copyOfKey, itemKeyOf, shownKey, type ItemKey, type Key } from "../base/key.js";
+import { copyOfKey, itemKeyOf, itemOf, shownKey, type ItemKey, type Key } from "../base/key.js";
 import type { Answers } from "../results/question.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { UpdateLines } from "../updating/update-line.js";
 import { Update } from "../updating/update.js";
 import { after } from "../waits/after.js";
-import { collectionOf, type DocumentCollection } from "./collection.js";
+import type { DocumentCollection } from "./collection.js";
 import { isOfDraft, refuseDraft } from "./drafts.js";
 import { Editor, type EditorOptions } from "./editor.js";
 import { Editing } from "./edits.js";
@@ -171,8 +188,14 @@ export class Documents<T, out Missing extends undefined = undefined, In = never>
     return this.bucket.keys(options);
   }
 
-  /** Lists all documents, in no particular order. A value that is not JSON, or that the schema refuses, ends the list with an error. */
-  async *entries(options: KeysOptions & CursorOptions = {}): AsyncGenerator<Listed<Document<T>> & WithCursor, void> {
+  /** Lists all documents, in no particular order. Values that are not JSON, or that the schema refuses, are reported at the end: see `onUnreadable`. */
+  entries(options: KeysOptions & CursorOptions & UnreadableOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
+    return listing(this.#entries(options));
+  }
+
+  async *#entries(
+    options: KeysOptions & CursorOptions & UnreadableOptions,
+  ): AsyncGenerator<Listed<Document<T>> & WithCursor, void> {
     checkOptions(taken("documents.entries", options));
     yield* entriesOf(this.#sourceFor(options), { timeout: this.#steps.options.timeout, ...options });
   }
@@ -182,22 +205,24 @@ export class Documents<T, out Missing extends undefined = undefined, In = never>
    * index's order, and then by key and sort key. It is no snapshot. While the index is being built, each page is retried until its timeout.
    * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if the options don't suit the index.
    */
-  find(index: string, options: FindOptions = {}): AsyncGenerator<Listed<Document<T>> & WithCursor, void> {
-    return this.#find(index, undefined, options);
+  find(index: string, options: FindOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
+    return listing(this.#find(index, undefined, options));
   }
 
   /** Lists the documents that have questions, in no particular order. It reads each key that has several versions. */
-  async *conflicts(options: ListOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
+  async *conflicts(options: ListOptions & UnreadableOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
     checkOptions(taken("conflicts", options));
     const each = { signal: options.signal, timeout: options.timeout ?? this.#steps.options.timeout };
     let left = limitOf(options.limit);
     if (left === 0) return;
+    const unreadable = new UnreadableItems(options);
     for await (const conflict of conflictsOf(this.#steps.transport, this.name, each, true)) {
-      const found = await this.get(conflict, each);
+      const found = await this.get(conflict, each).catch((error: unknown) => unreadable.add(conflict, error));
       if (found === undefined || found.questions.length === 0) continue;
       yield { ...itemKeyOf(conflict), ...found };
-      if (--left === 0) return;
+      if (--left === 0) break;
     }
+    unreadable.throwIfAny();
   }
 
   /** Follows the changes of a key, a prefix or the whole bucket, until the loop is left or `signal` aborts (docs/guide/watch.md). */
@@ -219,10 +244,11 @@ export class Documents<T, out Missing extends undefined = undefined, In = never>
 
   /** The documents of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
   collection(key: string): DocumentCollection<T, Missing, In> {
-    return collectionOf<T, Missing, In>(this, key, {
-      range: (options = {}) => this.#range(key, options),
+    return collectionOf<DocumentCollection<T, Missing, In>>(this, key, {
+      edit: (sort, options) => this.edit(itemOf(key, sort), options),
+      range: (options = {}) => listing(this.#range(key, options)),
       // A key that is undefined by mistake must not turn this into a search of the whole bucket.
-      find: (index, options = {}) => this.#find(index, key ?? "", options),
+      find: (index, options = {}) => listing(this.#find(index, key ?? "", options)),
     });
   }
 

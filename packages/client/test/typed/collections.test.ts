@@ -1,6 +1,6 @@
 /** Collections, ranges, entries and batches, in both kinds of bucket, on a real node in memory. */
 import { expect, expectTypeOf, test } from "vitest";
-import { json, resolvers, text, union, type Transaction } from "@kvorum/client";
+import { json, resolvers, text, union, type DocumentCollection, type Kvorum, type Transaction } from "@kvorum/client";
 import { collect, fake, rejection } from "./support.js";
 
 const sortsOf = async (items: AsyncIterable<{ sort: string }>): Promise<string[]> =>
@@ -224,4 +224,48 @@ test("a range of a consistent bucket that was deleted is empty", async () => {
   await items.put("s", 1);
   await kv.deleteBucket("consistent");
   expect(await sortsOf(items.range())).toEqual([]);
+});
+
+const kinds: [string, (kv: Kvorum, key: string) => unknown][] = [
+  ["documents", (kv, key) => kv.documents("b", { ordered: true }).collection(key)],
+  ["a bucket", (kv, key) => kv.bucket("b", { codec: json(), resolve: resolvers.lww(), ordered: true }).collection(key)],
+  ["a consistent bucket", (kv, key) => kv.consistentBucket("b", { codec: json() }).collection(key)],
+];
+
+test.each(kinds)("%s: a collection reads and writes many items, and only its own (I436)", async (_, open) => {
+  const kv = await fake();
+  // Programs take the methods out of a collection.
+  const { getMany, putMany, batch, range } = open(kv, "ada") as DocumentCollection<number>;
+  const entries = Array.from({ length: 20 }, (_, value) => ({ sort: `s${value}`, value }));
+  expect(await putMany(entries)).toMatchObject(entries.map(({ sort }) => ({ key: "ada", sort, ok: true })));
+  expect(await getMany(new Set(["s3", "none"]))).toMatchObject([{ found: { value: 3 } }, { found: undefined }]);
+  const [removed, refused, read] = await batch([
+    { op: "delete", sort: "s0" },
+    { op: "put", sort: "s1", value: 9, ifAbsent: true },
+    { op: "get", sort: "s1" },
+  ]);
+  expect([removed.ok, refused.ok, read.ok && read.found?.value]).toEqual([true, false, 1]);
+
+  for (const wrong of [{ key: "s1" }, { sort: 1 }, { key: "bob", sort: "s1" }, null] as never[]) {
+    await expect(putMany([{ sort: "first", value: 1 }, wrong])).rejects.toMatchObject({ code: "bad-parameter" });
+    await expect(batch([wrong])).rejects.toMatchObject({ code: "bad-parameter" });
+  }
+  await expect(getMany([undefined as never])).rejects.toThrow("sort key");
+  expect(await range().toArray()).toHaveLength(19);
+});
+
+test.each(kinds)("%s: a collection follows its own items, also before its bucket exists", async (_, open) => {
+  const kv = await fake();
+  const [ada, bob, nameless] = ["ada", "bob", undefined as never].map(
+    (key) => open(kv, key) as DocumentCollection<number>,
+  );
+  const events = ada!.watch();
+  expect((await events.next()).value).toMatchObject({ type: "ready" });
+  const results = ada!.live(() => sortsOf(ada!.range()), { prefix: "a" });
+  expect((await results.next()).value).toEqual({ value: [], error: undefined });
+  await bob!.put("a", 1);
+  await ada!.put("a", 2);
+  expect((await events.next()).value).toMatchObject({ type: "change", key: "ada", sort: "a", value: 2 });
+  expect((await results.next()).value).toEqual({ value: ["a"], error: undefined });
+  await expect(nameless!.watch().next()).rejects.toMatchObject({ code: "bad-parameter" });
 });

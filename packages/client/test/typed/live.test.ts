@@ -40,7 +40,54 @@ describe("live", () => {
     const results = flags.live(() => replies.shift(), { key: "late", signal: AbortSignal.timeout(20_000) });
     await next(results);
     await flags.put("late", 1);
-    expect([await next(results), await next(results)]).toMatchObject([{ value: "old" }, { value: "new" }]);
+    expect(await next(results)).toMatchObject({ value: "new" });
+  });
+
+  class Hidden {
+    readonly #n: number;
+    constructor(n: number) {
+      this.#n = n;
+    }
+    get n(): number {
+      return this.#n;
+    }
+  }
+  const shared: number[] = [];
+  const cycle: { self?: unknown } = {};
+  cycle.self = cycle;
+
+  /** Which read, counted from 1, gives the second result. Each read changes the key, and so causes another. */
+  async function secondResultOf(resultOf: (read: number) => unknown): Promise<number> {
+    const [flags, key] = [kv.documents<number>("flags"), `same-${++keys}`];
+    let reads = 0;
+    const results = flags.live(() => flags.put(key, ++reads).then(() => (reads > 2 ? "end" : resultOf(reads))), {
+      key,
+    });
+    await next(results);
+    await next(results);
+    return reads;
+  }
+
+  test.each<[string, () => unknown]>([
+    ["nothing", () => undefined],
+    ["JSON", () => [{ a: 1, b: [null, "x"] }]],
+    ["other data", () => [new Date(5), 7n, new Map([[1, new Set([2])]]), Uint8Array.of(1)]],
+    ["documents", () => kv.documents("todos").collection("ada").range().toArray()],
+    ["siblings", () => kv.bucket("todos", { codec: text() }).collection("ada").range().toArray()],
+  ])("skips an equal result: %s", async (_, resultOf) => {
+    await kv.documents("todos").put({ key: "ada", sort: "z" }, { done: true });
+    expect(await secondResultOf(resultOf)).toBe(3);
+  });
+
+  test.each<[string, (read: number) => unknown]>([
+    ["one object that was modified", (read) => (shared.push(read), { shared })],
+    ["values that JSON confuses", (read) => [read === 1 ? null : NaN]],
+    ["a map", (read) => new Map([["n", read]])],
+    ["private fields", (read) => new Hidden(read)],
+    ["a function", (read) => ({ n: () => read })],
+    ["a cycle", () => cycle],
+  ])("does not skip a result that may differ: %s", async (_, resultOf) => {
+    expect(await secondResultOf(resultOf)).toBe(2);
   });
 
   test("gives the last result with the error during an outage, but not for one lost request", async () => {
@@ -49,10 +96,12 @@ describe("live", () => {
     await flags.put("k", 1);
     await next(results);
     kv.injectFailure({ operation: "watch", how: "lost-request" });
-    expect(await next(results)).toEqual({ value: 1, error: undefined });
+    await flags.put("k", 2);
+    expect(await next(results)).toEqual({ value: 2, error: undefined });
     kv.injectFailure({ operation: "watch", how: "lost-request", times: 2 });
-    expect(await next(results)).toMatchObject({ value: 1, error: { code: "unreachable" } });
-    expect(await next(results)).toEqual({ value: 1, error: undefined });
+    expect(await next(results)).toMatchObject({ value: 2, error: { code: "unreachable" } });
+    // The same value again, which tells that the outage is over.
+    expect(await next(results)).toEqual({ value: 2, error: undefined });
   });
 
   test("ends with a permanent error, and without one when it is aborted", async () => {

@@ -127,6 +127,8 @@ export const sharedLimits = {
   clientSessionKeysMax: 10_000,
   /** Keys whose last write a client remembers, so that its next put replaces it. */
   clientOwnWritesMax: 10_000,
+  /** Items that the error of a list names as unreadable. Each has an error of its own, which may hold its siblings. */
+  clientUnreadableMax: 100,
   /**
    * Bytes that the clients of a process together keep of what contexts stand for, so that a put with one says what it changed. Half is
    * for reads, 30 % for writes, and 20 % for repeated saves and shared updates. Each share forgets its older half when it is full.

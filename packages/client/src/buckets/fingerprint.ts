@@ -1,0 +1,25 @@
+/** Tells whether a live query has the same result as before. It keeps a text instead of that result, which the program may have modified since. */
+import { base64url } from "#platform";
+import { isBytes } from "../base/is-bytes.js";
+import { FoundSiblings } from "./found.js";
+
+/** Equal for equal data. Undefined if a part could change unseen, as a function or an object with private fields can, and for a cycle. */
+export function fingerprintOf(result: unknown): string | undefined {
+  try {
+    return JSON.stringify(result, printable);
+  } catch {
+    return undefined;
+  }
+}
+
+/** JSON alone would confuse `undefined`, `NaN` and `null`, and take every map for `{}`. */
+function printable(_name: string, part: unknown): unknown {
+  if (typeof part === "function") throw new TypeError("not data");
+  if (typeof part !== "object" || part === null) return `${typeof part} ${String(part)}`;
+  if (isBytes(part)) return base64url(part);
+  if (part instanceof Map || part instanceof Set) return [...part];
+  if (part instanceof Error) return part.message;
+  const prototype: unknown = Object.getPrototypeOf(part) ?? Object.prototype;
+  if (Array.isArray(part) || prototype === Object.prototype || part instanceof FoundSiblings) return part;
+  throw new TypeError("not data");
+}

@@ -1,0 +1,54 @@
+/** The one implementation of collections, for every kind of bucket: each call is the bucket's own, with the collection's key filled in. */
+import { sortProblem } from "@kvorum/core/client";
+import { ValidationError } from "../errors.js";
+import { itemOf, type ItemKey } from "../base/key.js";
+import type { Live, LiveOptions } from "./live.js";
+import type { WatchEvent, WatchOptions } from "./watch.js";
+
+/** An entry of `putMany` or an operation of `batch` in a collection. It has a sort key, and needs no key. */
+export type OfItem<Entry> = Entry extends unknown ? Omit<Entry, "key" | "sort"> & { readonly sort: string } : never;
+
+/** How a collection follows the changes of its items. `prefix` applies to their sort keys. */
+export interface ItemChanges<Found> {
+  watch(options?: Omit<WatchOptions, "key">): AsyncGenerator<WatchEvent<Found>, void>;
+  live<R>(read: () => R | Promise<R>, options?: Omit<LiveOptions, "key">): AsyncGenerator<Live<R>, void>;
+}
+
+/** A collection gets those that its bucket has. */
+const CALLS_ON_ONE_ITEM = ["get", "getSiblings", "put", "delete", "update", "patch", "touch", "decide"];
+
+/** The collection's interface states the types, which differ by the kind of bucket. */
+type Call = (...values: unknown[]) => unknown;
+
+/** `own`: the lists, and what else only this kind has. All methods are bound fields, because programs spread and destructure collections. */
+export function collectionOf<Collection>(bucket: object, key: string, own: Partial<Collection>): Collection {
+  const call = (name: string, ...values: unknown[]): unknown =>
+    (Reflect.get(bucket, name) as Call).apply(bucket, values);
+  const itemsOf = (entries: Iterable<Partial<ItemKey>>): ItemKey[] => Array.from(entries, (each) => itemIn(key, each));
+  // A key that is undefined by mistake must not turn this into a watch of the whole bucket.
+  const scopeOf = (options?: object): object => ({ ...options, key: key ?? "" });
+  const onOneItem = CALLS_ON_ONE_ITEM.filter((name) => name in bucket).map((name) => [
+    name,
+    async (sort: string, ...values: unknown[]) => await call(name, itemOf(key, sort), ...values),
+  ]);
+  return {
+    key,
+    ...Object.fromEntries(onOneItem),
+    getMany: async (sorts: Iterable<string>, options?: object) =>
+      await call("getMany", itemsOf(Array.from(sorts, (sort) => ({ sort }))), options),
+    putMany: async (entries: Iterable<ItemKey>, options?: object) => await call("putMany", itemsOf(entries), options),
+    batch: async (operations: Iterable<ItemKey>, options?: object) => await call("batch", itemsOf(operations), options),
+    watch: (options?: object) => call("watch", scopeOf(options)),
+    live: (read: unknown, options?: object) => call("live", read, scopeOf(options)),
+    ...own,
+  } as Collection;
+}
+
+/** @throws ValidationError if the entry could mean another item (SPEC, I436). */
+function itemIn(key: string, entry: Partial<ItemKey>): ItemKey {
+  const sort = entry?.sort as string;
+  if (typeof sort !== "string") throw new ValidationError("bad-parameter", sortProblem(sort) as string);
+  if ((entry.key ?? key) !== key)
+    throw new ValidationError("bad-parameter", "an entry has another key than its collection: pass it to the bucket");
+  return { ...entry, key };
+}
