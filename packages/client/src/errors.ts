@@ -61,6 +61,8 @@ export class KvorumError extends Error {
   declare readonly trace?: Trace;
   /** If a list throws this after its last readable item: the first 100 items that it has left out. It is not enumerable. */
   declare readonly unreadable?: readonly Unreadable[];
+  /** If `kv.bucket` cannot decode or resolve the versions of a key: a `put` with this context replaces exactly those. */
+  declare readonly context?: string | undefined;
 
   constructor(code: KvorumErrorCode, message: string, details: KvorumErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -169,7 +171,7 @@ abstract class SiblingsError<T> extends KvorumError implements KeyTrouble<T> {
   readonly key: string;
   declare readonly sort?: string;
   readonly siblings: readonly Sibling<T>[];
-  readonly context: string;
+  override readonly context: string;
 
   constructor(
     code: KvorumErrorCode,

@@ -5,9 +5,11 @@ import { contextText } from "../results/context-text.js";
 import { noValueError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../base/key.js";
 import type { Basis } from "../merging/recent-reads.js";
-import { Undecided } from "../resolvers/resolver.js";
+import { Undecided, type Resolver } from "../resolvers/resolver.js";
+import type { ReadResult } from "../results/read-result.js";
 import type { Transport } from "../transports/transport.js";
 import type { Base, Committed, Held, Leader, Requests, Target } from "../updating/target.js";
+import { uncheckedAfter } from "../updating/repair.js";
 import { UpdateLines } from "../updating/update-line.js";
 import { Update } from "../updating/update.js";
 import { inTime, type Deadline } from "../waits/deadline.js";
@@ -16,7 +18,7 @@ import { foundValue, writtenOf, type Resolved } from "./found.js";
 import { contentTypeOf } from "./kept.js";
 import type { BucketOptions, UpdateOptions } from "./options.js";
 import { decoded, encoded, isThenable } from "./values.js";
-import type { Current, Versions } from "./versions.js";
+import { Versions, type Current } from "./versions.js";
 
 /**
  * For the whole process, not for each client: a {@link Counter} counts under the name of the process, so two clients must
@@ -82,9 +84,14 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     const basis = versions.basisOf(read, resolve);
     // A ConflictError would give the program this context.
     if (read.siblings.length > 1) versions.remember(basis);
-    const given = inTime(versions.resolvedOf(key, read, resolve), deadline);
-    const current = (this.current = given instanceof Promise ? await given : given);
-    this.#source = current && versions.sourceOf(read, current);
+    let current: Current<T> | undefined;
+    try {
+      const given = inTime(versions.resolvedOf(key, read, resolve), deadline);
+      current = this.current = given instanceof Promise ? await given : given;
+      this.#source = current && versions.sourceOf(read, current);
+    } catch (refusal) {
+      current = await this.unchecked(refusal, key, read, resolve);
+    }
     const version = read.contextText;
     return {
       held: current && {
@@ -99,11 +106,31 @@ export class BucketUpdate<T> implements Target<T>, Requests {
     };
   }
 
+  /** Resolves the versions without the schema. If that rejects the result too, the update becomes a repair. */
+  protected async unchecked(
+    refusal: unknown,
+    key: Key,
+    read: ReadResult,
+    resolve: Resolver<T>,
+  ): Promise<Current<T> | undefined> {
+    const codec = uncheckedAfter(refusal, this.codec);
+    try {
+      const versions = new Versions(this.name, this.transport, { codec }, this.versions.lwwAdvice);
+      const current = await versions.resolvedOf(key, read, resolve);
+      if (current === undefined || read.siblings.length === 1) return current;
+      // A resolver may have merged into one of its arguments.
+      const value = await encoded(codec, current.found.value, read.contextText);
+      return { ...current, stored: { value, contentType: codec.contentType } };
+    } catch {
+      throw refusal;
+    }
+  }
+
   decoded({ bytes, contentType, version, expires }: Held, deadline: Deadline): T | Promise<T> {
     this.#expires = expires;
     if (this.current !== undefined) return this.current.found.value;
     const value = new Uint8Array(bytes);
-    const draft = { value, received: value, contentType, dot: "of the previous update" };
+    const draft = { value, received: value, contentType, dot: "" };
     return inTime(decoded(this.codec, draft, version), deadline);
   }
 
@@ -162,6 +189,10 @@ export class BucketTouch<T> extends BucketUpdate<T> {
   override readonly sharing: readonly unknown[] = [this];
   override readonly needsOutput = false;
   readonly isOfClient = true;
+
+  protected override unchecked(refusal: unknown): never {
+    throw refusal;
+  }
 
   override encoded(): Uint8Array {
     return NO_BYTES;

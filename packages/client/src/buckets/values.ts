@@ -12,7 +12,7 @@ import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } 
 import { isBytes } from "../base/is-bytes.js";
 import { historyOf, type Conflicted } from "../merging/conflicted.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
-import type { RawSibling, Sibling } from "../results/read-result.js";
+import { RawSibling, type Sibling } from "../results/read-result.js";
 import { after } from "../waits/after.js";
 import type { Deadline } from "../waits/deadline.js";
 
@@ -78,7 +78,9 @@ export function decoded<T>(
   const refuse = (cause: unknown): never => {
     // A transaction's own write has no version yet.
     const what = `${raw.dot === "" ? "the value" : `version ${raw.dot}`}, stored as ${contentType}, can't be read`;
-    throw new ValidationError("bad-value", `${what}: ${reasonOf(cause)}`, { cause });
+    const error = new ValidationError("bad-value", `${what}: ${reasonOf(cause)}`, { cause });
+    // In `kv.bucket`, only a put with a context replaces what others have written, and no read would give one.
+    throw raw instanceof RawSibling ? Object.assign(error, { context }) : error;
   };
   try {
     const decodedValue = codec.decode(codec.readsInPlace === true ? raw.received : raw.value, { contentType, context });

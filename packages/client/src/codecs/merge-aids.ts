@@ -24,6 +24,8 @@ interface MergeAids {
   readonly parse?: ((json: string) => unknown) | undefined;
   readonly exact?: ExactFormat;
   readonly schema?: SchemaAids;
+  /** The same codec without its schema. */
+  readonly unchecked?: Codec<unknown>;
 }
 
 type Decoding = { readonly decode: object };

@@ -39,7 +39,7 @@ export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<un
     encode: (value, read?: ReadNumbers) => run(checked.encode(value, read)),
     decode: (bytes, form) => checked.decode(bytes, form),
   };
-  return withAids({ parse: aidsOf(inner).parse, schema: checked }, codec);
+  return withAids({ parse: aidsOf(inner).parse, schema: checked, unchecked: inner }, codec);
 }
 
 /** The schemas about whose transforms the program has been warned. */

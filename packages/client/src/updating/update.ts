@@ -9,6 +9,7 @@ import { KvorumError, noValueError, type Wait } from "../errors.js";
 import type { Key } from "../base/key.js";
 import { after } from "../waits/after.js";
 import { inTime, type Deadline } from "../waits/deadline.js";
+import { repaired } from "./repair.js";
 import { checkResult } from "./result-check.js";
 import type { Caller, Changed, Committed, Held, Requests, Target } from "./target.js";
 
@@ -55,20 +56,29 @@ export class Update<T, Result = unknown> {
     const { target, change, deadline } = this;
     let source: Source | undefined;
     let initial: Uint8Array | undefined;
+    const contentType = contentTypeOf(target.codec, held === undefined ? [] : [held]);
+    const checkSize = (bytes: Uint8Array): void =>
+      target.transport.checkSize(bytes, this.requests.merges ? held?.bytes.length : 0);
     const draftOf = (value: T): Draft<T> | Promise<Draft<T>> => {
       // Throws if the change has used up the time.
       deadline.left("change");
       this.#runs = "codec";
-      const contentType = contentTypeOf(target.codec, held === undefined ? [] : [held]);
       return after(target.encoded(value, held?.version, deadline, source), (bytes) => {
-        target.transport.checkSize(bytes, this.requests.merges ? held?.bytes.length : 0);
+        checkSize(bytes);
         const rereads = target.needsOutput === true && mayReadOtherwise(target.codec, value, bytes);
         const output = rereads ? accepted(target.codec, { bytes, contentType }, deadline) : value;
         return after(output, (shown) => ({ value: shown, bytes, contentType, initial }));
       });
     };
-    const changedFrom = (start: Held | undefined): Draft<T> | Promise<Draft<T>> =>
-      after(start && target.decoded(start, deadline), (current) => {
+    const repair = async (refusal: unknown): Promise<Draft<T>> => {
+      if (held === undefined) throw refusal;
+      this.#runs = "change";
+      const bytes = await deadline.within("change", repaired(target.codec, held, { refusal, change }, deadline));
+      checkSize(bytes);
+      return { value: await accepted(target.codec, { bytes, contentType }, deadline), bytes, contentType, initial };
+    };
+    const changedFrom = (start: Held | undefined): Draft<T> | Promise<Draft<T>> => {
+      const changedValue = (current: T | undefined): Draft<T> | Promise<Draft<T>> => {
         source = start && { bytes: start.bytes, value: current };
         if (held === undefined) initial = start?.bytes;
         this.#runs = "change";
@@ -78,7 +88,15 @@ export class Update<T, Result = unknown> {
             ? draftOf(value)
             : after(checkResult(target.codec, start, current, value), () => draftOf(value));
         return isThenable(changed) ? deadline.within("change", changed).then(checked) : checked(changed);
-      });
+      };
+      let current: T | undefined | Promise<T>;
+      try {
+        current = start && target.decoded(start, deadline);
+      } catch (refusal) {
+        return repair(refusal);
+      }
+      return current instanceof Promise ? current.then(changedValue, repair) : changedValue(current);
+    };
     this.waitsFor = "change";
     try {
       const given = after(held ?? inTime(this.requests.initial?.(), deadline), changedFrom);

@@ -234,7 +234,7 @@ const kinds: [string, (kv: Kvorum, key: string) => unknown][] = [
 
 test.each(kinds)("%s: a collection reads and writes many items, and only its own (I436)", async (_, open) => {
   const kv = await fake();
-  // Programs take the methods out of a collection.
+  // oxlint-disable-next-line typescript/unbound-method -- Programs take the methods out of a collection.
   const { getMany, putMany, batch, range } = open(kv, "ada") as DocumentCollection<number>;
   const entries = Array.from({ length: 20 }, (_, value) => ({ sort: `s${value}`, value }));
   expect(await putMany(entries)).toMatchObject(entries.map(({ sort }) => ({ key: "ada", sort, ok: true })));

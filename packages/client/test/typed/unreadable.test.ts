@@ -1,4 +1,5 @@
 /** Items that cannot be read: lists go on past them (I1221), and writes repair them (I1222). */
+// oxlint-disable typescript/no-explicit-any -- invalid values have any shape
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { ConflictError, json, resolvers, ValidationError } from "@kvorum/client";
@@ -40,7 +41,12 @@ async function opened(kind: Kind, options: object = { schema }) {
   // With a context, so that this client does not take the value for one of its own.
   const store = (sort: string, text: string, type = "application/json"): Promise<unknown> =>
     scriptOf(raw(type)).put({ key: "ada", sort }, text, isConsistent ? {} : { context: null });
-  return { name, todos, ada: todos.collection("ada"), store };
+  /** The texts of all versions. */
+  const stored = async (sort: string): Promise<string[]> => {
+    const found = await scriptOf(raw("application/json")).get({ key: "ada", sort });
+    return found === undefined ? [] : "version" in found ? [found.value] : found.siblings.map(({ value }) => value);
+  };
+  return { name, todos, ada: todos.collection("ada"), store, stored };
 }
 
 /** The sort keys that a loop gets, and what it throws. */
@@ -114,6 +120,128 @@ describe.each(kinds)("the lists of %s", (kind) => {
     expect([bad, good]).toMatchObject([{ sort: "c", ok: false, error: { code: "bad-value" } }, { ok: true }]);
     await expect(it.ada.get("c")).rejects.toThrow(new RegExp(`^${it.name}/ada.{1,10}c`));
   });
+});
+
+describe.each(kinds)("a repair in %s", (kind) => {
+  const parsed = (texts: string[]): unknown[] => texts.map((text) => JSON.parse(text));
+
+  test.each([schema, schema.refine(async () => true)])(
+    "update gets the stored value, and leaves one version",
+    async (each) => {
+      const { ada, store, stored } = await opened(kind, {
+        schema: each,
+        ...(kind === "documents" && { initial: milk }),
+      });
+      await store("a", '{"done":true}');
+      const change = vi.fn((todo: Todo | undefined) => ({ ...todo!, title: "tea" }));
+      const exclaim = (todo: Todo | undefined): Todo => ({ ...todo!, title: `${todo!.title}!` });
+      const [first] = await Promise.all([ada.update("a", change, { ifExists: true }), ada.update("a", exclaim)]);
+      expect([change.mock.calls, first.value]).toEqual([[[{ done: true }]], { title: "tea", done: true }]);
+      expect(parsed(await stored("a"))).toEqual([{ title: "tea!", done: true }]);
+    },
+  );
+
+  test("update keeps the fields that the schema does not know, and no others that it has dropped", async () => {
+    const wide = schema.extend({
+      note: z.string().optional(),
+      due: z.number().optional(),
+      owner: z.object({ name: z.string() }),
+      steps: z.array(z.object({ n: z.number() })),
+    });
+    const { ada, store, stored } = await opened(kind, { schema: wide });
+    const steps = '"steps":[{"n":1,"by":"a"},{"n":2,"by":"b"}]';
+    await store("a", `{"id":12345678901234567891,"note":"x","due":"soon","owner":{"age":3},${steps},"__proto__":1}`);
+    await ada.update("a", (old: any) => ({ ...milk, owner: { name: "Ada" }, steps: old.steps.toReversed() }));
+    expect(await stored("a")).toEqual([
+      '{"title":"milk","done":false,"owner":{"name":"Ada","age":3},"steps":[{"n":2,"by":"b"},{"n":1,"by":"a"}],' +
+        '"id":12345678901234567891,"__proto__":1}',
+    ]);
+  });
+
+  test("update leaves alone what its function has passed on", async () => {
+    const level = z.enum(["low", "other"]).catch("other");
+    const { ada, store, stored } = await opened(kind, { schema: schema.extend({ level, price: z.number() }) });
+    await store("a", '{"done":true,"level":"urgent","price":1.50,"id":7}');
+    expect((await ada.update("a", (old) => ({ ...old!, title: "tea" }))).value).toMatchObject({ level: "other" });
+    expect(await stored("a")).toEqual(['{"title":"tea","done":true,"level":"urgent","price":1.50,"id":7}']);
+  });
+
+  test("a patch repairs it too, if its result is valid", async () => {
+    const { ada, store, stored } = await opened(kind);
+    await store("a", FRAGMENT);
+    await expect(ada.patch("a", { done: true })).rejects.toMatchObject({ code: "bad-value", effect: "none" });
+    await ada.patch("a", { title: "milk" });
+    expect(parsed(await stored("a"))).toEqual([milk]);
+  });
+
+  test.each(["[1]", "null", '"milk"'])("update replaces %s, also if migrate fails on it", async (text) => {
+    const migrate = (old: any): unknown => ({ title: old.name.trim() });
+    const { ada, store, stored } = await opened(kind, { schema, migrate });
+    await store("a", text);
+    await ada.update("a", () => milk);
+    expect(parsed(await stored("a"))).toEqual([milk]);
+  });
+
+  test("an update that does not repair it writes nothing, and names the cause", async () => {
+    const { ada, store, stored } = await opened(kind);
+    await store("a", FRAGMENT);
+    await store("b", "{oops");
+    const fails = (sort: string, change: (todo: any) => Todo, words: RegExp): Promise<void> =>
+      expect(ada.update(sort, change)).rejects.toMatchObject({
+        code: "bad-value",
+        message: expect.stringMatching(words),
+      });
+    await fails("a", (todo) => ({ ...todo, done: true }), /not written: title/);
+    await fails("a", (todo) => ({ ...todo, title: todo.title.trim() }), /can't be read: title.*and threw.*trim/);
+    await fails("b", () => milk, /can't be read/);
+    expect([await stored("a"), await stored("b")]).toEqual([[FRAGMENT], ["{oops"]]);
+  });
+
+  test.each([
+    [FRAGMENT, "application/json"],
+    ["{oops", "application/json"],
+    ["plain words", "text/plain"],
+  ])("put and delete replace %s", async (text, type) => {
+    const { ada, store, stored } = await opened(kind);
+    for (const sort of "ab") await store(sort, text, type);
+    const [, error] = await outcomeOf(ada.range());
+    // Only `kv.bucket` has and needs this context.
+    const { context } = error!;
+    expect(context !== undefined).toBe(kind === "bucket");
+    await ada.put("a", milk, { context });
+    await ada.delete("b");
+    expect([parsed(await stored("a")), await stored("b")]).toEqual([[milk], []]);
+    expect(await ada.range().toArray()).toMatchObject([
+      { value: milk, ...(kind === "documents" && { questions: [] }) },
+    ]);
+  });
+});
+
+test("update repairs siblings of which the schema rejects some, if they can be resolved", async () => {
+  const resolve = resolvers.custom<Todo>((siblings) => Object.assign({}, ...siblings.map(({ value }) => value)));
+  const { ada, store, stored } = await opened("bucket", { schema, resolve });
+  for (const text of ['{"title":"tea"}', '{"done":true}']) await store("a", text);
+  await ada.update("a", (todo) => todo!);
+  expect(await stored("a")).toEqual(['{"title":"tea","done":true}']);
+
+  const undecided = await opened("bucket");
+  for (const text of ['{"title":"tea"}', '{"title":"milk"}']) await undecided.store("a", text);
+  const error = await undecided.ada.update("a", () => milk).catch((refusal: KvorumError) => refusal);
+  expect([error, await undecided.stored("a")]).toMatchObject([{ code: "bad-value" }, { length: 2 }]);
+  await undecided.ada.put("a", milk, { context: error.context });
+  expect(await undecided.stored("a")).toHaveLength(1);
+});
+
+test("update and put repair a document that has several invalid versions", async () => {
+  const { ada, store } = await opened("documents");
+  for (const sort of "ab") for (const text of ['{"done":true}', '{"done":true,"n":1}']) await store(sort, text);
+  await store("b", "{oops");
+  await ada.update("a", (todo) => ({ ...todo!, title: "tea" }));
+  await ada.put("b", milk);
+  expect(await ada.range().toArray()).toMatchObject([
+    { value: { title: "tea", done: true } },
+    { value: milk, questions: [] },
+  ]);
 });
 
 test("the error of a list has at most 100 items, and counts all", async () => {
