@@ -16,6 +16,7 @@ export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutc
 export type {
   BatchOptions,
   BucketDefaults,
+  BucketModel,
   BucketOptions,
   CallOptions,
   ClientDefaults,

@@ -2,6 +2,7 @@
 /** The client of a cluster. Connect once and share it in the whole program. */
 import { contentTypeProblem, type BucketConfig } from "@kvorum/core/client";
 import { Bucket } from "./buckets/bucket.js";
+import { Declarations } from "./buckets/declaration.js";
 import { msOf, secondsOf } from "./buckets/durations.js";
 import { at } from "./buckets/error-at.js";
 import type { Resolved, Siblings } from "./buckets/found.js";
@@ -12,6 +13,7 @@ import { conflictsOf, type Conflict } from "./buckets/lists.js";
 import { checkOptions } from "./buckets/option-check.js";
 import type {
   BucketDefaults,
+  BucketModel,
   BucketOptions,
   CallOptions,
   ClientDefaults,
@@ -40,6 +42,7 @@ import type { TlsOptions } from "./tls/tls-options.js";
 import type { Token } from "./connection/tokens.js";
 import type { Transaction, TransactionOptions } from "./transactions/transaction.js";
 import { Transactions } from "./transactions/transactions.js";
+import { DeclaringTransport } from "./transports/declaring.js";
 import { OrderedKinds, OrderingTransport } from "./transports/ordering.js";
 import { OwnWritesTransport } from "./transports/own-writes.js";
 import { RetryingTransport } from "./transports/retrying.js";
@@ -69,7 +72,8 @@ type Default<T, Resolving extends boolean> = Resolving extends true ? Resolved<T
 export class Kvorum<Resolving extends boolean = false> implements AsyncDisposable {
   readonly #transport: Transport;
   /** For available buckets with the option `ordered`. */
-  readonly #ordering: OrderingTransport;
+  readonly #orders: OrderedKinds;
+  readonly #declarations: Declarations;
   readonly #defaults: ClientDefaults;
   readonly #lwwAdvice: LwwAdvice;
   readonly #kinds: ConsistentKinds;
@@ -84,8 +88,10 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     kinds = new ConsistentKinds(transport),
     lines = new UpdateLines(),
     orders = new OrderedKinds(transport),
+    declarations = new Declarations(transport),
   ) {
-    this.#ordering = new OrderingTransport(transport, orders);
+    this.#orders = orders;
+    this.#declarations = declarations;
     this.#kinds = kinds;
     this.#lines = lines;
     this.#transactions = new Transactions(transport, kinds, msOf(defaults.timeout));
@@ -101,21 +107,27 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /** Returns the JSON documents of an available bucket, which any number of programs may change at once (docs/guide/documents.md). */
-  documents<T, In = unknown>(
+  documents<T, In = unknown, Index extends string = string>(
     name: string,
-    options: DocumentsOptions<T, In> & { readonly schema: object; readonly initial: NoInfer<T | InputOf<In, T>> },
-  ): Documents<T, never, InputOf<In, T>>;
+    options: DocumentsOptions<T, In, Index> & {
+      readonly schema: object;
+      readonly initial: NoInfer<T | InputOf<In, T>>;
+    },
+  ): Documents<T, never, InputOf<In, T>, Index>;
   /** Without a schema, `initial` determines `T`. */
-  documents<T>(
+  documents<T, Index extends string = string>(
     name: string,
-    options: DocumentsOptions<T> & { readonly schema?: undefined; readonly initial: T },
-  ): Documents<T, never>;
+    options: DocumentsOptions<T, unknown, Index> & { readonly schema?: undefined; readonly initial: T },
+  ): Documents<T, never, never, Index>;
   /** Without `initial`, an update of a missing key gets undefined. */
-  documents<T, In = unknown>(name: string, options?: DocumentsOptions<T, In>): Documents<T, undefined, InputOf<In, T>>;
+  documents<T, In = unknown, Index extends string = string>(
+    name: string,
+    options?: DocumentsOptions<T, In, Index>,
+  ): Documents<T, undefined, InputOf<In, T>, Index>;
   documents<T>(name: string, options: DocumentsOptions<T> = {}): Documents<T> {
     const codec = documentCodec(options);
     const complete = this.#complete("documents", options, codec);
-    const transport = complete.ordered === true ? this.#ordering : this.#transport;
+    const transport = this.#transportFor(name, complete, false);
     const bucket = new Bucket<T>(name, transport, complete, this.#lwwAdvice);
     const steps = new DocumentSteps(name, transport, complete, initialOf(codec, options.initial));
     return new Documents(bucket, steps, this.#lines);
@@ -140,7 +152,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   bucket<T, In = never>(name: string, options: BucketOptions<T, In>): Bucket<T, Default<T, Resolving>, In>;
   bucket<T>(name: string, options: BucketOptions<T> | SchemaBucketOptions<T>): Bucket<T, never> {
     const complete = this.#complete("bucket", options, bucketCodec(name, options));
-    const transport = complete.ordered === true ? this.#ordering : this.#transport;
+    const transport = this.#transportFor(name, complete, false);
     const resolve = options.resolve ?? this.#defaults.resolve;
     return new Bucket<T, never>(name, transport, { ...complete, resolve }, this.#lwwAdvice);
   }
@@ -149,17 +161,20 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
    * Returns a typed bucket in which only one of several writers can win (docs/guide/consistency.md). Its first call makes the bucket consistent, if
    * it is empty and the token may configure it. The calls reject with `kind-fixed` if the bucket is available and has keys.
    */
-  consistentBucket<T, In = never>(name: string, options: ConsistentBucketOptions<T, In>): ConsistentBucket<T, In>;
-  /** The same with a schema in place of the codec. */
-  consistentBucket<T, In = unknown>(
+  consistentBucket<T, In = never, Index extends string = string>(
     name: string,
-    options: ConsistentSchemaOptions<T, In>,
-  ): ConsistentBucket<T, InputOf<In, T>>;
+    options: ConsistentBucketOptions<T, In, Index>,
+  ): ConsistentBucket<T, In, Index>;
+  /** The same with a schema in place of the codec. */
+  consistentBucket<T, In = unknown, Index extends string = string>(
+    name: string,
+    options: ConsistentSchemaOptions<T, In, Index>,
+  ): ConsistentBucket<T, InputOf<In, T>, Index>;
   consistentBucket<T>(
     name: string,
     options: ConsistentBucketOptions<T> | ConsistentSchemaOptions<T>,
   ): ConsistentBucket<T> {
-    const { codec, ttl, ordered, timeout, hedge } = this.#complete(
+    const { codec, ttl, ordered, indexes, timeout, hedge } = this.#complete(
       "consistentBucket",
       options,
       bucketCodec(name, options),
@@ -167,17 +182,29 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     const problem = contentTypeProblem(ownTypeOf(codec));
     if (problem !== undefined)
       throw new ValidationError("bad-parameter", `the codec of the bucket ${name}: ${problem}`);
-    const registers = new Registers(name, this.#transport, { codec, ttl, ordered, timeout, hedge }, this.#kinds);
+    const transport = this.#transportFor(name, { ordered, indexes }, true);
+    const registers = new Registers(name, transport, { codec, ttl, ordered, indexes, timeout, hedge }, this.#kinds);
     return new ConsistentBucket(registers, this.#lines);
+  }
+
+  /** Its requests wait until the bucket has what the options declare. A consistent bucket's own calls see to its kind. */
+  #transportFor(
+    name: string,
+    { ordered, merge, indexes }: BucketDefaults & BucketModel,
+    consistent: boolean,
+  ): Transport {
+    const declaration = this.#declarations.of(name, { merge, indexes, ordered, consistent });
+    const inner = declaration ? new DeclaringTransport(this.#transport, declaration) : this.#transport;
+    return ordered === true && !consistent ? new OrderingTransport(inner, this.#orders) : inner;
   }
 
   /** Checks the options that all kinds of bucket share, adds the client's defaults, and converts durations once for all calls. */
   #complete<T>(
     call: "documents" | "bucket" | "consistentBucket",
-    options: BucketDefaults,
+    options: BucketDefaults & BucketModel,
     codec: Codec<T>,
   ): BucketOptions<T> {
-    const { r, w, sloppy, ordered, ttl, timeout, hedge } = taken(call, options);
+    const { r, w, sloppy, ordered, merge, indexes, ttl, timeout, hedge } = taken(call, options);
     if (call === "consistentBucket") checkOptions(options);
     return {
       codec,
@@ -185,6 +212,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       w,
       sloppy,
       ordered,
+      merge,
+      indexes,
       ttl: secondsOf(ttl),
       timeout: msOf(timeout ?? this.#defaults.timeout),
       hedge: msOf(hedge ?? this.#defaults.hedge, "hedge"),
@@ -244,7 +273,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       this.#lwwAdvice,
       this.#kinds,
       this.#lines,
-      this.#ordering.kinds,
+      this.#orders,
+      this.#declarations,
     );
   }
 
@@ -275,6 +305,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       bucket,
       this.#transport.setBucketConfig(bucket, copy, { timeoutMs: msOf(timeout), signal }),
     );
+    this.#declarations.forget(bucket);
     if (copy.n !== undefined && copy.n !== config.n)
       warnOnce("configure() ignores n", () => `; every bucket of this cluster has ${config.n} replicas`);
     return config;
@@ -288,7 +319,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     checkOptions(taken("deleteBucket", options));
     const { timeout, signal } = options;
     await at(bucket, this.#transport.deleteBucket(bucket, { timeoutMs: msOf(timeout), signal }));
-    this.#ordering.kinds.forget(bucket);
+    this.#orders.forget(bucket);
+    this.#declarations.forget(bucket, true);
   }
 
   /** Closes all connections. Calls that still wait reject with a ClosedError, whose `effect` is "unknown" if their write was sent. */

@@ -46,10 +46,16 @@ export type { ChangesSetting, MergeRule, MergeRules } from "./merging/values/rul
 export * from "./merging/read/settings.js";
 export type * from "./merging/types.js";
 export * from "./node/api/api.js";
-export { bucketChangeProblem } from "./node/api/bucket-change.js";
+export { bucketChangeProblem, bucketEditProblem } from "./node/api/bucket-change.js";
 export { clusterIdText } from "./node/api/identity.js";
 export type * from "./node/api/bucket-indexes.js";
-export { indexesToBuild, indexNameProblem, indexSettingsProblem } from "./node/api/index-settings.js";
+export {
+  indexesToBuild,
+  indexMismatch,
+  indexText,
+  indexNameProblem,
+  indexSettingsProblem,
+} from "./node/api/index-settings.js";
 export type { IndexSetting, IndexSettings } from "./node/api/index-settings.js";
 export type * from "./node/api/ranges.js";
 export { indexFilterProblem, type IndexFilter, type IndexValue } from "./ordering/index-values.js";

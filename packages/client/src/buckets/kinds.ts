@@ -15,7 +15,7 @@ interface Asking {
 }
 
 export abstract class BucketKinds {
-  protected abstract readonly kind: "consistent" | "ordered";
+  protected abstract readonly kind: "consistent" | "ordered" | "as declared";
   protected readonly transport: Transport;
   /** The buckets that are taken to have the kind, each with whether the token may read its settings. */
   protected readonly known = new Map<string, boolean>();

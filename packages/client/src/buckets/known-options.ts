@@ -20,7 +20,7 @@ const LIST = `${CALL} prefix pageSize limit`;
 const VALUES = `${LIST} cursor onUnreadable`;
 const DEFAULTS = "timeout hedge resolve";
 /** What `documents`, `bucket` and `consistentBucket` all take. */
-const OPEN = "timeout hedge schema bigint migrate ordered ttl";
+const OPEN = "timeout hedge schema bigint migrate ordered ttl indexes";
 
 const names = {
   get: `${READ} resolve writeBack`,
@@ -38,8 +38,8 @@ const names = {
   "consistent watch": "signal key prefix cursor",
   live: "signal key prefix",
   conflicts: `${CALL} limit onUnreadable`,
-  bucket: `${OPEN} r w sloppy codec resolve`,
-  documents: `${OPEN} r w sloppy initial`,
+  bucket: `${OPEN} r w sloppy codec resolve merge`,
+  documents: `${OPEN} r w sloppy initial merge`,
   "documents.get": READ,
   "documents.update": `${CALL} explain r w sloppy ttl expireIn initial ifExists`,
   "documents.put": WRITE,
@@ -155,6 +155,7 @@ export function warnOfUnknown(
 function adviceAtOpening(name: string, list: readonly string[]): string | undefined {
   if (/^(consisten|strong|lineari)/i.test(name))
     return list.includes("r") ? "; for a consistent bucket, use kv.consistentBucket()" : "; it is consistent anyway";
+  if (name === "merge") return "; a consistent bucket has no concurrent versions to merge";
   if (name === "initial") return "; only kv.documents() takes it: give the parameter of your update a default";
   return list.includes("r") && SETTINGS.includes(name) && name !== "n"
     ? "; did you mean to give it to configure()?"
@@ -248,6 +249,14 @@ export function taken<T extends object>(call: keyof typeof names, options: T, ke
   if ((call === "bucket" || call === "documents") && "ordered" in options && typeof options.ordered !== "boolean") {
     warnOfUnknown(`${call}()`, { ordered: options.ordered }, [], [], ", which is neither true nor false");
     options = { ...copyOfOptions(call, options), ordered: undefined };
+  }
+  // The same for these two, up to release 0.4. A program may have meant a resolver.
+  for (const name of call === "bucket" ? ["merge", "indexes"] : list.includes("indexes") ? ["indexes"] : []) {
+    const value = (options as Record<string, unknown>)[name];
+    if (value === undefined || (typeof value === "object" && value !== null)) continue;
+    const meant = name === "merge" ? "; did you mean resolve?" : "";
+    warnOnce(`${call}() ignores ${name}`, () => `, which is not an object${meant}`);
+    options = { ...copyOfOptions(call, options), [name]: undefined };
   }
   checkLaterOptions(options, list);
   warnOfUnknown(`${call}()`, options, list, isResult(options) ? RESULT_FIELDS : undefined);

@@ -1,5 +1,5 @@
 /** The options of a bucket's calls, and their defaults for a bucket or a whole client. */
-import type { QuorumArg, Trace } from "@kvorum/core/client";
+import type { IndexSetting, MergeRules, QuorumArg, Trace } from "@kvorum/core/client";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { JsonOptions } from "../codecs/options.js";
 import type { Codec } from "../codecs/codec.js";
@@ -177,7 +177,18 @@ export interface BucketDefaults {
   readonly ordered?: boolean | undefined;
 }
 
-export interface BucketOptions<T, In = never> extends BucketDefaults {
+/**
+ * What the program needs of its bucket. The first call adds the rules and indexes that the bucket lacks, and changes or removes none.
+ * Only that needs a majority of the members and the `configure` permission. `Index`: the names of the indexes.
+ */
+export interface BucketModel<Index extends string = string> {
+  /** Merge rules by path, such as `{ "/stock": "sum" }`. If the bucket has another rule for a path, that one applies, and the client warns. */
+  readonly merge?: MergeRules | undefined;
+  /** Indexes by name, such as `{ byDue: { paths: ["/due"] } }`. If the bucket has other paths under a name, `find` fails. */
+  readonly indexes?: { readonly [Name in Index]: IndexSetting } | undefined;
+}
+
+export interface BucketOptions<T, In = never> extends BucketDefaults, BucketModel {
   /**
    * Converts values to bytes and back, and so determines `T`: `json()`, `text()`, `bytes()`, `msgpack()`, each with or without a schema,
    * or your own codec.

@@ -56,8 +56,8 @@ function jsonCodecOf<T>({ schema, bigint, migrate }: JsonOptions<T>): Codec<T> {
 function problemOf(options: unknown): string | undefined {
   if (typeof options !== "object" || options === null || isSchema(options))
     return "documents() takes a name and options, such as { schema, ttl }";
-  const { codec, resolve, merge, rules } = options as Record<string, unknown>;
+  const { codec, resolve, rules } = options as Record<string, unknown>;
   if (codec !== undefined) return "documents are JSON and take no codec: pass { schema }, or use kv.bucket";
-  if ((resolve ?? merge ?? rules) === undefined) return undefined;
-  return "documents are merged by their bucket's rules: set them with kv.configure(name, { merge }), or use kv.bucket";
+  if ((resolve ?? rules) === undefined) return undefined;
+  return "documents are merged by their bucket's rules: declare them with the option merge, or use kv.bucket";
 }

@@ -10,7 +10,7 @@ import {
   type RefusalKind,
   type PutCommand,
 } from "@kvorum/core/client";
-import { laterFeatureOf } from "./earlier-release.js";
+import { knowsNoParts, laterFeatureOf } from "./earlier-release.js";
 import {
   ClosedError,
   errorOf,
@@ -261,6 +261,10 @@ export class Call<T> implements Waiter {
     }
     if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
       return this.#passEarlierRelease(this.#message, failure);
+    if (this.#message.kind === "client-set-bucket" && knowsNoParts(failure.detail)) {
+      this.#refusal = failure;
+      return this.#askElsewhere(failure.detail, false, () => this.#unreachable());
+    }
     // These errors concern only the member that was asked, so another one may succeed.
     const elsewhere = failure.code === "not-owner" || failure.code === "stopping" || failure.code === "storage-failed";
     const sent = failure.effect === "unknown";

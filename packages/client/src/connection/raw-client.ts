@@ -5,7 +5,7 @@
 import {
   documentBytesMax,
   editBytesMax,
-  bucketChangeProblem,
+  bucketEditProblem,
   bucketProblem,
   clusterIdText,
   keyIdOf,
@@ -16,6 +16,7 @@ import {
   type Address,
   type BucketChange,
   type BucketConfig,
+  type BucketEdit,
   type ClientBucketSaid,
   type ConflictPage,
   type KeyId,
@@ -42,6 +43,7 @@ import {
   type Write,
 } from "./commands.js";
 import { dialerFor } from "./dialer.js";
+import { addAtEarlierRelease, knowsNoParts } from "./earlier-release.js";
 import { errorOf, KvorumError, UnreachableError, ValidationError } from "../errors.js";
 import { firstRing } from "./first-ring.js";
 import { clusterThatMisses } from "./lone-seed.js";
@@ -216,8 +218,8 @@ export class RawClient implements Transport {
   }
 
   async find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
-    const { index, key, equal, prefix, start, end, digits, reverse = false, limit, r, cursor = "" } = query;
-    const filter = JSON.stringify({ equal, prefix, start, end, digits });
+    const { index, key, equal, prefix, start, end, digits, declared, reverse = false, limit, r, cursor = "" } = query;
+    const filter = JSON.stringify({ equal, prefix, start, end, digits, declared });
     const message = {
       kind: "client-find",
       bucket: checked(bucket),
@@ -262,13 +264,16 @@ export class RawClient implements Transport {
   }
 
   /** Safe to repeat while the call lasts. A member makes no attempt after that (I1140). */
-  async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
-    const problem = bucketChangeProblem(change);
+  async setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions = {}): Promise<BucketConfig> {
+    const problem = bucketEditProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered } = change;
-    const more = JSON.stringify({ merge, changes, indexes, consistency, ordered });
+    const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered, parts } = change;
+    const more = JSON.stringify({ merge, changes, indexes, consistency, ordered, parts });
     const message = { kind: "client-set-bucket", bucket: checked(bucket), r, w, conflicts, ttl, more } as const;
-    const answer = await this.#askAnyone(message, bucketSaidOf, options);
+    const answer = await this.#askAnyone(message, bucketSaidOf, options).catch((error: unknown) => {
+      if (parts === undefined || !(error instanceof KvorumError) || !knowsNoParts(error.message)) throw error;
+    });
+    if (answer === undefined) return addAtEarlierRelease(this, bucket, change, options);
     const ignored =
       consistency === "consistent" || ordered === true
         ? "the bucket's kind"

@@ -50,7 +50,7 @@ const NO_BYTES = new Uint8Array();
  * Create it with `kv.consistentBucket(name, …)`. Every call needs a majority of the key's owners, and otherwise rejects with a QuorumNotMetError.
  * If a write rejects with the `effect` "unknown", it takes effect once or never. `In` is what writes take besides `T`: the input type of a schema.
  */
-export class ConsistentBucket<T, In = never> {
+export class ConsistentBucket<T, In = never, Index extends string = string> {
   readonly name: string;
   /** @internal */
   readonly registers: Registers<T>;
@@ -240,7 +240,7 @@ export class ConsistentBucket<T, In = never> {
    * Lists the JSON values that match in one of the bucket's indexes, as `Documents.find` does. It shows each write that was acknowledged
    * before it began. It is no snapshot, so it cannot keep a field unique: use a transaction for that.
    */
-  find(index: string, options: ConsistentFindOptions = {}): Listing<Listed<Versioned<T>> & WithCursor> {
+  find(index: Index, options: ConsistentFindOptions = {}): Listing<Listed<Versioned<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
   }
 
@@ -284,7 +284,7 @@ export class ConsistentBucket<T, In = never> {
   }
 
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered` of `kv.consistentBucket`. */
-  collection(key: string): ConsistentCollection<T, In> {
+  collection(key: string): ConsistentCollection<T, In, Index> {
     const { registers } = this;
     // A key that is undefined by mistake must not turn a search or a watch into one of the whole bucket.
     const scope = { key: key ?? "" };

@@ -3,6 +3,7 @@ import type { FindOptions } from "../buckets/find.js";
 import type { Trace } from "@kvorum/core/client";
 import type { Outcome } from "../buckets/many.js";
 import type {
+  BucketModel,
   BucketOptions,
   PatchOptions,
   PutOptions,
@@ -29,16 +30,16 @@ export interface Versioned<T> extends VersionWritten {
 }
 
 /** A first call with a sort key makes a new bucket ordered even without `ordered`. */
-export interface ConsistentBucketOptions<T, In = never> extends Omit<
-  BucketOptions<T, In>,
-  "r" | "w" | "sloppy" | "resolve"
-> {}
+export interface ConsistentBucketOptions<T, In = never, Index extends string = string>
+  extends
+    Omit<BucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,
+    Pick<BucketModel<Index>, "indexes"> {}
 
 /** The same with a schema in place of the codec. */
-export interface ConsistentSchemaOptions<T, In = unknown> extends Omit<
-  SchemaBucketOptions<T, In>,
-  "r" | "w" | "sloppy" | "resolve"
-> {}
+export interface ConsistentSchemaOptions<T, In = unknown, Index extends string = string>
+  extends
+    Omit<SchemaBucketOptions<T, In>, "r" | "w" | "sloppy" | "resolve" | keyof BucketModel>,
+    Pick<BucketModel<Index>, "indexes"> {}
 
 export interface ConsistentReadOptions extends Omit<ReadOptions, "r" | "sloppy"> {}
 

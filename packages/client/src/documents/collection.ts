@@ -46,13 +46,13 @@ export interface DocumentCalls<Sort, T, out Missing extends undefined = undefine
 }
 
 /** `documents.collection(key)` gives it, and sends nothing. */
-export interface DocumentCollection<T, out Missing extends undefined = undefined, In = never>
+export interface DocumentCollection<T, out Missing extends undefined = undefined, In = never, Index extends string = string>
   extends DocumentCalls<string, T, Missing, In>, ItemChanges<Document<T>> {
   readonly key: string;
   /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
   /** As `Documents.find`, for an index with `local: true`. It lists only this key's documents, and asks only its owners. */
-  find(index: string, options?: FindOptions): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
+  find(index: Index, options?: FindOptions): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
   getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Document<T>>[]>;
   putMany(entries: Iterable<OfItem<Entry<T | In>>>, options?: Omit<PutOptions, "context">): Promise<PutOutcome[]>;
   batch<const O extends readonly OfItem<BatchOperation<T | In>>[]>(

@@ -51,8 +51,8 @@ import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } f
 import { DocumentSteps } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
-/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. `Missing` is what `update` may get instead of a value: `never` with `initial`. `In` is what writes take besides `T`: the input type of a schema. */
-export class Documents<T, out Missing extends undefined = undefined, In = never> {
+/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. `Missing` is what `update` may get instead of a value: `never` with `initial`. `In` is what writes take besides `T`: the input type of a schema. `Index`: the names that `find` takes. */
+export class Documents<T, out Missing extends undefined = undefined, In = never, Index extends string = string> {
   readonly name: string;
   /** @internal The same keys, with their siblings. */
   readonly bucket: Bucket<T>;
@@ -201,11 +201,11 @@ export class Documents<T, out Missing extends undefined = undefined, In = never>
   }
 
   /**
-   * Lists the documents whose merged value matches in one of the bucket's indexes: `kv.configure(name, { indexes })`. They come in the
+   * Lists the documents whose merged value matches in one of the bucket's indexes: `kv.documents(name, { indexes })`. They come in the
    * index's order, and then by key and sort key. It is no snapshot. While the index is being built, each page is retried until its timeout.
    * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if the options don't suit the index.
    */
-  find(index: string, options: FindOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
+  find(index: Index, options: FindOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
   }
 
@@ -243,7 +243,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never>
   }
 
   /** The documents of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
-  collection(key: string): DocumentCollection<T, Missing, In> {
+  collection(key: string): DocumentCollection<T, Missing, In, Index> {
     return collectionOf<DocumentCollection<T, Missing, In>>(this, key, {
       edit: (sort, options) => this.edit(itemOf(key, sort), options),
       range: (options = {}) => listing(this.#range(key, options)),

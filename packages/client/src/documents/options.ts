@@ -1,12 +1,13 @@
 /** The options and results of the calls on documents. */
 import type { Trace } from "@kvorum/core/client";
-import type { BucketDefaults, ReadOptions, UpdateOptions, WriteOptions } from "../buckets/options.js";
+import type { BucketDefaults, BucketModel, ReadOptions, UpdateOptions, WriteOptions } from "../buckets/options.js";
 import type { JsonOptions } from "../codecs/options.js";
 import type { InputOf } from "../codecs/codec.js";
 import type { Question } from "../results/question.js";
 
 /** Without a schema, `T` is only a claim. */
-export interface DocumentsOptions<T, In = unknown> extends BucketDefaults, JsonOptions<T, In> {
+export interface DocumentsOptions<T, In = unknown, Index extends string = string>
+  extends BucketDefaults, BucketModel<Index>, JsonOptions<T, In> {
   /**
    * The value from which `update` and `patch` start if the key has none. Concurrent creations are merged as edits of it.
    * `get` still gives undefined for a missing key.

@@ -12,10 +12,12 @@ import { taken } from "../buckets/known-options.js";
 import type { Source } from "../codecs/edits/source.js";
 import { expiryOf } from "../connection/commands.js";
 import type { ConsistentItems } from "../consistent/collection.js";
+import type { Declaration } from "../buckets/declaration.js";
 import type { ConsistentBucket } from "../consistent/consistent-bucket.js";
 import { heldFrom, type Expiry, type Registers } from "../consistent/registers.js";
 import { KvorumError, ValidationError, type Wait } from "../errors.js";
 import { itemKeyOf, itemOf, nameOf as nameOfKey, shownKey, type Key } from "../base/key.js";
+import { DeclaringTransport } from "../transports/declaring.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { Transaction, TransactionPutOptions } from "./transaction.js";
 
@@ -39,6 +41,8 @@ export interface RunOptions {
   readonly send: Send;
   /** The run adds the buckets that shall be ordered if it creates them. */
   readonly ordered: Set<string>;
+  /** The run adds those of its buckets. */
+  readonly declarations: Set<Declaration>;
 }
 
 const ENDED = "the transaction has ended; await all that uses `tx` inside its function";
@@ -221,6 +225,8 @@ export class Run implements Transaction {
     const names = { bucket: registers.name, ...item };
     refuse(keyNamesProblem(names));
     if (registers.wantsOrder(item)) this.#options.ordered.add(names.bucket);
+    if (registers.transport instanceof DeclaringTransport)
+      this.#options.declarations.add(registers.transport.declaration);
     const { transactionKeysMax } = sharedLimits;
     if (this.named.size === transactionKeysMax && !this.named.has(nameOf(names)))
       refuse(`a transaction has at most ${transactionKeysMax} keys, and ${shownKey(names.bucket, item)} is one more`);

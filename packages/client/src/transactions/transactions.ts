@@ -3,6 +3,7 @@ import { isWrite, sharedLimits, shownNames, type Operation, type Transacted } fr
 import { msOf } from "../buckets/durations.js";
 import { now } from "../waits/time.js";
 import { contentionPauseMs } from "./contention.js";
+import type { Declaration } from "../buckets/declaration.js";
 import type { ConsistentKinds } from "../consistent/kinds.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import type { Transport } from "../transports/transport.js";
@@ -45,6 +46,7 @@ export class Transactions {
     let isWriter = false;
     let losses = 0;
     const ordered = new Set<string>();
+    const declarations = new Set<Declaration>();
     // Each member has to find out for itself that a proposer has died. With one coordinator, a transaction waits for that only once.
     const affinity = Math.random();
     let requests = 0;
@@ -56,6 +58,7 @@ export class Transactions {
           deadline,
           reserved?.naming(operations) ?? { ...naming, affinity, isNextStep: requests++ > 0 },
           ordered,
+          declarations,
         );
     // Commits that meet at a key keep the members busy with waits and aborts. So those of one client go one after the other.
     const mayCommit = async (run: Run): Promise<boolean> => {
@@ -72,7 +75,7 @@ export class Transactions {
     try {
       for (; ; losses++) {
         const runBegunMs = now();
-        const run = new Run({ deadline, closed, ordered, send: sender({}) });
+        const run = new Run({ deadline, closed, ordered, declarations, send: sender({}) });
         try {
           if (earlier !== undefined) await run.preload(earlier, sender({}, reservation));
           const commit = sender({ drawnKey: new DrawnKey() }, reservation);
@@ -136,6 +139,7 @@ export class Transactions {
     deadline: Deadline,
     options: Naming,
     ordered: ReadonlySet<string>,
+    declarations: ReadonlySet<Declaration>,
   ): Promise<Transacted> {
     const wait = operations.some(isWrite) ? "write" : "read";
     const transact: Send = (some) => {
@@ -149,6 +153,10 @@ export class Transactions {
     const onlyReads = wait === "read" && options.reservation === undefined;
     let send = (): Promise<Transacted> =>
       onlyReads ? sendReads(operations, transact, kinds, deadline) : transact(operations);
+    for (const declaration of declarations) {
+      const inner = send;
+      send = () => (declaration.isReady(wait) ? inner() : declaration.prepare(wait, deadline).then(inner));
+    }
     for (const name of new Set(operations.map(({ bucket }) => bucket))) {
       const inner = send;
       send = onlyReads

@@ -1,6 +1,6 @@
 /** A transport that passes all calls to another one. Subclasses override only the calls that they change. */
 import type {
-  BucketChange,
+  BucketEdit,
   BucketConfig,
   ConflictPage,
   KeyPage,
@@ -98,7 +98,7 @@ export class TransportAround implements Transport {
     return this.inner.bucketConfig(bucket, options);
   }
 
-  setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {
+  setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig> {
     return this.inner.setBucketConfig(bucket, change, options);
   }
 

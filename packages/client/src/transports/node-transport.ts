@@ -1,11 +1,11 @@
 /** The transport of a node in the same process: it calls the coordinator directly, without frames or sockets. */
 import {
   editBytesMax,
-  bucketChangeProblem,
+  bucketEditProblem,
   bucketProblem,
   type FoundPage,
   type ItemPage,
-  type BucketChange,
+  type BucketEdit,
   type BucketConfig,
   type ConflictPage,
   type Failure,
@@ -239,10 +239,10 @@ export class NodeTransport implements Transport {
     return ownCopy(await this.#ask(options, (timeoutMs, reply) => api.readBucketConfig(bucket, timeoutMs, reply)));
   }
 
-  async setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {
+  async setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig> {
     checkBucket(bucket);
     const { api } = this.#options;
-    const problem = bucketChangeProblem(change, api.bucketConfig(bucket).n);
+    const problem = bucketEditProblem(change, api.bucketConfig(bucket).n);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
     return ownCopy(
       await this.#changeBucket("client-set-bucket", options, (reply, requester) =>

@@ -1,14 +1,12 @@
 /** The option `ordered` of available buckets: the first request for a bucket waits until that is ordered (I992). */
-import { bucketCommand, type KeyPage, type WatchQuery } from "@kvorum/core/client";
+import { bucketCommand } from "@kvorum/core/client";
 import { warn } from "#platform";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
 import { KvorumError } from "../errors.js";
-import type { Key } from "../base/key.js";
-import type { ReadResult } from "../results/read-result.js";
-import type { CallOptions, DeleteOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
-import { Deadline } from "../waits/deadline.js";
-import { TransportAround } from "./around.js";
-import type { ChangePage, EntryPage, KeyQuery, RangePage, RangeQuery, Transport } from "./transport.js";
+import type { CallOptions } from "../connection/request-options.js";
+import type { Deadline } from "../waits/deadline.js";
+import { PreparingTransport } from "./preparing.js";
+import type { Transport } from "./transport.js";
 
 export class OrderedKinds extends BucketKinds {
   protected readonly kind = "ordered";
@@ -45,7 +43,7 @@ export class OrderedKinds extends BucketKinds {
   }
 }
 
-export class OrderingTransport extends TransportAround {
+export class OrderingTransport extends PreparingTransport {
   constructor(
     inner: Transport,
     readonly kinds: OrderedKinds,
@@ -53,35 +51,7 @@ export class OrderingTransport extends TransportAround {
     super(inner);
   }
 
-  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
-    return this.#run("read", bucket, options, (each) => this.inner.get(bucket, key, each));
-  }
-
-  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
-    return this.#run("write", bucket, options, (each) => this.inner.put(bucket, key, value, each));
-  }
-
-  override delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult> {
-    return this.#run("write", bucket, options, (each) => this.inner.delete(bucket, key, each));
-  }
-
-  override watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
-    return this.#run("read", query.bucket, options, (each) => this.inner.watch(query, each));
-  }
-
-  override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
-    return this.#run("read", bucket, options, (each) => this.inner.listKeys(bucket, query, each));
-  }
-
-  override listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
-    return this.#run("read", bucket, options, (each) => this.inner.listEntries(bucket, query, each));
-  }
-
-  override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
-    return this.#run("read", bucket, options, (each) => this.inner.range(bucket, key, query, each));
-  }
-
-  #run<O extends CallOptions, R>(
+  protected run<O extends CallOptions, R>(
     use: "read" | "write",
     bucket: string,
     options: O,
@@ -90,8 +60,7 @@ export class OrderingTransport extends TransportAround {
     const { kinds } = this;
     const isKnown = kinds.has(bucket);
     if (isKnown && use === "read") return send(options);
-    const { timeoutMs = this.defaultTimeoutMs, signal } = options;
-    const deadline = new Deadline(timeoutMs, { signal, closed: this.closed });
+    const deadline = this.deadlineOf(options);
     const work = (): Promise<R> => send(isKnown ? options : { ...options, timeoutMs: deadline.left("read") });
     return use === "read"
       ? kinds.ensureOnce(bucket, true, deadline).then(work)

@@ -2,13 +2,7 @@
  * The retry policy, around any transport. It repeats requests that failed with a temporary error, with a growing pause, until the call's
  * deadline. Every write has an idempotency key, so a retry never writes twice (SPEC, I72).
  */
-import {
-  sharedLimits,
-  type BucketChange,
-  type BucketConfig,
-  type ConflictPage,
-  type KeyPage,
-} from "@kvorum/core/client";
+import { sharedLimits, type BucketEdit, type BucketConfig, type ConflictPage, type KeyPage } from "@kvorum/core/client";
 import { isWrite, type Operation, type Transacted } from "@kvorum/core/client";
 import { checkTimeout } from "../connection/client-session.js";
 import { KvorumError, OverloadedError, TimeoutError, type Wait } from "../errors.js";
@@ -133,7 +127,7 @@ export class RetryingTransport extends TransportAround {
     return this.#run("read", { ...options, isNextStep: true }, (each) => this.inner.bucketConfig(bucket, each));
   }
 
-  override setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {
+  override setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig> {
     return this.#run("write", { ...options, isNextStep: true }, (each) =>
       this.inner.setBucketConfig(bucket, change, each),
     );

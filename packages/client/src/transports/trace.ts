@@ -2,7 +2,7 @@
  * Publishes each request on a `diagnostics_channel`, at its start and at its end. Without a subscriber this costs nothing
  * (docs/guide/observability.md).
  */
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
+import type { BucketEdit, BucketConfig, ConflictPage, KeyPage, Operation, Transacted } from "@kvorum/core/client";
 import { tracer } from "#platform";
 import { itemKeyOf, type Key } from "../base/key.js";
 import type {
@@ -111,7 +111,7 @@ export class TracedTransport extends TransportAround {
     return watched("bucket-config", bucket, (trace) => this.inner.bucketConfig(bucket, withTrace(options, trace)));
   }
 
-  override setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig> {
+  override setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig> {
     const run: Traced<BucketConfig> = (trace) => this.inner.setBucketConfig(bucket, change, withTrace(options, trace));
     return watched("set-bucket-config", bucket, run);
   }

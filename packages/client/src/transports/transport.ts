@@ -3,7 +3,7 @@
  * call a node in the same process (node-transport.ts), or wrap another transport.
  */
 import type {
-  BucketChange,
+  BucketEdit,
   BucketConfig,
   ConflictPage,
   FindQuery as NodeFindQuery,
@@ -93,7 +93,7 @@ export interface Transport {
   find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage>;
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
-  setBucketConfig(bucket: string, change: BucketChange, options: CallOptions): Promise<BucketConfig>;
+  setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig>;
   /** Resolves with the default settings. */
   deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig>;
   /** Resolves when all resources are released. Calls that still wait reject. */

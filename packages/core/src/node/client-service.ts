@@ -10,9 +10,9 @@ import type { ClientBucketSaid, ClientDeleteBucket, ClientRequest, ClientSetBuck
 import type { ClientEntries, ClientRange, Message } from "../wire/messages.js";
 import type { ClientFind } from "../wire/range-messages.js";
 import { listConflictsIn } from "./access/bucket-meant.js";
-import type { BucketChange, BucketConfig, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
-import { bucketChangeProblem } from "./api/bucket-change.js";
-import type { FoundPage } from "./api/bucket-indexes.js";
+import type { BucketConfig, BucketEdit, ConflictPage, KeyPage, NodeApi } from "./api/api.js";
+import { bucketEditProblem } from "./api/bucket-change.js";
+import type { FindQuery, FoundPage } from "./api/bucket-indexes.js";
 import type { ItemPage } from "./api/ranges.js";
 import type { RequestOptions } from "./api/request.js";
 
@@ -78,14 +78,14 @@ export function serveBucketChange(
   const { r, w, conflicts, ttl } = request;
   const more = jsonObjectOf(request.more ?? "{}");
   if (more === undefined) return reply(fail("bad-parameter", "the further settings are no JSON object"));
-  const change: BucketChange = {
+  const change: BucketEdit = {
     ...more,
     ...(r !== undefined && { r }),
     ...(w !== undefined && { w }),
     ...(conflicts !== undefined && { conflicts }),
     ...(ttl !== undefined && { ttl }),
   };
-  const wrong = bucketChangeProblem(change, api.bucketConfig(bucket).n);
+  const wrong = bucketEditProblem(change, api.bucketConfig(bucket).n);
   if (wrong !== undefined) return reply(fail("bad-parameter", wrong));
   api.setBucketConfig(bucket, change, answer, requester);
 }
@@ -99,12 +99,12 @@ export function serveItems(
 ): void {
   if (request.kind === "client-find") {
     const { bucket, index, key, reverse, limit, r, cursor } = request;
-    const filter: (IndexFilter & { readonly digits?: unknown }) | undefined = jsonObjectOf(request.filter);
+    const filter: (IndexFilter & Pick<FindQuery, "declared"> & { readonly digits?: unknown }) | undefined = jsonObjectOf(request.filter);
     if (filter === undefined) return reply(fail("bad-parameter", "the filter is no JSON object"));
-    const { equal, prefix, start, end } = filter;
+    const { equal, prefix, start, end, declared } = filter;
     const query = { bucket, index, key, equal, prefix, start, end, reverse, limit, r, cursor: cursor || undefined };
     const digits = typeof filter.digits === "string" ? filter.digits : undefined;
-    return api.find({ ...query, digits }, options, answered(reply, findSaid));
+    return api.find({ ...query, digits, declared }, options, answered(reply, findSaid));
   }
   if (request.kind === "client-entries") {
     const { bucket, prefix, limit, cursor } = request;

@@ -324,7 +324,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
 
   setBucketConfig(
     bucket: string,
-    config: api.BucketChange,
+    config: api.BucketEdit,
     reply: api.Reply<api.BucketConfig>,
     requester?: Requester,
   ): void {

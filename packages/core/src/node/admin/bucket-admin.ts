@@ -6,8 +6,8 @@ import type { Requester } from "../../base/requester.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Message } from "../../wire/messages.js";
-import type { BucketChange, BucketConfig } from "../api/api.js";
-import { consistentProblem } from "../api/bucket-change.js";
+import type { BucketChange, BucketConfig, BucketEdit } from "../api/api.js";
+import { bucketChangeProblem, consistentProblem } from "../api/bucket-change.js";
 import { alteredBy, changeRefusal, linkedRefusal } from "../links/shared-settings.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { FactStore } from "../membership/fact-store.js";
@@ -44,29 +44,37 @@ export class BucketAdmin {
     this.#options = options;
   }
 
-  *set(bucket: string, change: BucketChange, requester?: Requester): Task<Outcome<BucketConfig>> {
+  *set(bucket: string, change: BucketEdit, requester?: Requester): Task<Outcome<BucketConfig>> {
     const { quorum, buckets } = this.#options;
     if (isTableBucket(bucket)) return ofTable(bucket, "UpdateTable");
     const outcome = yield* quorum.change(this.#set(bucket, change, requester), { requester });
     return outcome.ok ? ok(buckets.config(bucket)) : outcome;
   }
 
-  *#set(bucket: string, change: BucketChange, requester?: Requester): Task<Outcome<true>> {
+  *#set(bucket: string, edit: BucketEdit, requester?: Requester): Task<Outcome<true>> {
     const { buckets, linkFacts } = this.#options;
-    const refusal = changeRefusal(bucket, linkFacts.of(bucket), alteredBy(change, buckets.config(bucket)));
-    return refusal ?? (yield* this.apply(bucket, change, requester));
+    const { parts } = edit;
+    const altered = alteredBy(buckets.wholeChangeOf(bucket, edit), buckets.config(bucket));
+    const refusal = changeRefusal(bucket, linkFacts.of(bucket), altered);
+    if (refusal === undefined) return yield* this.apply(bucket, edit, requester);
+    if (parts?.merge === undefined || parts.mode === "patch") return refusal;
+    // A link decides the rules, but each site has indexes of its own.
+    return yield* this.#set(bucket, { ...edit, parts: { ...parts, merge: undefined } }, requester);
   }
 
   /** The step of {@link set} on this member, without regard to the bucket's links. */
-  *apply(bucket: string, change: BucketChange, requester?: Requester): Task<Outcome<true>> {
+  *apply(bucket: string, edit: BucketEdit, requester?: Requester): Task<Outcome<true>> {
     const { buckets, quorum } = this.#options;
+    const change = buckets.wholeChangeOf(bucket, edit);
+    const problem = edit.parts && bucketChangeProblem(change);
+    if (problem !== undefined) return fail("bad-parameter", problem);
     const refusal =
       this.#kindRefusal(bucket, change) ??
       (yield* this.#indexesRefusal(bucket, change)) ??
       (yield* this.#keysRefusal(bucket, change));
     return (
       refusal ??
-      (yield* wait<Outcome<true>>((done) => buckets.set(bucket, change, done, () => quorum.lateRefusal(requester))))
+      (yield* wait<Outcome<true>>((done) => buckets.set(bucket, edit, done, () => quorum.lateRefusal(requester))))
     );
   }
 

@@ -84,6 +84,20 @@ export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "c
   readonly indexes?: IndexSettings | null | undefined;
 };
 
+/** A change that may name single rules and indexes. Then it has no `merge` or `indexes` for the same setting. */
+export type BucketEdit = BucketChange & { readonly parts?: SettingParts | undefined };
+
+/** Rules by their paths, and indexes by their names. Those that are left out remain unchanged. */
+export interface SettingParts {
+  /**
+   * `add`: only those that the bucket lacks. `restore`: of these, only those that were lost by a deletion of the bucket.
+   * `patch`: as a JSON Merge Patch.
+   */
+  readonly mode: "add" | "restore" | "patch";
+  readonly merge?: Readonly<Record<string, unknown>> | undefined;
+  readonly indexes?: Readonly<Record<string, unknown>> | undefined;
+}
+
 /** What this node's APIs know about a topic, as JSON; undefined for a topic that they don't know. */
 export type ReportSource = (topic: string) => string | undefined;
 
@@ -183,7 +197,7 @@ export interface NodeApi {
   /** The same for a client that asks: see {@link NodeApi.whenCaughtUp}. It waits for at most half of the time. */
   readBucketConfig(bucket: string, timeoutMs: number, reply: Reply<BucketConfig>): void;
   /** Answers when a majority of members has the change. Like every administrative change, it is not made once `requester` has given up. */
-  setBucketConfig(bucket: string, config: BucketChange, reply: Reply<BucketConfig>, requester?: Requester): void;
+  setBucketConfig(bucket: string, config: BucketEdit, reply: Reply<BucketConfig>, requester?: Requester): void;
   /** Deletes the bucket's keys and settings. Answers with the default settings, when a majority of members has the change. */
   deleteBucket(bucket: string, reply: Reply<BucketConfig>, requester?: Requester): void;
 

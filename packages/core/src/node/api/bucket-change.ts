@@ -5,7 +5,7 @@ import { quorumArgProblem } from "../../base/quorum-arg.js";
 import { quoted } from "../../base/shell.js";
 import { ttlProblem } from "../../base/ttl.js";
 import { changesSettings, mergeRulesProblem } from "../../merging/values/rules.js";
-import { consistencies, type BucketChange, type BucketConfig } from "./api.js";
+import { consistencies, type BucketChange, type BucketConfig, type BucketEdit } from "./api.js";
 import { indexSettingsProblem } from "./index-settings.js";
 
 /**
@@ -21,6 +21,10 @@ export const defaultBucketSettings: Required<Omit<BucketChange, "consistency" | 
   changes: changesSettings[0],
   indexes: null,
 };
+
+/** The settings whose members can also be changed one by one. */
+export const PARTED = ["merge", "indexes"] as const;
+export type Parted = (typeof PARTED)[number];
 
 export function isSettingName(name: string): boolean {
   return name === "consistency" || name === "ordered" || Object.hasOwn(defaultBucketSettings, name);
@@ -59,6 +63,15 @@ export function bucketChangeProblem(change: BucketChange, n?: number): string | 
   if (ordered !== undefined && typeof ordered !== "boolean")
     return `ordered is true or false, not ${JSON.stringify(ordered)}`;
   return ttl === undefined || ttl === null ? undefined : ttlProblem(ttl);
+}
+
+/** The same for a change of a client, whose parts are those of a declaration. */
+export function bucketEditProblem({ parts, ...change }: BucketEdit, n?: number): string | undefined {
+  if (parts === undefined) return bucketChangeProblem(change, n);
+  const { mode, ...added } = { ...parts };
+  if ((mode !== "add" && mode !== "restore") || PARTED.some((setting) => change[setting] !== undefined))
+    return bucketChangeProblem({ parts } as BucketChange);
+  return bucketChangeProblem(change, n) ?? bucketChangeProblem(added as BucketChange, n);
 }
 
 /** Says why the bucket can't be consistent after the change, and how to reset the settings in `config` that prevent it. */

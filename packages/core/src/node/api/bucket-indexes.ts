@@ -6,6 +6,8 @@ import type { PageItem, PageQuery } from "./ranges.js";
 export interface FindQuery extends IndexFilter, Omit<PageQuery, "orFewer"> {
   /** Its name in the bucket's settings. */
   readonly index: string;
+  /** The `indexText` that the program has declared. The search is refused if the index has other paths. */
+  readonly declared?: string | undefined;
   /** A local index needs it, and any other refuses it. */
   readonly key?: string | undefined;
   /** Begins at the end. */

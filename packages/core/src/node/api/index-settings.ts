@@ -68,6 +68,19 @@ function settingProblem(index: unknown): string | undefined {
   return stars > 1 ? `has ${stars} times ${EACH} in its paths, and may have it once` : undefined;
 }
 
+/** The paths of the index with this name, as errors show them; undefined if there is none. */
+export function indexText(indexes: IndexSettings | undefined, name: string): string | undefined {
+  const index = indexes !== undefined && Object.hasOwn(indexes, name) ? indexes[name] : undefined;
+  return index && JSON.stringify(index.paths) + (index.local === true ? " (local)" : "");
+}
+
+/** Shows both definitions, if the {@link indexText} that a program has declared is not that of the bucket's index. */
+export function indexMismatch(name: string, declared: unknown, indexes?: IndexSettings): string | undefined {
+  const actual = indexText(indexes, name);
+  if (typeof declared !== "string" || actual === undefined || declared === actual) return undefined;
+  return `the index ${name} is declared with the paths ${declared}, but has ${actual} in the bucket; declare it under a new name, or change it with configure`;
+}
+
 /** For each path of a valid index, the names in it. */
 export function namesOfPaths({ paths }: IndexSetting): string[][] {
   return paths.map((path) => namesOfPointer(path) as string[]);

@@ -7,7 +7,7 @@ import { bareCursor, boundCursor, type ListName } from "../../ordering/list-curs
 import { cursorBehind, restAt } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { FindQuery, FoundPage } from "../api/bucket-indexes.js";
-import { EACH, indexNameProblem, namesOfPaths } from "../api/index-settings.js";
+import { EACH, indexMismatch, indexNameProblem, namesOfPaths } from "../api/index-settings.js";
 import { peerIdOf, type IndexDefinition, type IndexQuery, type ItemPage } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
@@ -79,6 +79,8 @@ export class Finds {
       const known = all.length === 0 ? "it has none" : `it has ${all.map(({ name }) => name).join(", ")}`;
       return fail("not-found", `the bucket ${bucket} has no index ${asked.index}; ${known}`);
     }
+    const other = indexMismatch(index.name, asked.declared, { [index.name]: index });
+    if (other !== undefined) return fail("bad-parameter", other);
     const problem = mismatchOf(asked, index);
     if (problem !== undefined) return fail("bad-parameter", `the index ${index.name} ${problem}`);
     // `IndexQuery.key` only chooses the owners, which also have the items of other keys.

@@ -5,7 +5,7 @@
 import { MalformedError, type Reader, type Writer } from "../../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
 import { bucketProblem } from "../../base/names.js";
-import { isSettingName, bucketChangeProblem } from "../api/bucket-change.js";
+import { isSettingName, bucketChangeProblem, PARTED } from "../api/bucket-change.js";
 
 export interface Setting {
   readonly stamp: Stamp;
@@ -45,6 +45,9 @@ export function mergeEntries(a: BucketEntry, b: BucketEntry): BucketEntry {
     const known = settings.get(name);
     if (setting.stamp > resetAt && (known === undefined || isNewer(setting, known))) settings.set(name, setting);
   }
+  // A setting replaces its older parts (setting-parts.ts).
+  for (const [name, { stamp }] of settings)
+    if (stamp < (settings.get(name.split(" ", 1)[0] as string)?.stamp ?? NO_STAMP)) settings.delete(name);
   return { settings, deletedAt: Math.max(a.deletedAt, b.deletedAt) as Stamp, resetAt };
 }
 
@@ -97,6 +100,8 @@ export function readSlot(reader: Reader): BucketSlot {
 export function slotProblem(slot: BucketSlot): string | undefined {
   if (slot.bucket === "") return undefined;
   try {
+    for (const [name, { json }] of slot.settings)
+      if (PARTED.some((each) => name.startsWith(`${each} `))) JSON.parse(json);
     return bucketProblem(slot.bucket) ?? bucketChangeProblem(valuesOf(slot));
   } catch (error) {
     throw error instanceof SyntaxError ? new MalformedError("a setting that is no JSON") : error;

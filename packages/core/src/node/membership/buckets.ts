@@ -6,13 +6,22 @@ import { limits } from "../../base/limits.js";
 import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import type { StorageError } from "../../ports/storage.js";
 import type { ConflictMode } from "../../versions/key-state.js";
-import type { BucketChange, BucketConfig, Reply } from "../api/api.js";
-import { defaultBucketSettings, kindOfBucket } from "../api/bucket-change.js";
+import type { BucketChange, BucketConfig, BucketEdit, Reply } from "../api/api.js";
+import { bucketChangeProblem, defaultBucketSettings, kindOfBucket } from "../api/bucket-change.js";
 import type { TableBucket } from "../api/table-buckets.js";
 import type { Environment } from "../environment.js";
-import { entryOf, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "./bucket-entry.js";
+import { entryOf, mergeEntries, NO_ENTRY, type BucketEntry } from "./bucket-entry.js";
 import { BucketFacts } from "./bucket-facts.js";
 import type { FactStore } from "./fact-store.js";
+import {
+  folded,
+  owesRepetition,
+  PART_STAMP_LEAD,
+  repeated,
+  settingsOf,
+  wholesAfter,
+  withParts,
+} from "./setting-parts.js";
 import { TableDefinitions, tableEntryOf } from "./table-definitions.js";
 
 export interface BucketsOptions {
@@ -184,10 +193,15 @@ export class Buckets {
     return this.#facts.hasOutdated(bucket);
   }
 
+  /** The change of whole settings that has the same result now. */
+  wholeChangeOf(bucket: string, { parts, ...change }: BucketEdit): BucketChange {
+    return parts === undefined ? change : { ...change, ...wholesAfter(this.#facts.merged(bucket), parts) };
+  }
+
   /** Changes the named settings, and answers when that is on this member's disk. */
   set(
     bucket: string,
-    { consistency, ordered, ...settings }: BucketChange,
+    { consistency, ordered, parts, ...settings }: BucketEdit,
     reply: Reply<true>,
     late = NEVER_LATE,
   ): void {
@@ -201,11 +215,16 @@ export class Buckets {
         ...(consistency === "consistent" && !isConsistentKind(kind) && { consistency }),
         ...(ordered === true && !isOrderedKind(kind) && { ordered }),
       };
+      // Another change may have come first while this one waited for its turn.
+      const wholes = this.wholeChangeOf(bucket, { parts });
+      const problem = bucketChangeProblem(wholes);
+      if (problem !== undefined) return fail("bad-parameter", problem);
       // A change that names no setting still makes the bucket appear in the list.
       const named = entryOf(change, NO_STAMP, 0).settings.size > 0 || entry.settings.size > 0;
-      const at = stamp(this.#facts.newestStamp(bucket));
+      const at = stamp((this.#facts.newestStamp(bucket) + (parts === undefined ? 0 : PART_STAMP_LEAD)) as Stamp);
       const first = entryOf(defaultBucketSettings, (this.#facts.merged(bucket).resetAt + 1) as Stamp, 0);
-      return late() ?? ok(mergeEntries(entry, named ? entryOf(change, at, identity.instance) : first));
+      const changed = mergeEntries(entry, named ? entryOf(change, at, identity.instance) : first);
+      return late() ?? ok(withParts(changed, wholes, at, identity.instance));
     };
     this.#edit(bucket, edit, reply);
   }
@@ -259,9 +278,9 @@ export class Buckets {
     this.#edit(bucket, edit, () => {});
   }
 
-  /** Withdraws this member's settings from before a deletion. */
+  /** Withdraws this member's settings from before a deletion, and repeats its parts where release 0.4 reads them. */
   #tidy(bucket: string): void {
-    const isDue = this.#facts.hasOutdated(bucket, this.#self);
+    const isDue = this.#facts.hasOutdated(bucket, this.#self) || owesRepetition(this.#facts.merged(bucket), this.#self);
     if (isDue && !this.#turns.has(bucket)) this.#edit(bucket, ok, () => {});
   }
 
@@ -290,11 +309,14 @@ export class Buckets {
     const facts = this.#facts;
     const edited = edit({ ...facts.own(bucket), settings: facts.merged(bucket).settings });
     if (!edited.ok) return done(edited);
-    const problem = facts.problemOf(bucket, edited.value);
+    const { resetAt } = facts.merged(bucket);
+    const full = repeated(edited.value, this.#self, resetAt);
+    const entry = facts.problemOf(bucket, full) === undefined ? full : folded(edited.value, this.#self);
+    const problem = facts.problemOf(bucket, entry);
     if (problem !== undefined) return done(fail("bad-parameter", `the settings can't be stored: ${problem}`));
-    const arriving = this.#configs.has(bucket) || edited.value.settings.size === 0 ? 0 : 1;
+    const arriving = this.#configs.has(bucket) || entry.settings.size === 0 ? 0 : 1;
     this.#arriving += arriving;
-    facts.publish(bucket, edited.value, (error) => {
+    facts.publish(bucket, entry, (error) => {
       this.#arriving -= arriving;
       if (error !== undefined) return done(notKept(error, "none"));
       this.#apply(bucket);
@@ -326,7 +348,7 @@ export class Buckets {
   }
 
   #configOf(entry: BucketEntry, n: number): BucketConfig {
-    const values: BucketChange = valuesOf(entry);
+    const values = settingsOf(entry);
     // Another member may have made a change that does not suit a consistent bucket before it knew that this is one.
     const { consistency, ordered } = values;
     const suiting =

@@ -2,6 +2,21 @@
 import * as parameters from "../openapi/parameters.js";
 import { json, jsonContent, oneOf, problems, read, write, type OperationDescription } from "../openapi/responses.js";
 
+const changed = {
+  "200": json("BucketConfig", "The new settings, stored on a majority of nodes and in effect on all nodes that are up"),
+  ...problems(
+    "bad-parameter",
+    "n-fixed",
+    "kind-fixed",
+    "bucket-linked",
+    "too-large",
+    "quorum-not-met",
+    "overloaded",
+    "stopping",
+    "storage-failed",
+  ),
+};
+
 export const bucketOperations: readonly OperationDescription[] = [
   {
     method: "get",
@@ -55,23 +70,17 @@ export const bucketOperations: readonly OperationDescription[] = [
     summary: "Change a bucket's settings; omitted settings are left unchanged",
     parameters: [parameters.bucketInPath],
     requestBody: { required: true, content: jsonContent("BucketChange") },
-    responses: {
-      "200": json(
-        "BucketConfig",
-        "The new settings, stored on a majority of nodes and in effect on all nodes that are up",
-      ),
-      ...problems(
-        "bad-parameter",
-        "n-fixed",
-        "kind-fixed",
-        "bucket-linked",
-        "too-large",
-        "quorum-not-met",
-        "overloaded",
-        "stopping",
-        "storage-failed",
-      ),
-    },
+    responses: changed,
+  },
+  {
+    method: "patch",
+    path: "/v1/buckets/{bucket}",
+    operationId: "patchBucket",
+    tags: ["buckets"],
+    summary: "Change a bucket's settings with a JSON Merge Patch; omitted rules and indexes are left unchanged",
+    parameters: [parameters.bucketInPath],
+    requestBody: { required: true, content: jsonContent("BucketPatch", "application/merge-patch+json") },
+    responses: changed,
   },
   {
     method: "delete",

@@ -1,24 +1,27 @@
 /** Buckets over HTTP: lists their names, reads and changes their settings, and deletes them. */
 import {
+  defaultBucketSettings,
   isTableBucket,
   mergeRulesProblem,
   type BucketChange,
   type BucketConfig,
   type BucketCount,
+  type BucketEdit,
   unknownList,
 } from "@kvorum/core";
+import type { z } from "zod";
 import type { Table } from "../../../dynamodb/model/table.js";
 import { emptyPage } from "../../../conflicts/empty-bucket.js";
 import { readBody } from "../../../network/http/body.js";
 import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
-import { readDocument } from "../json-body.js";
+import { checkDocument, readDocument } from "../json-body.js";
 import { order, SMALL } from "../keys/key-work.js";
 import { secondsOf } from "../lifetimes.js";
 import { bucketOf, checkedQuorum, timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import { noKeys, type Route } from "../routes.js";
-import { bucketChange, emptyOrder } from "./schemas.js";
+import { bucketChange, bucketPatch, emptyOrder } from "./schemas.js";
 import { parseQuery } from "../target.js";
 import type { Target } from "../target.js";
 
@@ -29,6 +32,7 @@ export const bucketRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/buckets", needs: "list", operation: "buckets", handle: list },
   { method: "GET", path: PATH, needs: "read", reach: noKeys, operation: "get-bucket", handle: get },
   { method: "PUT", path: PATH, needs: "configure", operation: "set-bucket", handle: put },
+  { method: "PATCH", path: PATH, needs: "configure", operation: "set-bucket", handle: patch },
   { method: "DELETE", path: PATH, needs: ["configure", "write"], operation: "set-bucket", handle: remove },
   { method: "POST", path: `${PATH}/empty`, needs: ["list", "write"], operation: "set-bucket", handle: empty },
 ];
@@ -73,11 +77,26 @@ function get(exchange: Exchange, target: Target): void {
 }
 
 function put(exchange: Exchange, target: Target): void {
+  set(exchange, target, (body, n) => changeOf(readDocument(bucketChange, body, EXAMPLE), n));
+}
+
+function patch(exchange: Exchange, target: Target): void {
+  set(exchange, target, (body, n) => {
+    const { merge, indexes, ...others } = readDocument(bucketPatch, body, EXAMPLE);
+    const named = Object.entries({ ...others, ...(merge === null && { merge }), ...(indexes === null && { indexes }) });
+    const defaults: Record<string, unknown> = { ...defaultBucketSettings, n, consistency: "available", ordered: false };
+    const wholes = Object.fromEntries(named.map(([name, value]) => [name, value ?? defaults[name]]));
+    const parts = { mode: "patch", merge: merge ?? undefined, indexes: indexes ?? undefined } as const;
+    return { ...changeOf(checkDocument(bucketChange, wholes), n), parts };
+  });
+}
+
+function set(exchange: Exchange, target: Target, read: (body: Uint8Array, n: number) => BucketEdit): void {
   const { node, limits } = exchange.api;
   const bucket = bucketOf(target);
   parseQuery(target.query, []);
   readBody(exchange, limits.httpDocumentBytesMax, (body) => {
-    const change = changeOf(body, node.bucketConfig(bucket).n);
+    const change = read(body, node.bucketConfig(bucket).n);
     exchange.ask<BucketConfig>(
       (reply) => node.setBucketConfig(bucket, change, reply, exchange.requester),
       (config) => answerConfig(exchange, config),
@@ -106,19 +125,8 @@ function empty(exchange: Exchange, target: Target): void {
   );
 }
 
-function changeOf(body: Uint8Array, n: number): BucketChange {
-  const {
-    r,
-    w,
-    conflicts,
-    ttl,
-    merge,
-    changes,
-    indexes,
-    consistency,
-    ordered,
-    n: wanted,
-  } = readDocument(bucketChange, body, EXAMPLE);
+function changeOf(given: z.infer<typeof bucketChange>, n: number): BucketChange {
+  const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered, n: wanted } = given;
   const problem = mergeRulesProblem(merge ?? {});
   if (problem !== undefined) throw new ProblemError("bad-parameter", problem);
   if (wanted !== undefined && wanted !== n) {

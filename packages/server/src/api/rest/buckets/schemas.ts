@@ -3,7 +3,7 @@ import { changesSettings, consistencies, limits, mergeRuleNames, TTL_WORDS } fro
 import type { BucketConfig, KeyPage, QuorumArg } from "@kvorum/core";
 import { z } from "zod";
 import { LIFETIME } from "../../../config/duration.js";
-import { indexSettings } from "../indexes/schemas.js";
+import { indexPatch, indexSettings } from "../indexes/schemas.js";
 import { count, cursor, name } from "../openapi/schema-parts.js";
 
 export const quorumArg = z
@@ -83,6 +83,27 @@ export const bucketChange = settings
   .meta({
     description:
       'What is left out stays. n may only be what it is; with a ttl of 0, null or "none", values do not expire by default. merge replaces all rules, and indexes all indexes; null removes them',
+  });
+
+const { shape } = bucketChange;
+
+export const bucketPatch = z
+  .strictObject({
+    n: shape.n.nullable(),
+    consistency: shape.consistency.nullable(),
+    ordered: shape.ordered.nullable(),
+    r: shape.r.nullable(),
+    w: shape.w.nullable(),
+    conflicts: shape.conflicts.nullable(),
+    ttl: shape.ttl,
+    changes: shape.changes.nullable(),
+    merge: z.record(z.string(), z.union([z.string(), z.looseObject({}), z.null()])).nullable(),
+    indexes: z.record(z.string(), indexPatch.nullable()).nullable(),
+  })
+  .partial()
+  .meta({
+    description:
+      "A JSON Merge Patch of the settings. What is left out stays, also within merge and indexes. null removes a rule or an index, and resets any other setting",
   });
 
 export const emptyOrder = z.strictObject({ cursor: cursor.optional() });

@@ -12,6 +12,8 @@ export const indexSettings = z
   .record(z.string(), z.strictObject({ paths, local: local.optional() }))
   .meta({ description: "The indexes that find searches, by their names" });
 
+export const indexPatch = z.strictObject({ paths, local: local.nullable() }).partial();
+
 export const indexList = z.object({
   indexes: z.array(
     z.object({

@@ -3,7 +3,15 @@
  * OpenAPI document.
  */
 import { z } from "zod";
-import { bucketChange, bucketConfig, bucketList, emptied, emptyOrder, keyPage } from "../buckets/schemas.js";
+import {
+  bucketChange,
+  bucketConfig,
+  bucketList,
+  bucketPatch,
+  emptied,
+  emptyOrder,
+  keyPage,
+} from "../buckets/schemas.js";
 import {
   change,
   cluster,
@@ -96,6 +104,7 @@ export const documents = {
   BackupCut: backupCut,
   BackupOrder: backupOrder,
   BucketChange: bucketChange,
+  BucketPatch: bucketPatch,
   BucketConfig: bucketConfig,
   BucketList: bucketList,
   Change: change,
