@@ -50,7 +50,12 @@ it("each setting changes by itself, and a deleted bucket leaves nothing, at ever
 
 it("I1201: PATCH is a JSON Merge Patch of the settings, and concurrent ones all apply", async () => {
   const patch = (at: number, body: object, headers = {}) =>
-    http(at).send("PATCH", "/v1/buckets/shop", { "content-type": "application/merge-patch+json", ...headers }, JSON.stringify(body));
+    http(at).send(
+      "PATCH",
+      "/v1/buckets/shop",
+      { "content-type": "application/merge-patch+json", ...headers },
+      JSON.stringify(body),
+    );
   const local = { paths: ["/l"], local: true };
   const first = { r: "all", ttl: "1m", ordered: true, merge: { "/a": "sum", "/l": { by: "id" } }, indexes: { local } };
   expect(jsonOf(await patch(0, first))).toEqual({ ...DEFAULTS, ...first, ttl: 60 });
@@ -65,7 +70,7 @@ it("I1201: PATCH is a JSON Merge Patch of the settings, and concurrent ones all 
     [{ ttl: 5, merge: { b: "sum" } }, 400, "JSON Pointer"],
     [{ merge: { "/b": "most" } }, 400, "must be one of"],
     [{ indexes: { other: { local: false } } }, 400, "needs paths"],
-    [{ index: {} }, 400, "did you mean"],
+    [{ index: {} }, 400, "there is no"],
     [{ ordered: null }, 409, "kind-fixed"],
     [[], 400, "object"],
   ];
@@ -99,7 +104,12 @@ it("I1201: programs that declare different indexes at the same moment all get th
 it("I1200: a page whose declaration is met needs no permission to configure", async () => {
   await using server = await connect([cluster().node(0).peer], { token: admin() });
   await server.documents("shop", MODEL).get("ada");
-  const created = await post(0, "/v1/tokens", { name: "pages", rights: ["read", "write"], buckets: ["shop"], grants: true });
+  const created = await post(0, "/v1/tokens", {
+    name: "pages",
+    rights: ["read", "write"],
+    buckets: ["shop"],
+    grants: true,
+  });
   const allow = [{ bucket: "shop", key: "ada", rights: ["read", "write"] }] as const;
   const token = await signGrant(jsonOf<{ grantKey: string }>(created).grantKey, { user: "ada", ttl: 600, allow });
   await using page = await connect([http(1).url], { token });
@@ -127,6 +137,11 @@ it("a revocation outlives the member that answered, and without a majority it is
 it("I1200: a program whose declaration is met starts without a majority", async () => {
   for (const at of [0, 1]) await cluster().node(at).kill();
   await using client = await connect([cluster().node(2).peer], { token: admin(), timeout: 60_000 });
-  const documents = client.documents("declared", { r: 1, w: 1, merge: { "/a": "sum" }, indexes: { a: { paths: ["/a"] } } });
+  const documents = client.documents("declared", {
+    r: 1,
+    w: 1,
+    merge: { "/a": "sum" },
+    indexes: { a: { paths: ["/a"] } },
+  });
   expect((await documents.patch("a", { increment: { "/a": 1 } })).value).toHaveProperty("a");
 });

@@ -8,10 +8,13 @@ interface Page {
   readonly body: string;
 }
 
-const options = { codec: json<Page>(), resolve: resolvers.threeWay() };
+const options = {
+  codec: json<Page>(),
+  resolve: resolvers.threeWay(),
+  merge: { "/tags": "set", "/body": "text" } as const,
+};
 
 await twoShops(async (here, there) => {
-  await here.configure("pages", { merge: { "/tags": "set", "/body": "text" } });
   const key = freshKey("page");
   const [ada, bob] = [here.bucket("pages", options), there.bucket("pages", options)];
   await ada.put(key, { title: "Draft", tags: ["new"], body: "Hello\n\nThe end\n" });

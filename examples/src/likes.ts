@@ -1,15 +1,12 @@
 /** A counter for many programs at the same time, in which no step is lost. It is an ordinary number, whose changes the rule `sum` adds up. */
+import type { Kvorum } from "@kvorum/client";
 import { freshKey, twoShops } from "./two-shops.js";
 
-interface Post {
-  readonly likes: number;
-}
+const openPosts = (kv: Kvorum) => kv.documents("posts", { initial: { likes: 0 }, merge: { "/likes": "sum" } });
 
 await twoShops(async (here, there) => {
-  await here.configure("posts", { merge: { "/likes": "sum" } });
   const key = freshKey("post");
-  const initial: Post = { likes: 0 };
-  const [east, west] = [here.documents("posts", { initial }), there.documents("posts", { initial })];
+  const [east, west] = [openPosts(here), openPosts(there)];
   const like = { increment: { "/likes": 1 } };
   await Promise.all(Array.from({ length: 10 }, () => [east.patch(key, like), west.patch(key, like)]).flat());
   // An update counts too.

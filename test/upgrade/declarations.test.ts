@@ -21,7 +21,11 @@ async function expectOnAll(...names: string[]): Promise<void> {
   for (const { name, http } of cluster().nodes)
     await until(`${name} has ${expected}`, async () => {
       const { merge, indexes } = await http.json<{ merge?: object; indexes?: object }>("/v1/buckets/b");
-      return Object.keys({ ...merge, ...indexes }).sort().join() === expected;
+      return (
+        Object.keys({ ...merge, ...indexes })
+          .sort()
+          .join() === expected
+      );
     });
 }
 

@@ -1,6 +1,6 @@
-/** What an administrator does once: the buckets' settings, the key for grants, and some data to look at. */
+/** What an administrator does once: the key for grants, and some data to look at. Its first writes also add the buckets' rules and indexes, which a page may not. */
 import type { LocalCluster } from "kvorum/testing";
-import { keyOf, TEAM, type Issue, type Notes } from "./model.js";
+import { keyOf, openIssues, openNotes, TEAM } from "./model.js";
 
 const ISSUES: readonly (readonly [board: string, owner: string, title: string])[] = [
   [TEAM, "Ada", "Write the release notes"],
@@ -19,19 +19,11 @@ const NOTES = "Release on Friday\n\n- Ada writes the announcement\n- Bob tests t
 /** Returns the key with which the application's server signs grants. */
 export async function setUp(cluster: LocalCluster): Promise<string> {
   const kv = await cluster.connect({ name: "Setup" });
-  await kv.configure("notes", { merge: { "/text": "text" } });
-  await kv.configure("issues", {
-    ordered: true,
-    indexes: {
-      byState: { paths: ["/done", "/created"], local: true },
-      byOwner: { paths: ["/owner", "/done", "/created"], local: true },
-    },
-  });
   for (const [at, [key, owner, title]] of ISSUES.entries()) {
     const created = Date.now() - (at + 1) * 7 * 3_600_000;
-    await kv.documents<Issue>("issues").put({ key, sort: `sample-${at}` }, { title, owner, done: false, created });
+    await openIssues(kv).put({ key, sort: `sample-${at}` }, { title, owner, done: false, created });
   }
-  await kv.documents<Notes>("notes").put(TEAM, { text: NOTES });
+  await openNotes(kv).put(TEAM, { text: NOTES });
   await kv.close();
 
   // The same as `kvorum token create board --grants --right read,write --bucket issues,notes`.

@@ -43,14 +43,13 @@ export class Shop {
   private constructor(readonly kv: Kvorum) {
     this.accounts = kv.consistentBucket("shop-accounts", { codec: json<Account>() });
     this.stock = kv.consistentBucket("shop-stock", { codec: json<number>() });
-    this.carts = kv.documents<Cart>("shop-carts", { initial: {} });
+    // If two devices each add a pen, the cart has two more.
+    this.carts = kv.documents<Cart>("shop-carts", { initial: {}, merge: { "/*": "sum" } });
     this.orders = kv.consistentBucket("shop-orders", { codec: json<Order>(), ordered: true });
   }
 
   static async open(kv: Kvorum): Promise<Shop> {
     const shop = new Shop(kv);
-    // If two devices each add a pen, the cart has two more.
-    await kv.configure(shop.carts.name, { merge: { "/*": "sum" } });
     await Promise.all(catalogue.map(({ sku, stock }) => shop.stock.update(sku, (left) => left ?? stock)));
     return shop;
   }

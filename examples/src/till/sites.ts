@@ -26,8 +26,8 @@ const STOCK: Record<string, Item> = {
 
 export async function openSites(folder: string): Promise<Sites> {
   const office = await open({ data: join(folder, "office"), http: "127.0.0.1:0" });
-  await office.configure("stock", { merge: { "/stock": "sum" } });
-  for (const [key, item] of Object.entries(STOCK)) await office.documents("stock").put(key, item);
+  const stock = office.documents("stock", { merge: { "/stock": "sum" } });
+  for (const [key, item] of Object.entries(STOCK)) await stock.put(key, item);
   for (const [key, price] of Object.entries(PRICES)) await office.documents("prices").put(key, price);
 
   const url = new URL(`http://${office.http}`);

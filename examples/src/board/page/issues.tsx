@@ -1,7 +1,7 @@
 /** A board's issues: one page of a local index, which is read again whenever an issue changes. */
 import type { Document, DocumentCollection, Kvorum } from "@kvorum/client";
 import { useEffect, useState } from "preact/hooks";
-import { TEAM, USERS, type Issue } from "../model.js";
+import { openIssues, TEAM, USERS, type Issue } from "../model.js";
 import { Avatar, Conflicts, Problem, Time, useWrite } from "./parts.js";
 
 type Collection = DocumentCollection<Issue>;
@@ -21,7 +21,7 @@ async function findPage(issues: Collection, view: string, user: string, cursor?:
 }
 
 export function Issues({ kv, board, user }: { kv: Kvorum; board: string; user: string }) {
-  const bucket = kv.documents<Issue>("issues");
+  const bucket = openIssues(kv);
   const issues = bucket.collection(board);
   const [{ view, cursors }, show] = useState({ view: "Open", cursors: [] as string[] });
   const [{ value: found, error, of }, setPage] = useState<Page>({});

@@ -2,13 +2,13 @@
 import type { Editor, Kvorum } from "@kvorum/client";
 import { diffLines } from "diff";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Notes } from "../model.js";
+import { openNotes, type Notes } from "../model.js";
 import { Conflicts, Problem } from "./parts.js";
 
 const STATUS = { loading: "Loading…", unsaved: "Saving…", saved: "Saved" };
 
 export function NotePad({ kv, board }: { kv: Kvorum; board: string }) {
-  const notes = kv.documents<Notes>("notes", { initial: { text: "" } });
+  const notes = openNotes(kv);
   const area = useRef<HTMLTextAreaElement>(null);
   const [{ editor }, redraw] = useState<{ editor?: Editor<Notes> }>({});
 

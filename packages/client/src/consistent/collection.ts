@@ -53,7 +53,8 @@ export interface ConsistentItems<T, In = never> extends ConsistentItemCalls<stri
 }
 
 /** `bucket.collection(key)` gives it, and sends nothing. Each item has its own version and expiry. */
-export interface ConsistentCollection<T, In = never, Index extends string = string> extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
+export interface ConsistentCollection<T, In = never, Index extends string = string>
+  extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
   range(options?: ConsistentRangeOptions): Listing<Sorted<Versioned<T>> & WithCursor>;
   /** As `ConsistentBucket.find`, for an index with `local: true`. It lists only this key's items, and asks only its owners. */
   find(index: Index, options?: ConsistentFindOptions): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;

@@ -46,7 +46,12 @@ export interface DocumentCalls<Sort, T, out Missing extends undefined = undefine
 }
 
 /** `documents.collection(key)` gives it, and sends nothing. */
-export interface DocumentCollection<T, out Missing extends undefined = undefined, In = never, Index extends string = string>
+export interface DocumentCollection<
+  T,
+  out Missing extends undefined = undefined,
+  In = never,
+  Index extends string = string,
+>
   extends DocumentCalls<string, T, Missing, In>, ItemChanges<Document<T>> {
   readonly key: string;
   /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */

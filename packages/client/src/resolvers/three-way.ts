@@ -10,7 +10,7 @@ import type { AnyResolver } from "./resolver.js";
 export interface ThreeWayOptions {
   /**
    * What happens where several versions changed a path, such as `{ "/lines/*\/qty": "max" }`. They come before the rules of the bucket, which apply without
-   * being repeated here. Give `sum` and `set` to the bucket (`kv.configure`), so that all writers know them.
+   * being repeated here. Give `sum` and `set` to the bucket (its option `merge`), so that all writers know them.
    */
   readonly rules?: MergeRules | undefined;
 }

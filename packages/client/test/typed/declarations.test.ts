@@ -102,7 +102,10 @@ test("a program that opens its bucket for each request asks once, and later chan
   const opened = kv.documents("b", options);
   options.indexes.byN.paths[0] = "/other";
   await Promise.all([opened.get("k"), ...[1, 2].map((n) => kv.documents("b", MODEL).put("k", { n }))]);
-  await kv.session().documents("b", MODEL).update("k", () => ({ n: 3 }));
+  await kv
+    .session()
+    .documents("b", MODEL)
+    .update("k", () => ({ n: 3 }));
   expect(await keysOf(opened.find("byN", { equal: [3] }))).toEqual(["k"]);
   expect(kv.asked).toEqual(["read", "change"]);
 });
@@ -170,7 +173,9 @@ test("I1203: what an operator removes stays removed until a program starts that 
   expect(await keysOf(documents.find("byN"))).toEqual(["k"]);
 });
 
-const writes = ["put", "update", "patch", "find"].flatMap((call) => [true, false].map((isOwn) => [call, isOwn] as const));
+const writes = ["put", "update", "patch", "find"].flatMap((call) =>
+  [true, false].map((isOwn) => [call, isOwn] as const),
+);
 
 test.each(writes)("I1203: %s brings the model back after a deletion (by the same client: %s)", async (call, isOwn) => {
   const start = await programs();
@@ -186,22 +191,27 @@ test.each(writes)("I1203: %s brings the model back after a deletion (by the same
   }
 });
 
-test.each([true, false])("I552: only a write brings back a consistent bucket (deleted by the same client: %s)", async (isOwn) => {
-  const start = await programs();
-  const kv = start();
-  const items = kv.consistentBucket("b", { schema, ordered: true, indexes: { local: { ...byN, local: true } } });
-  await items.collection("k").put("a", { n: 1 });
-  await (isOwn ? kv : start()).deleteBucket("b");
-  expect(await rejection(collect(items.collection("k").find("local")))).toMatchObject({ code: "not-found" });
-  expect(await kv.configuration("b")).not.toHaveProperty("indexes");
-  await items.collection("k").put("b", { n: 2 });
-  expect(await collect(items.collection("k").find("local"))).toMatchObject([{ sort: "b" }]);
-});
+test.each([true, false])(
+  "I552: only a write brings back a consistent bucket (deleted by the same client: %s)",
+  async (isOwn) => {
+    const start = await programs();
+    const kv = start();
+    const items = kv.consistentBucket("b", { schema, ordered: true, indexes: { local: { ...byN, local: true } } });
+    await items.collection("k").put("a", { n: 1 });
+    await (isOwn ? kv : start()).deleteBucket("b");
+    expect(await rejection(collect(items.collection("k").find("local")))).toMatchObject({ code: "not-found" });
+    expect(await kv.configuration("b")).not.toHaveProperty("indexes");
+    await items.collection("k").put("b", { n: 2 });
+    expect(await collect(items.collection("k").find("local"))).toMatchObject([{ sort: "b" }]);
+  },
+);
 
 test("a wrong declaration is refused at once, and an option that earlier releases ignored only gives a warning", async () => {
   const [kv, said] = [await fake(), warnings()];
   expect(() => kv.documents("b", { merge: { n: "sum" } })).toThrow("is not a JSON Pointer");
-  expect(() => kv.consistentBucket("b", { schema, indexes: { byN: ["/n"] as never } })).toThrow("the index byN must be");
+  expect(() => kv.consistentBucket("b", { schema, indexes: { byN: ["/n"] as never } })).toThrow(
+    "the index byN must be",
+  );
   await kv.bucket("b", { codec: json(), merge: (() => 1) as never }).put("k", 1);
   await kv.consistentBucket("c", { schema, merge } as never).put("k", {});
   expect(said).toEqual([

@@ -220,6 +220,13 @@ test("mistakes get errors that say what to do", async () => {
     [() => lists.decide("k", {}), "paths of conflicts"],
   ] as const)
     await expect(call()).rejects.toThrow(words);
-  for (const options of [z.object({}), { schema: {} }, { codec: json() }, { rules: {} }, { merge: () => 1 }, { ttl: -1 }])
+  for (const options of [
+    z.object({}),
+    { schema: {} },
+    { codec: json() },
+    { rules: {} },
+    { merge: () => 1 },
+    { ttl: -1 },
+  ])
     expect(() => kv.documents("lists", options as never)).toThrow(expect.objectContaining({ code: "bad-parameter" }));
 });

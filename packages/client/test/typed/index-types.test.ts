@@ -1,7 +1,13 @@
 /** With declared indexes, `find` takes only their names. */
 import { expectTypeOf, test } from "vitest";
 import { z } from "zod";
-import { json, type ConsistentBucket, type DocumentCollection, type Documents, type IndexSettings } from "@kvorum/client";
+import {
+  json,
+  type ConsistentBucket,
+  type DocumentCollection,
+  type Documents,
+  type IndexSettings,
+} from "@kvorum/client";
 import { openFake } from "@kvorum/client/testing";
 
 const schema = z.object({ n: z.number().default(0) });
@@ -14,9 +20,13 @@ test("each way to open a bucket infers the names", async () => {
   expectTypeOf(kv.documents("d", { indexes }).find).parameter(0).toEqualTypeOf<"a" | "b">();
   expectTypeOf(kv.documents("d", { initial, indexes }).find).parameter(0).toEqualTypeOf<"a" | "b">();
   expectTypeOf(kv.documents("d", { schema, indexes }).find).parameter(0).toEqualTypeOf<"a" | "b">();
-  expectTypeOf(kv.documents("d", { schema, initial: {}, indexes }).find).parameter(0).toEqualTypeOf<"a" | "b">();
+  expectTypeOf(kv.documents("d", { schema, initial: {}, indexes }).find)
+    .parameter(0)
+    .toEqualTypeOf<"a" | "b">();
   expectTypeOf(kv.consistentBucket("c", { schema, indexes }).find).parameter(0).toEqualTypeOf<"a" | "b">();
-  expectTypeOf(kv.consistentBucket("c", { codec: json(), indexes }).find).parameter(0).toEqualTypeOf<"a" | "b">();
+  expectTypeOf(kv.consistentBucket("c", { codec: json(), indexes }).find)
+    .parameter(0)
+    .toEqualTypeOf<"a" | "b">();
 });
 
 test("collections have the names of their buckets", async () => {
@@ -35,7 +45,9 @@ test("programs that declare none, name type arguments or pass buckets around sti
   expectTypeOf(kv.consistentBucket("c", { schema }).find).parameter(0).toEqualTypeOf<string>();
   expectTypeOf(kv.documents<Item>("d", { indexes }).find).parameter(0).toEqualTypeOf<string>();
   expectTypeOf(kv.documents<Item>("d", { initial: { n: 1 }, indexes })).toEqualTypeOf<Documents<Item, never>>();
-  expectTypeOf(kv.documents("d", { indexes: indexes as IndexSettings }).find).parameter(0).toEqualTypeOf<string>();
+  expectTypeOf(kv.documents("d", { indexes: indexes as IndexSettings }).find)
+    .parameter(0)
+    .toEqualTypeOf<string>();
   const documents: Documents<Item> = kv.documents("d", { schema, indexes, merge: { "/n": "sum" } });
   const consistent = kv.consistentBucket("c", { schema, indexes: { a: indexes.a } });
   const passed: ConsistentBucket<Item> = consistent;

@@ -99,7 +99,8 @@ export function serveItems(
 ): void {
   if (request.kind === "client-find") {
     const { bucket, index, key, reverse, limit, r, cursor } = request;
-    const filter: (IndexFilter & Pick<FindQuery, "declared"> & { readonly digits?: unknown }) | undefined = jsonObjectOf(request.filter);
+    const filter: (IndexFilter & Pick<FindQuery, "declared"> & { readonly digits?: unknown }) | undefined =
+      jsonObjectOf(request.filter);
     if (filter === undefined) return reply(fail("bad-parameter", "the filter is no JSON object"));
     const { equal, prefix, start, end, declared } = filter;
     const query = { bucket, index, key, equal, prefix, start, end, reverse, limit, r, cursor: cursor || undefined };
