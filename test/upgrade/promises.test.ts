@@ -33,6 +33,8 @@ const changed = [
   // still `Listed` or `Sorted` and has a cursor too, and a schema's input has a type parameter, which writes also take.
   /^type \S+\.(entries|range)\(\)<> (can be (Listed|Sorted)|needs only \{sort, value, version\})$/,
   /^type (\S+\.schema<> can be unknown|Transaction\.put\(3\) can be NoInfer<T>)$/,
+  // The name of an index is a type parameter, which is string unless the program declares indexes (client/test/typed/index-types.test.ts).
+  /^type \S+\.find\(1\) can be string$/,
   // Nodes take the same requests. The OpenAPI document describes them in forms that generators of clients understand.
   /^route \w+ \S+ (header If-None-Match = \*|header Kvorum-TTL (= none|as integer)|body \*\/\* )$/,
 ];
