@@ -177,7 +177,7 @@ describe("a member of 0.3.0", () => {
       "every member to run release 0.4",
     );
     expect(await flights.get("keyed")).toBeUndefined();
-    // Release 0.4.0 refuses this condition in the same way (I1220).
+    // Nor does it ignore this condition (I1220).
     for (const each of [kv.documents("flights"), kv.bucket("flights", { codec: today.json() })])
       await expect(each.patch("missing", book, { ifExists: true })).rejects.toThrow("every member to run release 0.5");
     expect(await flights.get("missing")).toBeUndefined();

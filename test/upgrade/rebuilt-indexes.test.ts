@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@kvorum/client";
+import { connect, json } from "@kvorum/client";
 import { expect, it, onTestFinished } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import type { KvorumNode } from "../support/node.js";
@@ -47,6 +47,7 @@ it("finds work through nodes of both releases, and the earlier one refuses an up
     }
   };
   await expectFound();
+  await expect(documents.patch("missing", { n: 1 }, { ifExists: true })).rejects.toThrow("to run release 0.5");
   for (const node of nodes) {
     expect(formatOf(node)).toBe(6);
     await node.stop();
@@ -58,6 +59,12 @@ it("finds work through nodes of both releases, and the earlier one refuses an up
     expected.push(...expected.splice(1, 1));
     await documents.patch(expected.at(-1) as string, { increment: { "/n": 30 } });
     await expectFound();
+    // A node of either release may get this patch, or forward it. Neither creates the key (I1220).
+    await expect(documents.patch("missing", { n: 1 }, { ifExists: true })).rejects.toThrow(/release 0.5|has no value/);
+  }
+  for (const each of [documents, kv.bucket("b", { codec: json() })]) {
+    await expect(each.patch("missing", { n: 1 }, { ifExists: true })).rejects.toMatchObject({ code: "not-found" });
+    await each.update("k0", (same) => same, { ifExists: true });
   }
 
   // The earlier release gave this document no entry (I1241).
