@@ -6,10 +6,13 @@ import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { noticesOf, recordedPackages } from "../packages/server/licences.js";
 import { build, COMPACT, copyShipped } from "./shipped.mjs";
 import { vendor, VENDORED } from "./vendor.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
+
+export const NOTICES = "THIRD-PARTY-NOTICES.txt";
 
 export const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 
@@ -33,11 +36,16 @@ export function dependenciesOf(workspace) {
   return Object.fromEntries(all.filter(([name]) => !name.startsWith("@kvorum/") && !VENDORED.includes(name)));
 }
 
-/** Writes the packages that `workspace` carries into the folder `modules`. */
-export async function carryNeeded(workspace, modules) {
+/** Writes the packages that `workspace` carries into the folder `modules`, and the licences of all that it bundles into the folder `top`. */
+export async function carryNeeded(workspace, modules, top) {
   const { folder, manifest } = workspace;
   for (const each of neededBy(workspace)) await copyPackage(each, join(modules, each.manifest.name));
-  for (const name of VENDORED.filter((each) => each in manifest.dependencies)) await vendor(name, folder, modules);
+  // The client bundles nothing of others.
+  if (manifest.name !== "kvorum") return;
+  const packages = ["command", "console"].flatMap(recordedPackages);
+  for (const name of VENDORED) packages.push(...(await vendor(name, folder, modules)));
+  const head = "Kvorum's command, node and console contain these packages, under the licences that follow their names.";
+  writeFileSync(join(top, NOTICES), `${head}\n\n${noticesOf(packages)}`);
 }
 
 /** Copies a built package, with `changes` to its manifest. */

@@ -23,7 +23,7 @@ async function assemble(workspace, to) {
   const repository = name && { type: "git", url: `git+${server}/${name}.git`, directory: relative(root, folder) };
   await copyPackage(workspace, to, { dependencies, devDependencies: undefined, repository });
   // npm manages the `node_modules` at the top of a package, and would remove from it what no manifest asks for.
-  await carryNeeded(workspace, join(to, "dist/node_modules"));
+  await carryNeeded(workspace, join(to, "dist/node_modules"), to);
   copyFileSync(join(folder, "README.md"), join(to, "README.md"));
   copyFileSync(join(root, "LICENSE"), join(to, "LICENSE"));
 }

@@ -7,7 +7,7 @@
 import { spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
-import { carryNeeded, dependenciesOf, root, workspaces } from "./carry.mjs";
+import { carryNeeded, dependenciesOf, NOTICES, root, workspaces } from "./carry.mjs";
 import { copyShipped } from "./shipped.mjs";
 
 const server = workspaces.find(({ manifest }) => manifest.name === "kvorum");
@@ -48,7 +48,7 @@ async function carryAll() {
     const copies = locked.filter(([path]) => `${path}/`.replace("packages/server/", "").startsWith(`${place}/`));
     for (const [, { dependencies = {} }] of copies) for (const each of Object.keys(dependencies)) names.add(each);
   }
-  await carryNeeded(server, modules);
+  await carryNeeded(server, modules, root);
 }
 
 /** Only in a clone, whose build has no other use. */
@@ -71,7 +71,7 @@ if (isClone) {
   }
 } else if (command !== "exec") {
   // `npx kvorum` in a checkout runs this script too, and must not build. `npm pack` runs it again as `postpack`, to remove the copies.
-  rmSync(modules, { recursive: true, force: true });
+  for (const copy of [modules, join(root, NOTICES)]) rmSync(copy, { recursive: true, force: true });
   if (event === "prepare") npm("run", "build");
   if (event === "prepare" && command === "pack") await carryAll();
 }

@@ -1,5 +1,5 @@
 /** Turns each large dependency of the server into a package of one file, which `kvorum` carries. As their authors publish them, they are thousands of files. */
-import { appendFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { collectLicences } from "../packages/server/licences.js";
@@ -20,7 +20,10 @@ export const VENDORED = [
 /** These keep state that all their users in a process must share. */
 const SHARED = ["@opentelemetry/api", "reflect-metadata"];
 
-/** Writes the dependency `name` of the package in `folder` into the folder `modules`. It is CommonJS, because the node's bundle loads it with `require`. */
+/**
+ * Writes the dependency `name` of the package in `folder` into the folder `modules`. It is CommonJS, because the node's bundle loads it with `require`.
+ * Returns the packages that it has bundled.
+ */
 export async function vendor(name, folder, modules) {
   const require = createRequire(join(folder, "package.json"));
   const outfile = join(modules, name, "index.js");
@@ -42,9 +45,11 @@ export async function vendor(name, folder, modules) {
       lineLimit: 200,
     },
   });
-  appendFileSync(outfile, licences.comment());
+  const packages = licences.packages();
+  const { version, license } = packages.find((each) => each.name === name);
   writeFileSync(
     join(modules, name, "package.json"),
-    `${JSON.stringify({ name, type: "commonjs", main: "index.js" })}\n`,
+    `${JSON.stringify({ name, version, license, type: "commonjs", main: "index.js" })}\n`,
   );
+  return packages;
 }

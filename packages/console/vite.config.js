@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
+import { packagesOf, recordPackages } from "../server/licences.js";
 
 const outDir = fileURLToPath(new URL("../server/dist/console", import.meta.url));
 
@@ -14,6 +15,14 @@ const compress = {
       const path = `${entry.parentPath}/${entry.name}`;
       writeFileSync(`${path}.gz`, gzipSync(readFileSync(path), { level: 9 }));
     }
+  },
+};
+
+/** For the notices in the published package. */
+const licences = {
+  name: "licences",
+  generateBundle(_, files) {
+    recordPackages("console", packagesOf(Object.values(files).flatMap(({ moduleIds = [] }) => moduleIds)));
   },
 };
 
@@ -33,6 +42,6 @@ export default {
     modulePreload: false,
     reportCompressedSize: false,
   },
-  plugins: [compress],
+  plugins: [compress, licences],
   server: { proxy: { "/v1": node, "/health": node } },
 };

@@ -8,7 +8,7 @@
 import { appendFileSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { collectLicences } from "./licences.js";
+import { collectLicences, commentOf, recordedPackages, recordPackages } from "./licences.js";
 
 const pathOf = (name) => fileURLToPath(new URL(name, import.meta.url));
 const manifest = JSON.parse(readFileSync(pathOf("package.json"), "utf8"));
@@ -78,8 +78,8 @@ const nodeAsOneFunction = (plugins = []) => ({
   },
 });
 
+const licences = collectLicences();
 if (process.argv.includes("--one-file")) {
-  const licences = collectLicences();
   const plugins = [withoutFolder, licences.plugin];
   const contents = `import { main } from "./dist/cli/main.js";
     import { WORKER_ARGUMENT } from "./dist/runtime/workers/messages.js";
@@ -92,7 +92,7 @@ if (process.argv.includes("--one-file")) {
     minify: true,
     plugins: [...plugins, nodeAsOneFunction(plugins)],
   });
-  appendFileSync(pathOf("dist/kvorum.mjs"), licences.comment());
+  appendFileSync(pathOf("dist/kvorum.mjs"), commentOf([...licences.packages(), ...recordedPackages("console")]));
 } else {
   rmSync(pathOf("dist/bundle"), { recursive: true, force: true });
   await build({
@@ -101,6 +101,7 @@ if (process.argv.includes("--one-file")) {
     banner: { js: require },
     outdir: pathOf("dist/bundle"),
     external,
+    plugins: [licences.plugin],
   });
   await build({
     ...common,
@@ -109,7 +110,7 @@ if (process.argv.includes("--one-file")) {
     outdir: pathOf("dist/bundle"),
     splitting: true,
     external,
-    plugins: [nodeAsOneFunction()],
+    plugins: [licences.plugin, nodeAsOneFunction([licences.plugin])],
   });
   // CommonJS, with its few small packages inside: the thread then needs neither the loader of ES modules nor a search.
   await build({
@@ -120,5 +121,7 @@ if (process.argv.includes("--one-file")) {
     // Parsing is the largest part of the start.
     minifyWhitespace: true,
     lineLimit: 200,
+    plugins: [licences.plugin],
   });
+  recordPackages("command", licences.packages());
 }

@@ -112,6 +112,22 @@ test("only true conflicts ask; picks outlast a reload, and a write that comes me
   await opened.check();
 });
 
+test("I1245: beside a delete, the page shows what the edit has changed", async () => {
+  const { page } = opened;
+  const key = kv("orders", "8");
+  const context = await race(writer(), key, { total: 30, gift: true }, { shop: { total: 32, note: "<b>late</b>" } });
+  await writer().http.delete(`${key}?w=all`, { "kvorum-context": context });
+  await visit("/conflicts/orders/8");
+  await page.getByRole("heading", { name: "Changes that the delete has not seen" }).waitFor();
+  expect((await page.locator(".raced-edit dl > div").allTextContents()).toSorted()).toEqual([
+    "/gifttrueremoved",
+    '/noteadded:"<b>late</b>"',
+    "/total30changed to32",
+  ]);
+  await opened.check();
+  await writer().http.delete(key);
+});
+
 test("a document is edited beside its questions, gets a rule, and is decided while a program writes it", async () => {
   const { page } = opened;
   const { http } = cluster().node(0);

@@ -161,8 +161,12 @@ describe("from a tarball", { timeout }, () => {
 
   it("kvorum takes less than 30 MB, and has the licences of the packages that it carries", () => {
     expect(installedMb).toBeLessThan(30);
-    const s3 = read(withKvorum, "node_modules/kvorum/dist/node_modules/@aws-sdk/client-s3/index.js");
-    expect(s3).toMatch(/^== .*@aws-sdk\/client-s3 .*==\n\nApache License/m);
+    const notices = read(withKvorum, "node_modules/kvorum/THIRD-PARTY-NOTICES.txt");
+    expect(notices).toMatch(/^== .*@aws-sdk\/client-s3 .*==\n\nApache License/m);
+    for (const name of ["preact", "@preact/signals", "@preact/signals-core", "commander", "xxhash-wasm", "zod"])
+      expect(notices).toMatch(new RegExp(`^==.* ${name} \\d\\S+ \\(MIT\\).* ==\\n\\n[^=]*Copyright`, "m"));
+    const zod = JSON.parse(read(withKvorum, "node_modules/kvorum/dist/node_modules/zod/package.json")) as object;
+    expect(zod).toMatchObject({ version: expect.stringMatching(/^\d+\./), license: "MIT" });
   });
 
   // Before the next test adds the client to its project.

@@ -6,6 +6,7 @@ export { isGrant } from "./access/grant.js";
 export { tokenIdOf } from "./access/token.js";
 export * from "./resolution/comparer.js";
 export * from "./resolution/json-layout.js";
+export * from "./base/json-syntax.js";
 export * from "./base/json-text.js";
 export * from "./resolution/line-ends.js";
 export * from "./resolution/merge-draft.js";

@@ -10,8 +10,10 @@ import { resultsOf, type ValueList, type ValueSource } from "./value-lists.js";
 /**
  * `equal` gives the values of the index's first paths, and `prefix`, `start` and `end` apply to the next one. The order is null,
  * false, true, numbers, strings by their UTF-8 bytes. A missing field, an object and a list count as null.
+ * Give an integer beyond 2^53 as a bigint, which is compared exactly. The type for such options is `FindOptions<bigint>`.
  */
-export interface FindOptions extends IndexFilter, Omit<RangeOptions<never>, keyof IndexFilter | "resolve"> {}
+export interface FindOptions<Big extends bigint = never>
+  extends IndexFilter<Big>, Omit<RangeOptions<never>, keyof IndexFilter | "resolve"> {}
 
 /** A search that ignored one of these would list documents that the program has meant to leave out. */
 const NO_FILTERS = ["key", "equals", "eq", "where", "filter"];
@@ -21,7 +23,7 @@ export function findOf<Found extends object, Names>(
   source: ValueSource<Found>,
   index: string,
   key: string | undefined,
-  options: FindOptions,
+  options: FindOptions<bigint>,
 ): AsyncGenerator<Found & Names & WithCursor, void, undefined> {
   const { bucket, transport, consistent } = source;
   const filter = filterOf(options);
@@ -52,10 +54,10 @@ export function findOf<Found extends object, Names>(
 }
 
 /** A copy, which is not checked yet. A bigint becomes the nearest number, and its digits go with it. */
-function filterOf({ equal = [], prefix, start, end }: IndexFilter): IndexFilter & Pick<FindQuery, "digits"> {
-  if (!Array.isArray(equal)) return { equal };
+function filterOf({ equal = [], prefix, start, end }: IndexFilter<bigint>): IndexFilter & Pick<FindQuery, "digits"> {
+  if (!Array.isArray(equal)) return { equal } as IndexFilter;
   const isBig = (value: unknown): value is bigint => typeof value === "bigint";
-  const near = <Value>(value: Value): Value | number => (isBig(value) ? Number(value) : value);
+  const near = <Value>(value: Value | bigint): Value | number => (isBig(value) ? Number(value) : value);
   const list = (values: readonly unknown[]): string =>
     values.map((value) => (isBig(value) || typeof value === "number" ? String(value) : "null")).join();
   const digits = [...equal, start, end].some(isBig) ? `[[${list(equal)}],${list([start, end])}]` : undefined;

@@ -57,7 +57,7 @@ export interface ConsistentCollection<T, In = never, Index extends string = stri
   extends ConsistentItems<T, In>, ItemChanges<Versioned<T>> {
   range(options?: ConsistentRangeOptions): Listing<Sorted<Versioned<T>> & WithCursor>;
   /** As `ConsistentBucket.find`, for an index with `local: true`. It lists only this key's items, and asks only its owners. */
-  find(index: Index, options?: ConsistentFindOptions): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
+  find(index: Index, options?: ConsistentFindOptions<bigint>): Listing<Sorted<Listed<Versioned<T>>> & WithCursor>;
   getMany(sorts: Iterable<string>, options?: ConsistentReadOptions): Promise<GetOutcome<Versioned<T>>[]>;
   putMany(
     entries: Iterable<OfItem<ConsistentEntry<T | In>>>,

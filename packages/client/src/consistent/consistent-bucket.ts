@@ -240,14 +240,14 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
    * Lists the JSON values that match in one of the bucket's indexes, as `Documents.find` does. It shows each write that was acknowledged
    * before it began. It is no snapshot, so it cannot keep a field unique: use a transaction for that.
    */
-  find(index: Index, options: ConsistentFindOptions = {}): Listing<Listed<Versioned<T>> & WithCursor> {
+  find(index: Index, options: ConsistentFindOptions<bigint> = {}): Listing<Listed<Versioned<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
   }
 
   async *#find<Names>(
     index: string,
     key: string | undefined,
-    options: ConsistentFindOptions,
+    options: ConsistentFindOptions<bigint>,
   ): AsyncGenerator<Versioned<T> & Names & WithCursor, void> {
     const each = await this.registers.listing("consistent find", options, key === undefined ? undefined : true);
     yield* findOf<Versioned<T>, Names>(this.registers.sourceFor(each), index, key, each);

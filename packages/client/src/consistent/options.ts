@@ -68,7 +68,7 @@ export interface ConsistentUpdateOptions extends Pick<
 
 export interface ConsistentRangeOptions extends Omit<RangeOptions<never>, "r" | "resolve"> {}
 
-export interface ConsistentFindOptions extends Omit<FindOptions, "r"> {}
+export interface ConsistentFindOptions<Big extends bigint = never> extends Omit<FindOptions<Big>, "r"> {}
 
 /** One key to write with `putMany`. `ttl` and `expires` replace those of the call. */
 export interface ConsistentEntry<T>

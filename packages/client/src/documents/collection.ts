@@ -57,7 +57,7 @@ export interface DocumentCollection<
   /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
   /** As `Documents.find`, for an index with `local: true`. It lists only this key's documents, and asks only its owners. */
-  find(index: Index, options?: FindOptions): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
+  find(index: Index, options?: FindOptions<bigint>): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
   getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Document<T>>[]>;
   putMany(entries: Iterable<OfItem<Entry<T | In>>>, options?: Omit<PutOptions, "context">): Promise<PutOutcome[]>;
   batch<const O extends readonly OfItem<BatchOperation<T | In>>[]>(

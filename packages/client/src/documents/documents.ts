@@ -205,7 +205,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
    * index's order, and then by key and sort key. It is no snapshot. While the index is being built, each page is retried until its timeout.
    * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if the options don't suit the index.
    */
-  find(index: Index, options: FindOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
+  find(index: Index, options: FindOptions<bigint> = {}): Listing<Listed<Document<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
   }
 
@@ -261,7 +261,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   async *#find<Names>(
     index: string,
     key: string | undefined,
-    options: FindOptions,
+    options: FindOptions<bigint>,
   ): AsyncGenerator<Document<T> & Names & WithCursor, void> {
     options = copyOfOptions("documents.find", options);
     checkOptions(taken("documents.find", options));

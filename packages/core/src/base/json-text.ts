@@ -1,4 +1,5 @@
 /** Looks at JSON as text, for what `JSON.parse` does not tell: the digits of its numbers, and how deeply it is nested. */
+import { syntaxErrorIn } from "./json-syntax.js";
 import { sharedLimits } from "./limits.js";
 
 /** Finds the strings and numbers of well-formed JSON. */
@@ -76,12 +77,12 @@ export function stringEnd(json: string, start: number): number {
   return Infinity;
 }
 
-/** Why a text is not JSON, in the words of the parser; undefined if it is. */
+/** Why a text is not JSON, with the place; undefined if it is. */
 export function jsonProblem(text: string): string | undefined {
   try {
     JSON.parse(text);
     return undefined;
   } catch (error) {
-    return (error as Error).message;
+    return syntaxErrorIn(text) ?? (error as Error).message;
   }
 }

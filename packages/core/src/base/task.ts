@@ -15,8 +15,11 @@ export interface Owner {
   noteFailure(reason: string): void;
 }
 
+/** In place of a wait's description: the task has nothing to do until there is new work, or until its next round (I1247). */
+export const IDLE = undefined;
+
 export interface Wait {
-  /** For operators, such as "the next round". */
+  /** For operators, such as "room on the disk". A wait without it is not shown. */
   readonly what: string | undefined;
   /** Calls `resume` once, within the call or later. Calls after the first, and after a stop, are ignored. */
   readonly begin: (resume: (answer: unknown) => void, owner: Owner) => Cancel | undefined | void;
@@ -98,7 +101,7 @@ export class Signal {
   }
 
   /** Waits until the condition holds. It is checked at once, and after each wake. */
-  *until(what: string, holds: () => boolean): Task {
+  *until(what: string | undefined, holds: () => boolean): Task {
     while (!holds()) yield* this.wait(what);
   }
 

@@ -9,16 +9,16 @@ import { utf8Length } from "../base/names.js";
 /** What an index can tell apart. */
 export type IndexValue = null | boolean | number | string;
 
-/** Which documents of an index are wanted. A document is listed if it meets all of these. */
-export interface IndexFilter {
+/** Which documents of an index are wanted. A document is listed if it meets all of these. `Big`: the client also takes bigints. */
+export interface IndexFilter<Big extends bigint = never> {
   /** The values of the index's first paths. */
-  readonly equal?: readonly IndexValue[] | undefined;
+  readonly equal?: readonly (IndexValue | Big)[] | undefined;
   /** At the next path: only strings that begin with this text. */
   readonly prefix?: string | undefined;
   /** At the next path: the least value, which is included. Only values of its type match. */
-  readonly start?: IndexValue | undefined;
+  readonly start?: IndexValue | Big | undefined;
   /** At the next path: all values are less than this one, and of its type. */
-  readonly end?: IndexValue | undefined;
+  readonly end?: IndexValue | Big | undefined;
 }
 
 const TYPES = { null: "0", boolean: "1", number: "2", string: "3" } as const;

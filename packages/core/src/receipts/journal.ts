@@ -5,7 +5,7 @@
  */
 import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
-import { all, Signal, sleep, type Task } from "../base/task.js";
+import { all, IDLE, Signal, sleep, type Task } from "../base/task.js";
 import type { Clock } from "../ports/clock.js";
 import type { Log } from "../ports/log.js";
 import { MemoryStorage } from "../ports/memory-storage.js";
@@ -160,7 +160,7 @@ export class Journal {
     for (;;) {
       for (const volume of this.volumes) volume.tidy();
       this.#fit();
-      yield* sleep(this.clock, TIDY_EVERY_MS, "the next removal of old records");
+      yield* sleep(this.clock, TIDY_EVERY_MS, IDLE);
     }
   }
 

@@ -2,7 +2,7 @@
 import type { JobsView, JobView } from "@kvorum/core";
 import type { KvorumApi } from "./api.js";
 import { CliError } from "./exit.js";
-import { formatTime, printable, type Colours } from "./output.js";
+import { formatTime, plural, printable, type Colours } from "./output.js";
 import { columns } from "./table.js";
 
 const NO_REPORT = {
@@ -23,21 +23,22 @@ export async function askJobs(api: KvorumApi, node: string): Promise<JobsView> {
 export function jobsText({ members }: JobsView, colours: Colours): string {
   const sections = members.map(({ node, state, jobs }) => {
     if (state !== "reported") return `\n${printable(node)} ${NO_REPORT[state]}\n`;
-    const table = columns(colours, [`job of ${printable(node)}`, "since", "waits for"], jobs.map(rowOf));
+    const rows = jobs.flatMap(rowsOf);
+    const table = rows.length === 0 ? "" : columns(colours, [`job of ${printable(node)}`, "since", "waits for"], rows);
+    const idle = jobs.length - rows.length;
+    const summary = `${rows.length === 0 ? "all " : ""}${plural(idle, "job")} of ${printable(node)} ${idle === 1 ? "is" : "are"} idle\n`;
     // A reason may be long, so it gets a line of its own.
     const failures = jobs.flatMap(({ name, lastFailure: last }) =>
       last === null ? [] : `${printable(name)} last failed at ${formatTime(last.at)}: ${printable(last.reason)}`,
     );
-    return `\n${table}${failures.map((line) => `${colours.yellow(line)}\n`).join("")}`;
+    return `\n${table}${summary}${failures.map((line) => `${colours.yellow(line)}\n`).join("")}`;
   });
   return sections.join("");
 }
 
-function rowOf({ name, waitsFor, since, tasks }: JobView): string[] {
+/** None for an idle job. */
+function rowsOf({ name, waitsFor, since, tasks }: JobView): string[][] {
+  if (waitsFor === null || since === null) return [];
   const more = tasks > 1 ? ` (the oldest of ${tasks} waits)` : "";
-  return [
-    printable(name),
-    since === null ? "-" : formatTime(since),
-    waitsFor === null ? "idle" : printable(waitsFor) + more,
-  ];
+  return [[printable(name), formatTime(since), printable(waitsFor) + more]];
 }

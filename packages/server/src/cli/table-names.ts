@@ -7,6 +7,7 @@ import { CliError, exitCodes, usageError, type ExitCode } from "./exit.js";
 import { query, segment } from "./http/paths.js";
 import { expect, jsonOf } from "./http/replies.js";
 import type { Name } from "./conflicts/inbox-api.js";
+import { tellIfUnknown, withBucketHint } from "./unknown-bucket.js";
 
 /** The names that the user wrote. */
 export function readableName(name: Name): Name {
@@ -93,7 +94,8 @@ export async function hintingAtTable(
     return true;
   };
   const end = await work().catch(async (error: unknown) => {
-    if (!(error instanceof CliError) || ![400, 404].includes(error.problem.status ?? 0) || !(await hint())) throw error;
+    if (!(error instanceof CliError) || ![400, 404].includes(error.problem.status ?? 0)) throw error;
+    if (!(await hint())) throw error.problem.status === 404 ? await withBucketHint(api, name, error) : error;
     // The node advises to make the bucket ordered, which would not lead to the table's items.
     const detail = error.problem.detail.replace(
       notOrderedText(name),
@@ -101,7 +103,8 @@ export async function hintingAtTable(
     );
     throw new CliError(error.exit, { ...error.problem, detail });
   });
-  if (asked !== undefined || end === "missed" || end === exitCodes.notFound) await hint();
+  const isMiss = end === "missed" || end === exitCodes.notFound;
+  if ((asked !== undefined || isMiss) && !(await hint()) && isMiss) await tellIfUnknown(cli, api, name);
   return end === "missed" ? exitCodes.done : end;
 }
 

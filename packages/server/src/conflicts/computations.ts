@@ -17,6 +17,7 @@ import { NodeFailure } from "../base/node-failure.js";
 import { mergeView } from "./merge-view.js";
 import { mergerWith } from "./merging.js";
 import type { KeyWrite, Name } from "./node-keys.js";
+import { racedEdits } from "./raced-edits.js";
 import { readingOf, type ShownValue, type ReadVersions } from "./reading.js";
 import { decide, type Undecided, type Way } from "./rules.js";
 import { asItemWrite } from "./table-items.js";
@@ -49,6 +50,16 @@ export const QUESTIONS: Computation<Conflict, number | null> = {
   name: "count of questions",
   weightOf: weightOfView,
   run: ({ versions, rules }, primitives) => ok(mergeView(mergerWith(rules, primitives), versions)?.questions ?? null),
+};
+
+/** For each version, its changes as JSON. Undefined for a delete, and if they are too large. */
+export const RACED_EDITS: Computation<Conflict, readonly (Uint8Array | undefined)[]> = {
+  name: "changes beside a delete",
+  weightOf: weightOfView,
+  run({ versions, rules }, primitives) {
+    const bytesMax = limits.mergeViewBytesMax / versions.length;
+    return ok(racedEdits(mergerWith(rules, primitives), versions).map((each) => each && jsonBytes(each, bytesMax)));
+  },
 };
 
 export const READING: Computation<ReadVersions, ShownValue> = {
@@ -97,6 +108,7 @@ export const HISTORIES: Computation<Versions, readonly Uint8Array[]> = {
 export const inboxComputations: readonly Computation<never, unknown>[] = [
   VIEW,
   QUESTIONS,
+  RACED_EDITS,
   WAITING_SINCE,
   READING,
   CARRIED,

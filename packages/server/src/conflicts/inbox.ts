@@ -14,7 +14,7 @@ import type {
 import { eachOf } from "./at-once.js";
 import { linesOf, type HistoryLine } from "./history.js";
 import { readRecord } from "./key-record.js";
-import { CARRIED, QUESTIONS, READING, VIEW } from "./computations.js";
+import { CARRIED, QUESTIONS, RACED_EDITS, READING, VIEW } from "./computations.js";
 import { nameIn, nameOf, type Name, type NodeKeys } from "./node-keys.js";
 import { NodeFailure } from "../base/node-failure.js";
 import { namedBy, readNotes, type Note, type Notes } from "./notes.js";
@@ -123,6 +123,8 @@ export interface ShownConflict {
   readonly note: Note | undefined;
   /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */
   readonly merge: Uint8Array | undefined;
+  /** Only beside a delete: the result of {@link RACED_EDITS}. */
+  readonly changed: readonly (Uint8Array | undefined)[] | undefined;
   readonly resolutions: readonly HistoryLine[];
 }
 
@@ -152,6 +154,10 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
       kind === "image" || shown.versions.length < 2
         ? undefined
         : await keys.computeIfPossible(VIEW, { versions: story.versions, rules: keys.rulesOf(name.bucket) }),
+    changed:
+      shown.reason === "delete"
+        ? await keys.computeIfPossible(RACED_EDITS, { versions: shown.versions, rules: keys.rulesOf(name.bucket) })
+        : undefined,
     note: notes[nameOf(name)],
     resolutions: linesOf(record?.resolutions ?? [], keys.nowMs()),
   };

@@ -374,7 +374,9 @@ describe("commands for the cluster", () => {
     fake.documents.set("/v1/cluster", cluster).set("/v1/jobs", { members });
     const { exit, out } = await kvorum(["status", "--jobs"]);
     expect(exit).toBe(0);
-    expect(out).toMatch(/hinted handoff +1970-01-01 00:00:01\.000Z +n2 \(the oldest of 3 waits\)\nscrub +- +idle\n/);
+    expect(out).toMatch(/hinted handoff +1970-01-01 00:00:01\.000Z +n2 \(the oldest of 3 waits\)\n/);
+    expect(out).toContain("1 job of n1 is idle");
+    expect(out).not.toContain("scrub");
     expect(out).toMatch(/hinted handoff last failed at 1970-01-01 00:00:02\.000Z: "?n2 is down\\u001b/);
     expect(out).toMatch(/n2 is not responding\n\nn3 does not report its jobs/);
     expect(out).not.toContain("\u001b");
@@ -408,7 +410,7 @@ describe("commands for the cluster", () => {
     expect(out).toMatch(/b +k +2 +1970-01-01 00:00:00\.000Z +kvorum resolve --context ctx2 b k\n/);
     const { json } = await kvorum(["conflicts", "b", "--json"]);
     expect(json).toMatchObject({ total: 1, conflicts: [{ key: "k", context: "ctx2" }] });
-    expect(fake.seen.at(-2)?.url).toBe("/v1/conflicts?bucket=b&limit=1000");
+    expect(fake.seen.at(-3)?.url).toBe("/v1/conflicts?bucket=b&deletes=true&limit=1000");
     fake.documents.set("/v1/conflicts", { conflicts: [], cursor: null, total: 0 });
     expect(await kvorum(["conflicts"])).toMatchObject({ exit: 0, out: "", err: "no key has siblings\n" });
   });

@@ -72,7 +72,7 @@ test.each(mergeCases)("$name", async ({ play, result }) => {
     const { paths } = answer as { paths: { path: string; kind: string }[] };
     return expect([exit, Object.fromEntries(paths.map(({ path, kind }) => [path, kind]))]).toEqual([4, result.open]);
   }
-  expect([exit, JSON.parse(await value())]).toEqual([0, result.value]);
+  expect([exit, JSON.parse(await value())]).toEqual([result.isInInbox === true ? 4 : 0, result.value]);
   const listed = (await rest.ask("GET", `/v1/conflicts?bucket=${bucket}&deletes=true`)).json();
   expect(listed["total"]).toBe(result.isInInbox === true ? 1 : 0);
 });

@@ -19,8 +19,8 @@ test("kvorum conflicts takes a table's name, and tells of items that were change
   await served.rest("POST", `/v1/conflicts/${bucket}/ada/resolve?sort=1`, { context, delete: true });
   expect(await conflicts()).toMatchObject({
     exit: 0,
-    out: "",
-    err: expect.stringContaining("1 key with a change concurrent with a delete"),
+    out: expect.stringMatching(/ada +1 +1\+delete/),
+    err: expect.stringContaining("1 key with siblings, or a change concurrent with a delete"),
   });
   for (const each of [decide, other.decide, other.decide]) await each({ b: N(2) });
   const { out, err } = await conflicts();
@@ -122,7 +122,7 @@ test.each([
     await served.rest("POST", path + sort, { context: null, value: JSON.stringify({ ...Key, ...more }) });
   const run = (way: string, ...args: readonly string[]) =>
     runCli(["resolve", way, TableName, ...args], { env: { KVORUM_URL: `http://${served.nodes[0]?.httpAddress}` } });
-  expect((await run("--pick=1", ...typed)).err).toContain(`conflicts --deletes ${TableName} --json prints`);
+  expect((await run("--pick=1", ...typed)).err).toContain(`conflicts ${TableName} --json prints`);
   expect(await run("--merge", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining("2 became one") });
   expect(await run("--undo", ...typed)).toMatchObject({ exit: 0, err: expect.stringContaining(`of ${TableName}/`) });
   const [missing, wrong] = "sk" in Key ? [["--sort", "AAE="], []] : [[], ["--sort", "1"]];

@@ -41,6 +41,8 @@ function JobsOf({ name }: { readonly name: string }) {
   if (value === undefined) return <Loading what="jobs" rows={3} />;
   const { state = "unreachable", jobs = [] } = value.members.find(({ node }) => node === name) ?? {};
   if (state !== "reported") return <p>{`${name} ${NO_REPORT[state]}`}</p>;
+  const shown = jobs.filter(({ waitsFor, lastFailure }) => waitsFor !== null || lastFailure !== null);
+  if (shown.length === 0) return <p>{`All ${jobs.length} jobs of ${name} are idle.`}</p>;
   return (
     <div class="scroll" tabIndex={0} role="region" aria-label={`Jobs of ${name}`}>
       <table class="grid">
@@ -53,11 +55,12 @@ function JobsOf({ name }: { readonly name: string }) {
           </tr>
         </thead>
         <tbody>
-          {jobs.map((job) => (
+          {shown.map((job) => (
             <Row key={job.name} job={job} />
           ))}
         </tbody>
       </table>
+      <p class="dim">All other jobs are idle.</p>
     </div>
   );
 }

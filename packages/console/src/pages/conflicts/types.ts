@@ -58,6 +58,12 @@ export interface Version {
   readonly bytes: number;
   /** Its place in `bases`. */
   readonly base: number;
+  /** Only beside a delete. Values are JSON, and null where nothing stands; `before` is missing if it is not known. */
+  readonly changed?: readonly {
+    readonly path: string;
+    readonly value: string | null;
+    readonly before?: string | null;
+  }[];
 }
 
 export interface Conflict extends KeyName {

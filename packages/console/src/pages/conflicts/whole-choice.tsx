@@ -6,6 +6,7 @@ import { choiceOfDocument, letterOf } from "@kvorum/core/checks";
 import { useKeys } from "../../app/keys.js";
 import { Content } from "../../parts/content.js";
 import { based, takenOf } from "./draft.js";
+import { RacedEdit } from "./raced-edit.js";
 import { SaveBar } from "./save-bar.js";
 import { LETTER_KEYS, type ChoiceProps } from "./types.js";
 import { VersionHead } from "./version-head.js";
@@ -39,6 +40,7 @@ export function WholeChoice(props: ChoiceProps) {
                 {version.deleted ? "Delete the key" : `Take version ${letterOf(at)}`}
               </label>
             </div>
+            <RacedEdit version={version} />
             {version.deleted ? <p class="dim">The key was deleted.</p> : <Content of={version} name={key} />}
           </section>
         ))}

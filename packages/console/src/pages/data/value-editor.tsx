@@ -1,5 +1,5 @@
 /** Shows a value by its type, and writes another one in its place: as text, or from a file. */
-import { writeBack, type WrittenValue } from "@kvorum/core/checks";
+import { syntaxErrorSuffix, writeBack, type WrittenValue } from "@kvorum/core/checks";
 import { useState } from "preact/hooks";
 import { useKeys } from "../../app/keys.js";
 import { withEffect } from "../../data/api.js";
@@ -52,7 +52,7 @@ export function ValueEditor({ shown, newest, hold, look, changed }: EditorProps)
     const kept = writeBack(version === undefined ? [] : [version], isTyped ? edit : { ...bytes, kind: "value" });
     const type = typed(form, "type");
     if (isTyped && isJsonType(type) && !isJson(text))
-      throw new Error("this is not valid JSON, although its content type is JSON");
+      throw new Error(`this is not valid JSON, although its content type is JSON${syntaxErrorSuffix(text)}`);
     // The field has no seconds: while it is not changed, the end of the replaced value stays.
     const end = typed(form, "expires");
     const last = versionRead(replaced);

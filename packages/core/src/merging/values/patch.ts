@@ -5,6 +5,7 @@
  *     merge patch    { "stock": 9, "tags": null }                                    { "stock": 9 }
  *     Kvorum patch   { "increment": { "/stock": -3 }, "add": { "/tags": ["b"] } }    { "stock": 2, "tags": ["a", "b"] }
  */
+import { syntaxErrorSuffix } from "../../base/json-syntax.js";
 import { sharedLimits } from "../../base/limits.js";
 import { setMember } from "../../base/members.js";
 import { bucketCommand } from "../../base/names.js";
@@ -42,7 +43,7 @@ const INDEX = /^(?:0|[1-9]\d*)$/;
 /** Reads and checks the body of a patch. */
 export function parsePatch(type: PatchType, text: string): { readonly ok: true; readonly patch: Patch } | Refused {
   const parsed = parseJson(text);
-  if (!parsed.ok) return { ok: false, reason: `the patch ${parsed.reason}` };
+  if (!parsed.ok) return { ok: false, reason: `the patch ${parsed.reason}${syntaxErrorSuffix(text)}` };
   const { value } = parsed;
   return refusing(() => ({
     ok: true,

@@ -11,6 +11,7 @@ import { weightOfVersions } from "../../base/computation.js";
 import type { DocumentAction, OlderRelease } from "../../base/document-action.js";
 import { editBytesMax } from "../../base/document-size.js";
 import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.js";
+import { syntaxErrorSuffix } from "../../base/json-syntax.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
 import { compareDots, parseDot } from "../../versions/actor.js";
 import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
@@ -119,7 +120,7 @@ class Editor {
     const content = contentOf(argument, this.#options.text);
     if (content.kind !== "json") {
       const why = "reason" in content ? content.reason : "is text";
-      const where = why === "is not JSON" ? syntaxErrorIn(value, this.#options.text) : "";
+      const where = why === "is not JSON" ? syntaxErrorSuffix(this.#options.text.decode(value, 0, value.length)) : "";
       return fail("bad-parameter", `a document is JSON, and this value ${why}${where}`);
     }
     if (ifAbsent && valuesOf(versions).length > 0) return fail("exists", "the key has a value already");
@@ -382,16 +383,6 @@ function withoutRaced({ vector, stamp }: CausalContext, versions: readonly Sibli
 
 function valuesOf(versions: readonly Sibling[]): Sibling[] {
   return versions.filter(({ deleted }) => !deleted);
-}
-
-/** The parser's words, which tell a person where a file is wrong. */
-function syntaxErrorIn(value: Uint8Array, text: TextCodec): string {
-  try {
-    JSON.parse(text.decode(value, 0, value.length).replace(/^\ufeff/, " "));
-    return "";
-  } catch (error) {
-    return `: ${(error as Error).message}`;
-  }
 }
 
 function answersIn(written: Written, text: TextCodec): Map<string, Json | undefined> | undefined {

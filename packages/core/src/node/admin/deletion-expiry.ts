@@ -5,7 +5,7 @@
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { noteFailure, sleep, type Task } from "../../base/task.js";
+import { IDLE, noteFailure, sleep, type Task } from "../../base/task.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { AdminQuorum } from "./admin-quorum.js";
@@ -36,7 +36,7 @@ export class DeletionExpiry {
 
   *#run(scope: Scope): Task {
     for (;;) {
-      yield* sleep(this.options.environment.clock, limits.reapIntervalMs, "the next round");
+      yield* sleep(this.options.environment.clock, limits.reapIntervalMs, IDLE);
       this.options.buckets.forgetOldDeletions();
       const finished = yield* this.#findFinished();
       if (typeof finished === "string") yield* noteFailure(finished);

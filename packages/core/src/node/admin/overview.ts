@@ -93,11 +93,11 @@ export class Overview {
   *countConflicts(timeoutMs: number): Task<ConflictCounts> {
     const { clock } = this.#options.environment;
     const deadlineAtMs = clock.monotonicMs() + timeoutMs;
-    const listed = yield* this.listConflicts({ limit: 1 }, timeoutMs);
+    const listed = yield* this.listConflicts({ limit: 1, deletes: true }, timeoutMs);
     const conflicts = listed.ok ? listed.value.total : undefined;
     const leftMs = deadlineAtMs - clock.monotonicMs();
     if (!conflicts || conflicts > SORTED_MAX || leftMs < 1) return { conflicts };
-    const page = yield* this.listConflicts({ limit: 1, merges: false }, leftMs);
+    const page = yield* this.listConflicts({ limit: 1, deletes: true, merges: false }, leftMs);
     const isKnown = page.ok && page.value.unchecked === 0 && page.value.partial !== true;
     return { conflicts, undecided: isKnown ? Math.min(conflicts, page.value.total) : undefined };
   }

@@ -2,7 +2,7 @@
  * While this member's disk is full, asks the others whether theirs are, too (I251). A full member is not ready, so that
  * load balancers send writes elsewhere. When writes fail everywhere, that would only end reads and backups as well.
  */
-import { Signal, sleep, type Task } from "../../base/task.js";
+import { IDLE, Signal, sleep, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import { allNames, askMembers, reachable, type Members } from "./ask-members.js";
@@ -33,9 +33,9 @@ export class RoomWatch {
     storage.onRoom = () => environment.log("info", "the disk has space again");
     storage.look();
     for (;;) {
-      if (!storage.isFull) yield* refused.wait("a write that this member's disk has no room for");
+      if (!storage.isFull) yield* refused.wait(IDLE);
       // The store is still inside the call that reports the refused write.
-      yield* sleep(environment.clock, 0, "the next round");
+      yield* sleep(environment.clock, 0, IDLE);
       while (storage.isFull) {
         this.#isShortEverywhere = !(yield* this.#haveOthersRoom());
         yield* sleep(environment.clock, LOOK_MS, "room on this member's disk");

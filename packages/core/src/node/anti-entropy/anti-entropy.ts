@@ -7,7 +7,7 @@ import { Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Rng } from "../../base/rng.js";
 import type { Scope } from "../../base/scope.js";
-import { noteFailure, Signal, sleep, type Task } from "../../base/task.js";
+import { IDLE, noteFailure, Signal, sleep, type Task } from "../../base/task.js";
 import type { RepairStatus } from "../../wire/exchange-messages.js";
 import { FRAME_HEADER_BYTES } from "../../wire/frame.js";
 import { allMessages, type Message } from "../../wire/messages.js";
@@ -150,7 +150,7 @@ export class AntiEntropy {
     const { log } = this.#options.environment;
     for (;;) {
       let ready: string[];
-      while ((ready = this.#ready()).length === 0) yield* this.#mayBegin.wait("the next exchange");
+      while ((ready = this.#ready()).length === 0) yield* this.#mayBegin.wait(IDLE);
       // At random, because otherwise all members would begin with the same one.
       const peer = this.#rng.pick(ready);
       this.#due.delete(peer);

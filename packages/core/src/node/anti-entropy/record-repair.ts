@@ -9,7 +9,7 @@
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { noteFailure, Signal, wait, waitFor, type Task } from "../../base/task.js";
+import { IDLE, noteFailure, Signal, wait, waitFor, type Task } from "../../base/task.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { Message } from "../../wire/messages.js";
@@ -102,7 +102,7 @@ export class RecordRepair {
   *#run(): Task {
     const { budget, epochs } = this.#options;
     for (;;) {
-      yield* this.#queued.until("a damaged record", () => this.#queue.length > 0);
+      yield* this.#queued.until(IDLE, () => this.#queue.length > 0);
       const damaged = this.#queue.shift() as Damaged;
       // The other owners' states count as in flight until they are merged, so that no tombstone is removed before (I50).
       const epoch = epochs.enter();

@@ -7,7 +7,7 @@ import { keyIdOfBytes, partitionOf, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { seal, unseal } from "../../base/sealed.js";
-import { wait, type Task } from "../../base/task.js";
+import { IDLE, wait, type Task } from "../../base/task.js";
 import type { KeyDigest } from "../../merkle/descent.js";
 import { cutInLane, dueIn, lanes } from "../../ordering/due-entries.js";
 import { ALL_PENDING, idInPending } from "../../ordering/open-entries.js";
@@ -59,7 +59,7 @@ export class Scrub {
   *#run(): Task {
     const { clock, identity } = this.#options.environment;
     let from = yield* this.#savedPosition();
-    yield* this.#pacing.rest(limits.scrubDelayMs, "its first round");
+    yield* this.#pacing.rest(limits.scrubDelayMs, IDLE);
     for (;;) {
       this.#savedAtMs = clock.monotonicMs();
       for (let partition = partitionOf(from, identity.partitions); partition < identity.partitions; partition++) {
@@ -68,7 +68,7 @@ export class Scrub {
       }
       if (this.#hasPosition) this.#save(undefined);
       yield* this.#removeStaleEntries();
-      yield* this.#pacing.rest(limits.scrubIntervalMs, "the next round");
+      yield* this.#pacing.rest(limits.scrubIntervalMs, IDLE);
     }
   }
 

@@ -3,7 +3,7 @@
  * one after the other, while the node serves requests. Trees that may be wrong, or have become too small, are built
  * again. This reads no values.
  */
-import { Signal, type Task } from "../../base/task.js";
+import { IDLE, Signal, type Task } from "../../base/task.js";
 import type { Forest } from "../../merkle/forest.js";
 import { hashesUnder, ROOT, type Prefix } from "../../merkle/prefix.js";
 import type { Clock } from "../../ports/clock.js";
@@ -56,7 +56,7 @@ export class TreeKeeper implements TreesToKeep {
   /** Builds one tree at a time. It must run before the first call that asks for a tree. */
   *run(): Task {
     for (;;) {
-      yield* this.#hasWork.wait("a tree to build");
+      yield* this.#hasWork.wait(IDLE);
       yield* this.#pacing.rest(this.#delayMs, "further trees to build");
       for (let build; (build = this.#takeNext());) yield* this.#build(build);
     }

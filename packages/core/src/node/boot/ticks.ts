@@ -5,7 +5,7 @@
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { first, Signal, sleep, type Task } from "../../base/task.js";
+import { first, IDLE, Signal, sleep, type Task } from "../../base/task.js";
 import type { Tick, TickMark } from "../../wire/start-messages.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -55,14 +55,14 @@ export class Ticks {
     const { environment, storage, flush, isInQuestion } = this.#options;
     const { clock, settings } = environment;
     for (;;) {
-      while (isInQuestion() || this.#witnesses().length === 0) yield* this.#progress.wait("a member to witness them");
+      while (isInQuestion() || this.#witnesses().length === 0) yield* this.#progress.wait(IDLE);
       // The first change after a pause wakes this task before its batch is applied, so the tick becomes part of it.
       if (this.#isDue) yield* flush.next();
-      else yield* storage.changed.wait("a write");
+      else yield* storage.changed.wait(IDLE);
       this.#isRefused = !(yield* this.#count());
       if (!this.#isRefused) this.sendToAll();
       this.#progress.wake();
-      yield* sleep(clock, this.#isRefused ? settings.gossipIntervalMs : limits.tickIntervalMs, "the next tick");
+      yield* sleep(clock, this.#isRefused ? settings.gossipIntervalMs : limits.tickIntervalMs, IDLE);
     }
   }
 

@@ -4,7 +4,7 @@
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { wait, type Task } from "../../base/task.js";
+import { IDLE, wait, type Task } from "../../base/task.js";
 import { READ } from "../../consensus/functions.js";
 import type { Seen } from "../../consensus/operation.js";
 import { isRecordId } from "../../consensus/transactions/record-id.js";
@@ -110,7 +110,7 @@ export class Upkeep {
 
   *#run(): Task {
     for (;;) {
-      yield* this.#pacing.rest(LOOK_MS, "the next look at intents and outboxes");
+      yield* this.#pacing.rest(LOOK_MS, IDLE);
       yield* this.#load();
       // A copy, because entries that appear during this look belong to the next one.
       for (const each of Array.from(this.#unfinished.values())) yield* this.#attendTo(each);

@@ -1,7 +1,7 @@
 /** Compares a record with the order, and has the order mended only if they differ (I573). */
 import { BucketNames, keyIdOfBytes, type KeyId } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
-import { run, Signal, wait, type Task } from "../../base/task.js";
+import { IDLE, run, Signal, wait, type Task } from "../../base/task.js";
 import { ALL_PENDING, idInPending } from "../../ordering/open-entries.js";
 import { spaces, without } from "../../ordering/spaces.js";
 import { spanAt } from "../../ordering/span.js";
@@ -69,7 +69,7 @@ export class EntryCheck {
 
   *#runSearches(): Task {
     for (;;) {
-      yield* this.#hasSought.wait("a damaged record to be replaced");
+      yield* this.#hasSought.wait(IDLE);
       yield* this.#pacing.rest(SEARCH.delayMs, "further keys to search for");
       while (this.#sought.size > 0) yield* this.#searchAndRest();
     }

@@ -3,7 +3,7 @@
  * reads nothing until the next expiry (I569).
  */
 import { compareBytes } from "../../base/bytes.js";
-import { Signal, waitFor, type Task } from "../../base/task.js";
+import { IDLE, Signal, waitFor, type Task } from "../../base/task.js";
 import { ALL_DUE, cutInLane, dueIn, lanes } from "../../ordering/due-entries.js";
 import { entryText, spaces } from "../../ordering/spaces.js";
 import { contains, within, type Span } from "../../ordering/span.js";
@@ -95,9 +95,9 @@ export class ExpiryCursor {
   *#waitForExpiry(pauseMs: number): Task {
     const { clock } = this.parts.environment;
     const isIdle = this.#nextMs === Infinity;
-    if (isIdle) yield* this.#hasExpiry.wait("a value that will expire");
-    yield* this.#pacing.rest(isIdle ? LOOK_MS : pauseMs, "the next expiry");
-    while (clock.wallMs() < this.#nextMs) yield* this.#pacing.rest(LOOK_MS, "the next expiry");
+    if (isIdle) yield* this.#hasExpiry.wait(IDLE);
+    yield* this.#pacing.rest(isIdle ? LOOK_MS : pauseMs, IDLE);
+    while (clock.wallMs() < this.#nextMs) yield* this.#pacing.rest(LOOK_MS, IDLE);
   }
 
   /** Passes the entries from `#cut` on that have expired by `#untilMs`. Gives the number of seeks, or undefined if a read failed. */

@@ -7,7 +7,7 @@
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
+import { IDLE, noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
 import { Backoff } from "../../replication/backoff.js";
 import type { QueuedHint } from "../../replication/hint-queue.js";
 import type { HintTarget } from "../../replication/hint.js";
@@ -85,7 +85,7 @@ export class Handoff {
     const { clock, settings } = this.#options.environment;
     for (;;) {
       this.#startPasses();
-      yield* sleep(clock, settings.handoffIntervalMs, "the next round");
+      yield* sleep(clock, settings.handoffIntervalMs, IDLE);
     }
   }
 

@@ -3,7 +3,7 @@
  * the log of any other member tells afterwards when an outage was, how long it lasted, and how many hints were kept
  * (I190).
  */
-import { sleep, type Task } from "../../base/task.js";
+import { IDLE, sleep, type Task } from "../../base/task.js";
 import type { Member } from "../../ring/members.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -50,7 +50,7 @@ export class OutageLog {
     const { clock, settings } = this.#options.environment;
     for (;;) {
       this.#look();
-      yield* sleep(clock, settings.gossipIntervalMs, "the next check of the members");
+      yield* sleep(clock, settings.gossipIntervalMs, IDLE);
     }
   }
 

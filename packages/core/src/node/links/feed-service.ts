@@ -4,7 +4,7 @@ import { fail } from "../../base/failure.js";
 import { countedAs, idPrefixOf } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { seal, unseal } from "../../base/sealed.js";
-import { first, sleep, wait, waitFor, type Task } from "../../base/task.js";
+import { first, IDLE, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { afterShowing, hasShown, readHistory, writeHistory, type FeedHistory } from "../../links/feed-history.js";
 import { bootOf, type FeedEntry, type FeedNumber } from "../../links/feed.js";
 import { isBehind } from "../../links/release.js";
@@ -99,7 +99,7 @@ export class FeedService {
     const [askedMs, { end }] = [clock.monotonicMs(), feedNumbers];
     const said = yield* this.#read(ask, askedMs);
     if (said.kind !== "link-feed-said" || said.pages.some(({ entries }) => entries.length > 0)) return said;
-    if (feedNumbers.end === end) yield* first(sleep(clock, FEED_WAIT_MS, "a change"), this.#changeOf(ask));
+    if (feedNumbers.end === end) yield* first(sleep(clock, FEED_WAIT_MS, IDLE), this.#changeOf(ask));
     yield* sleep(clock, GATHER_MS, "further changes");
     return yield* this.#read(ask, askedMs);
   }

@@ -3,7 +3,7 @@
  * adds them to the resyncs: the other sites then offer all keys again (I662).
  */
 import type { Outcome } from "../../base/failure.js";
-import { noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
+import { IDLE, noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
 import type { SiteLink } from "../../links/link.js";
 import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
 import { membersAfter } from "../../ring/members.js";
@@ -39,7 +39,7 @@ export class LinkLosses {
     this.#isDue ||= kind !== "absent";
     for (;;) {
       if (!this.#isDue) {
-        yield* this.#found.wait("a loss of records");
+        yield* this.#found.wait(IDLE);
         yield* sleep(clock, 0, "its turn");
       }
       while (!canServe()) yield* sleep(clock, RETRY_MS, "this member to catch up with the others");

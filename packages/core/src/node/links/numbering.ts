@@ -1,6 +1,6 @@
 /** Numbers the records that a bucket had before it was linked. Its feed can be read meanwhile, but has no end yet. */
 import { allCountedAs, type KeyId } from "../../base/key-id.js";
-import { all, noteFailure, Signal, wait, type Task } from "../../base/task.js";
+import { all, IDLE, noteFailure, Signal, wait, type Task } from "../../base/task.js";
 import type { SiteLink } from "../../links/link.js";
 import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
@@ -46,7 +46,7 @@ export class Numbering {
     for (;;) {
       const link = linkFacts.all().find(({ id }) => !this.#done.has(PREFIX + id));
       if (link === undefined) {
-        yield* changed.wait("a new link");
+        yield* changed.wait(IDLE);
         continue;
       }
       yield* this.#pacing.rest(0, "its turn");

@@ -2,7 +2,7 @@
  * Counts this member's keys that the other site lacks, while a link has no connection. It needs no other site: the member that
  * holds the connection keeps a copy of the other site's position at this one (I1064).
  */
-import { Signal, sleep, type Task } from "../../base/task.js";
+import { IDLE, Signal, sleep, type Task } from "../../base/task.js";
 import { feedName, hasPassed } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
 import { isReadOnlyCaller, type SiteLink } from "../../links/link.js";
@@ -54,8 +54,8 @@ export class UnsentKeys {
     const changed = new Signal();
     linkFacts.listeners.add(() => changed.wake());
     for (;;) {
-      yield* changed.until("a link", () => !linkFacts.isEmpty);
-      yield* sleep(environment.clock, LOOK_MS, "the next look");
+      yield* changed.until(IDLE, () => !linkFacts.isEmpty);
+      yield* sleep(environment.clock, LOOK_MS, IDLE);
       const links = linkFacts.all();
       for (const link of links) if (canServe()) yield* this.#look(link, links.length);
     }

@@ -6,7 +6,7 @@ import { MalformedError, Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
 import type { Rng } from "../../base/rng.js";
 import type { Scope } from "../../base/scope.js";
-import { sleep, type Task } from "../../base/task.js";
+import { IDLE, sleep, type Task } from "../../base/task.js";
 import { decodeGossip, encodeGossip } from "../../gossip/codec.js";
 import type { GossipMessage } from "../../gossip/messages.js";
 import { choosePeers } from "../../gossip/peers.js";
@@ -65,7 +65,7 @@ export class GossipRounds {
     this.#open(peers().seeds);
     for (;;) {
       this.#round();
-      yield* sleep(clock, intervalMs, "the next round");
+      yield* sleep(clock, intervalMs, IDLE);
     }
   }
 

@@ -3,7 +3,7 @@
  * when they are read. So a pause also covers the time in which the process reads what has piled up.
  */
 import { limits } from "../../base/limits.js";
-import { sleep, type Task } from "../../base/task.js";
+import { IDLE, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 
 const LOOKS_PER_ROUND = 4;
@@ -40,7 +40,7 @@ export class Pauses {
     try {
       for (; ; this.notice()) {
         this.#dueMs = this.clock.monotonicMs() + lookMs;
-        yield* sleep(this.clock, lookMs, "its next look at the clock");
+        yield* sleep(this.clock, lookMs, IDLE);
       }
     } finally {
       this.#dueMs = Infinity;

@@ -4,7 +4,7 @@
  */
 import { equalBytes } from "../../base/bytes.js";
 import { partitionOf } from "../../base/key-id.js";
-import { first, noteFailure, sleep, wait, waitFor, type Cancel, type Task } from "../../base/task.js";
+import { first, IDLE, noteFailure, sleep, wait, waitFor, type Cancel, type Task } from "../../base/task.js";
 import { spanUnder } from "../../ordering/span.js";
 import { HASH_MAX, type Scanned, type Storage, type StorageError, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
@@ -66,7 +66,7 @@ export class Builder {
     for (let turn = 0, refusals = 0; ; turn++) {
       const change = yield* this.#prepare(turn, refusals);
       if (change === undefined) {
-        yield* this.#rest(LOOK_MS, "something to build");
+        yield* this.#rest(LOOK_MS, IDLE);
         continue;
       }
       // If a write was undone or the order was lost meanwhile, what the step has read is void, and it reads again.
@@ -208,7 +208,7 @@ export class Builder {
   }
 
   /** New work ends the rest early. It is announced in the middle of a write, so the next step still waits for a timer. */
-  *#rest(delayMs: number, what: string): Task {
+  *#rest(delayMs: number, what: string | undefined): Task {
     const { environment, builds } = this.#options;
     function* newWork(): Task {
       yield* builds.work.wait(undefined);

@@ -7,7 +7,7 @@
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { all, first, noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
+import { all, first, IDLE, noteFailure, Signal, sleep, wait, waitFor, type Task } from "../../base/task.js";
 import { compareBallots, type Ballot } from "../../consensus/ballot.js";
 import { majorityOf } from "../../consensus/majorities.js";
 import { versionIn } from "../../consensus/register.js";
@@ -98,7 +98,7 @@ export class ChosenTombstones {
     for (let atMs; atMs !== this.#dueAtMs;) {
       atMs = this.#dueAtMs;
       const delayMs = Math.max(0, Math.max(atMs, notBeforeMs) - clock.monotonicMs());
-      yield* first(sleep(clock, delayMs, "the next pass"), this.#dueSooner.wait(undefined));
+      yield* first(sleep(clock, delayMs, IDLE), this.#dueSooner.wait(undefined));
     }
   }
 

@@ -3,7 +3,7 @@
  * only the records of buckets without a number, for their names (I568).
  */
 import { BucketNames } from "../../base/key-id.js";
-import { Signal, wait, type Task } from "../../base/task.js";
+import { IDLE, Signal, wait, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { BucketTags } from "./bucket-tags.js";
@@ -48,7 +48,7 @@ export class KeyCount {
         this.#due.delete(partition);
         yield* this.#count(partition);
       }
-      yield* this.#doubted.wait("a partition to count again");
+      yield* this.#doubted.wait(IDLE);
       yield* this.#pacing.rest(RECOUNT_DELAY_MS, "further partitions to count");
     }
   }

@@ -11,7 +11,7 @@ import { compute, isOffloaded } from "../../base/computation.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { wait, type Task } from "../../base/task.js";
+import { IDLE, wait, type Task } from "../../base/task.js";
 import { lastExpiry } from "../../resolution/write-back.js";
 import { FIND_DISCARDS } from "../../merging/write/discards.js";
 import type { MergeVersion } from "../../merging/types.js";
@@ -94,7 +94,7 @@ export class OverwrittenValues {
     try {
       for (;;) {
         const areMoreDue = this.#removeOld() >= REMOVE_AT_ONCE;
-        yield* this.#pacing.rest(areMoreDue ? 1_000 : REMOVE_EVERY_MS, "the next removal of old values");
+        yield* this.#pacing.rest(areMoreDue ? 1_000 : REMOVE_EVERY_MS, IDLE);
       }
     } finally {
       this.#isOpen = false;

@@ -35,7 +35,7 @@ export class Pacing {
   ) {}
 
   /** A sleep, which also counts as a pause. */
-  *rest(delayMs: number, what: string): Task {
+  *rest(delayMs: number, what: string | undefined): Task {
     yield* sleep(this.clock, delayMs, what);
     this.#records = this.#steps = 0;
   }

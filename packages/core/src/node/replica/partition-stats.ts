@@ -223,7 +223,7 @@ export class PartitionStats {
   }
 
   conflictCount(owned: Owned): number {
-    return [...this.conflicts(owned).values()].reduce((sum, count) => sum + count, 0);
+    return [...this.conflicts(owned, true).values()].reduce((sum, count) => sum + count, 0);
   }
 
   #live(owned: Owned, withHidden: boolean): Map<string, number> {

@@ -2,7 +2,7 @@
  * Ends notes while the noted members are up, also in partitions without tombstones (I321). Otherwise a member that once
  * had a copy would hold up that partition's tombstones whenever it is away.
  */
-import { noteFailure, sleep, type Task } from "../../base/task.js";
+import { IDLE, noteFailure, sleep, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { STABLE } from "../../ring/assignment.js";
@@ -29,7 +29,7 @@ export class NoteReview {
   *run(): Task {
     const { clock, settings } = this.#options.environment;
     for (;;) {
-      yield* sleep(clock, settings.reapIntervalMs, "the next review");
+      yield* sleep(clock, settings.reapIntervalMs, IDLE);
       const due = this.#due();
       if (due.length > 0) yield* this.#review(due);
     }

@@ -9,7 +9,7 @@
  */
 import { limits } from "../../base/limits.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
-import { noteFailure, sleep, wait, type Task } from "../../base/task.js";
+import { IDLE, noteFailure, sleep, wait, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
 import type { QuiescenceCheck } from "../../replication/quiescence-check.js";
 import { awayHolders, ReapBatch, type DeadRecord } from "../../replication/reaping.js";
@@ -63,7 +63,7 @@ export class Reaper {
     const { clock, settings } = this.#options.environment;
     yield* this.#options.time.load();
     for (let hasMore = false; ;) {
-      yield* sleep(clock, hasMore ? AGAIN_MS : settings.reapIntervalMs, "the next round");
+      yield* sleep(clock, hasMore ? AGAIN_MS : settings.reapIntervalMs, IDLE);
       const batches = yield* this.#find();
       hasMore = this.#due.isInPass && batches.length > 0;
       yield* this.#reap(batches);

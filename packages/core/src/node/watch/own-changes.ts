@@ -7,7 +7,7 @@ import { fail } from "../../base/failure.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
-import { sleep, type Task } from "../../base/task.js";
+import { IDLE, sleep, type Task } from "../../base/task.js";
 import { compareBallots, NO_BALLOT } from "../../consensus/ballot.js";
 import { decodeRegister, hasIntent, isRegisterBody } from "../../consensus/register.js";
 import type { Storage } from "../../ports/storage.js";
@@ -171,7 +171,7 @@ export class OwnChanges {
     const { clock } = this.#options.environment;
     this.#isLooking = true;
     while (this.#watched.size > 0) {
-      yield* sleep(clock, LOOK_MS, "the next look for buckets that are no longer watched");
+      yield* sleep(clock, LOOK_MS, IDLE);
       for (const [bucket, watched] of this.#watched)
         if (clock.monotonicMs() - watched.askedAtMs > limits.watchKeptMs) this.#end(bucket, watched);
     }

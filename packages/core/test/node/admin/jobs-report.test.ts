@@ -20,9 +20,25 @@ const jobOf = (cluster: TestCluster, node: string, name: string) =>
 test("each member reports its jobs, and the report does not show itself", () => {
   const cluster = TestCluster.of(3);
   for (const node of ["n1", "n2", "n3"]) {
-    expect(jobOf(cluster, node, EXPIRY)).toMatchObject({ waitsFor: "the next round", tasks: 1, lastFailure: null });
+    expect(jobOf(cluster, node, EXPIRY)).toMatchObject({ waitsFor: null, tasks: 0, lastFailure: null });
     expect(jobOf(cluster, node, "administrative requests")).toMatchObject({ waitsFor: null, since: null, tasks: 0 });
   }
+});
+
+test.each([1, 3])("I1247: on a healthy cluster of %i, all jobs are idle", (count) => {
+  const cluster = TestCluster.of(count);
+  cluster.put("n1", "lasting", "1");
+  cluster.put("n1", "expiring", "1", { ttlSeconds: 86_400 });
+  cluster.timeline.run(20_000);
+  // A job may be at work at any one moment.
+  const looks = Array.from({ length: 5 }, () => {
+    cluster.timeline.run(137);
+    return cluster
+      .node("n1")
+      .ownJobs()
+      .jobs.flatMap(({ name, waitsFor }) => (waitsFor === null ? [] : `${name}: ${waitsFor}`));
+  });
+  expect(looks.toSorted((a, b) => a.length - b.length)[0]).toEqual([]);
 });
 
 test("a change that is held up shows whom it waits for, and since when", () => {

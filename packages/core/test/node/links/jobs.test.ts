@@ -48,7 +48,7 @@ test("a member that stops ends its connections before its other jobs", () => {
   node.put(node.request(id, { via: "node", timeoutMs: 1_000 }), shop.putCommand("k", "v"), () => {});
   node.stop(() => {});
   expect(atShop("link hq")).toBeUndefined();
-  expect(atShop("numbering for links").waitsFor).toBe("a new link");
+  expect(atShop("numbering for links").waitsFor).toBeNull();
 
   sites.timeline.run(500);
   expect(sites.status("hq", "shop")).toMatchObject({ state: "offline", reason: "a member has stopped" });

@@ -1,7 +1,8 @@
 /** A JSON document that a client sends: read as UTF-8 and checked by its schema. */
+import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
 import { abridged, guardedJson, JSON_PIECE_BYTES, limits, withoutPause, type Extent, type Steps } from "@kvorum/core";
-import { closest } from "@kvorum/core/checks";
+import { closest, syntaxErrorSuffix } from "@kvorum/core/checks";
 import { readBody } from "../../network/http/body.js";
 import { withPauses } from "../../base/pacing.js";
 import type { Exchange } from "./exchange.js";
@@ -55,10 +56,15 @@ export function checkDocument<S extends z.ZodType>(schema: S, document: unknown)
 export function parsing(body: Uint8Array, most: Extent, example?: string): Steps<unknown> {
   const hint = example === undefined ? "; /v1/openapi.json describes it" : ` such as ${example}`;
   const refusal = (why: keyof Extent | "syntax"): Error => {
-    const excess = why === "syntax" ? "" : `has more than ${most[why]} ${EXCESS[why]}; it `;
-    return new ProblemError("bad-parameter", `the body ${excess}must be a JSON object${hint}`);
+    const cause = why === "syntax" ? syntaxProblem(body) : `has more than ${most[why]} ${EXCESS[why]}`;
+    return new ProblemError("bad-parameter", `the body ${cause}; it must be a JSON object${hint}`);
   };
   return guardedJson(body, { most, decode: (bytes) => utf8.decode(bytes), refusal });
+}
+
+function syntaxProblem(body: Uint8Array): string {
+  if (body.length === 0) return "is empty";
+  return isUtf8(body) ? `is not JSON${syntaxErrorSuffix(utf8.decode(body))}` : "is not UTF-8";
 }
 
 /** Where and what, in one line: `conflicts: expected one of "siblings"|"lww"`. */

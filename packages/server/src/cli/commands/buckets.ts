@@ -11,6 +11,7 @@ import { printable } from "../output.js";
 import { warnIfPartial } from "../partial-list.js";
 import { columns } from "../table.js";
 import { refuseTable } from "../table-names.js";
+import { tellIfUnknown } from "../unknown-bucket.js";
 
 interface BucketOptions extends ClientOptions {
   readonly consistent?: boolean;
@@ -110,6 +111,9 @@ export function addBucketCommands(program: Command, cli: Cli): void {
       cli.client(options, async (api) => {
         // These two create a bucket, which may have a table's name.
         if ((options.consistent ?? options.ordered) !== true) await refuseTable(api, bucket);
+        const { merge, index, localIndex } = options;
+        const isChange = Object.keys(changeOf(options)).length > 0 || (merge ?? index ?? localIndex) !== undefined;
+        await tellIfUnknown(cli, api, bucket, isChange);
         await (options.delete === true ? deleteBucket : showBucket)(cli, api, bucket, options);
       }),
     );

@@ -11,7 +11,7 @@ import { shownItem, type ImportSource, type Rejected, type SourceItem } from "..
 import { ImportedBucket } from "../import-export/imported-bucket.js";
 import type { ImportSummary } from "../import-export/importer.js";
 import { InputError } from "../import-export/input/input-error.js";
-import type { NumberColumns } from "../import-export/input/numbers.js";
+import type { TypedColumns } from "../import-export/input/table-reader.js";
 import { jsonLine, settingsLine } from "../import-export/json-lines.js";
 import { progressBar } from "../import-export/progress.js";
 import { racedDeletesIn, tellRacedDeletes } from "../import-export/raced-deletes.js";
@@ -22,6 +22,7 @@ import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../
 import { CliError, exitCodes, failedError, messageOf, usageError, type ExitCode } from "../exit.js";
 import { formatBytes, keyLine, plural, printable } from "../output.js";
 import { refuseTable } from "../table-names.js";
+import { tellIfUnknown } from "../unknown-bucket.js";
 
 interface BulkOptions extends ClientOptions {
   readonly concurrency?: number;
@@ -29,7 +30,7 @@ interface BulkOptions extends ClientOptions {
   readonly dir?: string;
 }
 
-interface ImportCommandOptions extends BulkOptions, NumberColumns {
+interface ImportCommandOptions extends BulkOptions, TypedColumns {
   readonly key?: readonly string[];
   readonly sort?: readonly string[];
   readonly encoding?: string;
@@ -81,6 +82,11 @@ export function addBulkCommands(program: Command, cli: Cli): void {
         "with --numeric: the decimal separator; numbers may then contain thousands separators",
       ).choices([".", ","]),
     )
+    .option(
+      "--boolean <columns>",
+      "with --key: store these columns of a CSV file as booleans; cells may be true, false, yes, no, 1 or 0",
+      collected,
+    )
     .option("--encoding <name>", "the file's encoding if it is not UTF-8 or UTF-16, such as windows-1250", encodingName)
     .option("--no-settings", "keep the bucket's current settings, and ignore those in the export")
     .option(
@@ -102,8 +108,9 @@ export function addBulkCommands(program: Command, cli: Cli): void {
         throw usageError(
           '--sort names a field, and goes with --key; Kvorum\'s own lines and tables have a field "sort"',
         );
-      if (options.numeric !== undefined && options.key === undefined)
-        throw usageError("--numeric goes with --key, which stores each row as a JSON object");
+      for (const type of ["numeric", "boolean"] as const)
+        if (options[type] !== undefined && options.key === undefined)
+          throw usageError(`--${type} goes with --key, which stores each row as a JSON object`);
       if (options.decimal !== undefined && options.numeric === undefined)
         throw usageError("--decimal goes with --numeric, which names the columns that have numbers");
       if (options.dir !== undefined && (options.key ?? options.encoding) !== undefined) {
@@ -154,7 +161,18 @@ export function addBulkCommands(program: Command, cli: Cli): void {
 
 /** The options that only a bucket takes. */
 const OF_BUCKETS = {
-  import: ["key", "sort", "numeric", "decimal", "encoding", "settings", "blind", "allowTooLarge", "concurrency"],
+  import: [
+    "key",
+    "sort",
+    "numeric",
+    "decimal",
+    "boolean",
+    "encoding",
+    "settings",
+    "blind",
+    "allowTooLarge",
+    "concurrency",
+  ],
   export: ["prefix", "siblings", "settings", "text", "concurrency"],
 };
 
@@ -220,7 +238,7 @@ async function recordSource(cli: Cli, file: string, options: ImportCommandOption
   const stream = found === undefined ? cli.io.stdin : createReadStream(file, { highWaterMark: CHUNK_BYTES });
   const reading = { ...options, onNote: (note: string) => cli.say(printable(`${name} ${note}`)) };
   const pieces =
-    options.numeric === undefined
+    (options.numeric ?? options.boolean) === undefined
       ? readInput(stream, reading)
       : readTwice(stream, reading, found?.isFile() ? file : undefined);
   const next = (more: string): Promise<IteratorResult<readonly SourceItem[]>> =>
@@ -371,6 +389,7 @@ async function runExport(cli: Cli, api: KvorumApi, bucket: string, options: Expo
     const raced = await racedDeletesIn(api, bucket, ({ key }) => key.startsWith(prefix ?? "")).catch(unlessRefused);
     tellRacedDeletes(cli, raced, "The export");
   }
+  if (written === 0) await tellIfUnknown(cli, api, bucket);
   return tellExport(cli, summary, siblings);
 }
 

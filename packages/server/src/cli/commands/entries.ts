@@ -15,6 +15,7 @@ import {
 } from "../documents.js";
 import { keyLine, plural, printable } from "../output.js";
 import { refuseTable } from "../table-names.js";
+import { readingBucket } from "../unknown-bucket.js";
 
 export interface ListOptions extends DocumentOptions {
   readonly prefix?: string;
@@ -48,7 +49,7 @@ export function addEntryCommands(program: Command, cli: Cli): void {
     .option("--cursor <cursor>", "continue from the cursor that an earlier call with --limit printed")
     .option("--document", LIST_HELP)
     .action((bucket: string, options: ListOptions) =>
-      cli.client(options, async (api) => {
+      readingBucket(cli, options, bucket, async (api) => {
         await refuseTable(api, bucket);
         const ask = (await api.isOrdered(bucket)) ? itemPages : envelopePages;
         const { rows, cursor } = await list(cli, ask(api, bucket, options.prefix), options);
@@ -70,7 +71,7 @@ export function addEntryCommands(program: Command, cli: Cli): void {
     .option("--document", LIST_HELP)
     .option("--r <replies>", "how many replicas must respond to the read: 1…n, one, quorum or all");
   addTimeoutOption(range).action((bucket: string, key: string, options: RangeOptions) =>
-    cli.client(options, async (api) => {
+    readingBucket(cli, options, bucket, async (api) => {
       await refuseTable(api, bucket);
       const { prefix, start, end, reverse, r, timeout } = options;
       const ask: AskPage = async (limit, cursor, siblings) => {

@@ -5,6 +5,7 @@ import { addClientCommand, sortOption, type Cli, type KeyOptions } from "../cli.
 import { formatTime, plural, printable } from "../output.js";
 import { columns } from "../table.js";
 import { refuseTable } from "../table-names.js";
+import { readingBucket } from "../unknown-bucket.js";
 
 /** Enough to see who differs; `--json` has all of them. */
 const DIGEST_LETTERS = 8;
@@ -19,7 +20,7 @@ export function addExplainCommand(program: Command, cli: Cli): void {
     .argument("<key>")
     .addOption(sortOption())
     .action((bucket: string, key: string, options: KeyOptions) =>
-      cli.client(options, async (api) => {
+      readingBucket(cli, options, bucket, async (api) => {
         await refuseTable(api, bucket);
         const explanation = await api.explain(bucket, { key, sort: options.sort });
         if (options.json === true) return await cli.printJson(explanation);

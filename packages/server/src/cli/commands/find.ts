@@ -8,6 +8,7 @@ import { printItems } from "../documents.js";
 import { CliError, usageError } from "../exit.js";
 import { buildText, warnOfPaths } from "../index-text.js";
 import { refuseTable } from "../table-names.js";
+import { readingBucket } from "../unknown-bucket.js";
 import { list, type AskPage, type ListOptions } from "./entries.js";
 
 interface FindOptions extends ListOptions {
@@ -50,7 +51,7 @@ export function addFindCommand(program: Command, cli: Cli): void {
     .option("--cursor <cursor>", "continue from the cursor that an earlier call with --limit printed")
     .option("--r <replies>", "how many replicas must respond to the read: 1…n, one, quorum or all");
   addTimeoutOption(command).action((bucket: string, index: string, options: FindOptions) =>
-    cli.client(options, (api) => find(cli, api, bucket, index, options)),
+    readingBucket(cli, options, bucket, (api) => find(cli, api, bucket, index, options)),
   );
 }
 

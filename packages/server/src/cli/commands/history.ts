@@ -11,6 +11,7 @@ import { keyCommand } from "../resolve-command.js";
 import { valueLine } from "../sibling-view.js";
 import { columns } from "../table.js";
 import { namesMeant, readableName } from "../table-names.js";
+import { readingBucket } from "../unknown-bucket.js";
 
 interface HistoryOptions extends KeyOptions {
   readonly restore?: string;
@@ -48,7 +49,7 @@ export function addHistoryCommand(program: Command, cli: Cli): void {
         "the current one",
     )
     .action((bucket: string, key: string, options: HistoryOptions) =>
-      cli.client(options, (api) => history(cli, api, { bucket, key, sort: options.sort }, options)),
+      readingBucket(cli, options, bucket, (api) => history(cli, api, { bucket, key, sort: options.sort }, options)),
     );
 }
 

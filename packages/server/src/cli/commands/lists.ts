@@ -2,7 +2,7 @@
  * `keys` and `conflicts`: lists over the whole cluster, one page after another. If a page cannot be read, the command
  * fails: an incomplete list never looks complete.
  */
-import type { ConflictPage, ConflictViews } from "@kvorum/core";
+import type { ConflictViews } from "@kvorum/core";
 import { limits } from "@kvorum/core/checks";
 import type { Command } from "commander";
 import type { KvorumApi } from "../api.js";
@@ -16,6 +16,7 @@ import { columns } from "../table.js";
 import { resolveCommand, walkCommand } from "../resolve-command.js";
 import { bucketMeant, readableName, refuseTable } from "../table-names.js";
 import { ifFiltered, tellLeftOut, type LeftOut } from "../waiting-list.js";
+import { readingBucket } from "../unknown-bucket.js";
 
 const CONTEXTS_AT_ONCE = 8;
 
@@ -41,7 +42,7 @@ export function addListCommands(program: Command, cli: Cli): void {
     )
     .option("--cursor <cursor>", "continue from the cursor that an earlier call with --limit printed")
     .action((bucket: string, options: KeysOptions) =>
-      cli.client(options, (api) => listKeys(cli, api, bucket, options)),
+      readingBucket(cli, options, bucket, (api) => listKeys(cli, api, bucket, options)),
     );
 
   addClientCommand(
@@ -51,9 +52,10 @@ export function addListCommands(program: Command, cli: Cli): void {
   )
     .argument("[bucket]")
     .option("--questions", "list only keys with conflicts to resolve, and omit those that merge automatically")
-    .option("--deletes", "also list keys whose only value was written concurrently with a delete")
+    .option("--deletes", "list keys whose only value was written concurrently with a delete (the default)")
+    .option("--no-deletes", "leave those keys out")
     .action((bucket: string | undefined, options: ConflictsOptions) =>
-      cli.client(options, (api) => listConflicts(cli, api, bucket, options)),
+      readingBucket(cli, options, bucket, (api) => listConflicts(cli, api, bucket, options)),
     );
 }
 
@@ -86,11 +88,11 @@ async function listConflicts(
   options: ConflictsOptions,
 ): Promise<void> {
   const bucket = named === undefined ? undefined : await bucketMeant(api, named);
-  const { json, questions, deletes = questions } = options;
+  const { json, questions, deletes = true } = options;
   const merges = questions === true ? false : undefined;
   let leftOut: LeftOut = {};
   const walk = walkCommand(cli, named, options);
-  const found: (ConflictPage["conflicts"][number] & Name)[] = [];
+  const found: (ConflictViews["conflicts"][number] & Name)[] = [];
   let total: number;
   let doubt = {};
   let cursor: string | null = null;
@@ -117,8 +119,7 @@ async function listConflicts(
   };
   if (found.length === 0 && json !== true) {
     if (questions === true) return tellWaiting();
-    cli.say("no key has siblings");
-    return await tellOfDeletes(cli, api, bucket, walk);
+    return cli.say("no key has siblings");
   }
   const contexts = new Map<object, string | null>();
   await eachAtOnce(found, CONTEXTS_AT_ONCE, async (each) => {
@@ -140,7 +141,7 @@ async function listConflicts(
       printable(shown.bucket),
       keyLine(shown.key),
       ...(hasSorts ? [keyLine(shown.sort ?? "")] : []),
-      each.siblings,
+      each.deleted ? `${each.siblings}+delete` : each.siblings,
       formatTime(each.since),
     ];
     return isTerminal ? cells : [...cells, resolveCommand(cli, each, "", options)];
@@ -156,23 +157,9 @@ async function listConflicts(
   await cli.print(columns(cli.colours, head, rows));
   if (questions === true) return tellWaiting();
   const waiting = await ifFiltered(api.conflicts({ bucket, deletes, merges: false, limit: 1 }));
-  const what = deletes === true ? "siblings, or a change concurrent with a delete" : "siblings";
+  const what = found.some(({ deleted }) => deleted) ? "siblings, or a change concurrent with a delete" : "siblings";
   cli.say(
     `${plural(found.length, "key")} with ${what}; ${walk} goes through ${waiting?.others ? "those with conflicts" : "them"}`,
   );
   tellLeftOut(cli, waiting ?? {}, "--questions lists only the others");
-  if (deletes !== true) await tellOfDeletes(cli, api, bucket, walk);
-}
-
-/** A value that has raced a delete has no sibling, and waits in the inbox all the same. */
-async function tellOfDeletes(cli: Cli, api: KvorumApi, bucket: string | undefined, walk: string): Promise<void> {
-  const counted = async (deletes: boolean): Promise<number> =>
-    (await api.conflicts({ bucket, deletes, limit: 1 })).total;
-  const [all, withSiblings] = await Promise.all([counted(true), counted(false)]);
-  const raced = all - withSiblings;
-  if (raced > 0)
-    cli.say(
-      `${plural(raced, "key")} with a change concurrent with a delete; ${walk} shows ` +
-        `${raced === 1 ? "it" : "them"} too`,
-    );
 }

@@ -12,6 +12,7 @@ import { InboxApi, type Name, type Unmerged } from "../conflicts/inbox-api.js";
 import { plural, printable } from "../output.js";
 import { keyCommand } from "../resolve-command.js";
 import { bucketMeant, namesMeant, readableName } from "../table-names.js";
+import { readingBucket } from "../unknown-bucket.js";
 import { told } from "./data.js";
 
 interface ResolveOptions extends KeyOptions {
@@ -66,12 +67,12 @@ export function addResolveCommand(program: Command, cli: Cli): void {
       checkOptions(options);
       if (options.all === true && key !== undefined) throw usageError("--all goes through many keys: leave out KEY");
       if (bucket !== undefined && key !== undefined)
-        return cli.client(options, async (api) => {
+        return readingBucket(cli, options, bucket, async (api) => {
           const name = await namesMeant(api, { bucket, key, sort: options.sort });
           return (options.undo === true ? undo : resolve)(cli, api, name, options);
         });
       checkWalk(cli, options);
-      return cli.client(options, async (api) => {
+      return readingBucket(cli, options, bucket, async (api) => {
         const meant = bucket === undefined ? undefined : await bucketMeant(api, bucket);
         return (await import("../conflicts/walk.js")).walkInbox(cli, api, meant, options.all);
       });
@@ -101,7 +102,7 @@ function refuseUnseen(cli: Cli, { table }: Name, { context, pick, value }: Resol
   if (context !== undefined || (pick === undefined && value === undefined) || cli.io.stdin.isTTY === true) return;
   const way = pick === undefined ? "--value" : "--pick";
   // `get` takes no table's name.
-  const source = table === undefined ? "get" : `conflicts --deletes ${table.name} --json`;
+  const source = table === undefined ? "get" : `conflicts ${table.name} --json`;
   throw usageError(
     `${way} needs the --context that kvorum ${source} prints with the versions, because the key may have ` +
       "changed since you read it",
@@ -130,13 +131,12 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
   const shown = [...values, ...deletes];
   const choice = await chosen(cli, { ...envelope, siblings: values }, deletes.length > 0, options);
   if (choice === "stands") {
+    if (deletes.length > 0) {
+      const why = "its only value was written concurrently with a delete, and nothing was changed";
+      throw mergeRefused(name, { why, open: [] }, "--pick 1 or --pick delete");
+    }
     if (options.json === true) await cli.printJson({ context: envelope.context, siblings: envelope.siblings.length });
-    else if (deletes.length === 0) cli.say("the key has one value: nothing to resolve");
-    else
-      cli.say(
-        "nothing was changed: the key's only value was written concurrently with a delete, so choose with --pick " +
-          "1 or --pick delete",
-      );
+    else cli.say("the key has one value: nothing to resolve");
     return exitCodes.done;
   }
   const isLate = context !== envelope.context;
@@ -244,8 +244,8 @@ function cancelled(): CliError {
   return failedError("cancelled", "Cancelled", "nothing was changed");
 }
 
-function mergeRefused(name: Name, { why, open }: Unmerged): CliError {
-  const ways = `${open.some(({ path }) => path !== "") ? "--prefer newest, " : ""}--pick N or --value V, or at a terminal without --merge`;
+function mergeRefused(name: Name, { why, open }: Unmerged, picks = "--pick N or --value V"): CliError {
+  const ways = `${open.some(({ path }) => path !== "") ? "--prefer newest, " : ""}${picks}, or at a terminal without --merge`;
   return new CliError(exitCodes.siblings, {
     type: "urn:kvorum:merge-refused",
     title: "The siblings cannot be merged",

@@ -65,11 +65,7 @@ function bodyOf(given: Buffer): Buffer {
       'the operations must be JSON such as [{"op":"get","bucket":"accounts","key":"ada"}]; a file is read with < FILE',
     );
   const problem = jsonProblem(text);
-  if (problem !== undefined) {
-    const lineAt = (_: string, at: string): string => `at line ${text.slice(0, Number(at)).split("\n").length}`;
-    const placed = problem.replace(/at position (\d+).*$/, lineAt);
-    throw usageError(`the operations are not JSON: ${printable(oneLine(placed))}`);
-  }
+  if (problem !== undefined) throw usageError(`the operations are not JSON: ${printable(oneLine(problem))}`);
   return Buffer.from(/^\s*\[/.test(text) ? `{"operations":${text}}` : text);
 }
 

@@ -15,6 +15,7 @@ import { readAll } from "../io.js";
 import { StopRequest } from "../stop-request.js";
 import { lineOf } from "./entries.js";
 import { refuseTable } from "../table-names.js";
+import { tellIfUnknown } from "../unknown-bucket.js";
 
 interface WatchOptions extends DocumentOptions {
   readonly key?: string;
@@ -43,7 +44,10 @@ export function addWatchCommand(program: Command, cli: Cli): void {
       if (key !== undefined && options.key !== undefined) throw usageError("name the key once");
       const pathAt = (cursor: string | undefined, siblings: string | undefined): string =>
         `/v1/watch/${segment(bucket)}${query({ key: key ?? options.key, prefix: options.prefix, cursor, siblings })}`;
-      await cli.client(options, (api) => refuseTable(api, bucket));
+      await cli.client(options, async (api) => {
+        await refuseTable(api, bucket);
+        await tellIfUnknown(cli, api, bucket);
+      });
       const stop = new StopRequest(cli.io);
       const ended = new AbortController();
       await Promise.race([stop.requested, follow(cli, pathAt, options, ended.signal)]).finally(() => {

@@ -1,11 +1,14 @@
 /** Shows the versions of a key at a terminal: who wrote them, and those that cannot be merged with type and size. */
 import { letterOf } from "@kvorum/core/checks";
+import type { Change } from "../../conflicts/raced-edits.js";
 import { Differences } from "../differences.js";
+import { shortened } from "../documents.js";
 import { formatTime, plural, printable, type Colours } from "../output.js";
 import { memberOf, valuePreview } from "../sibling-view.js";
 import type { Conflict, Version } from "./inbox-api.js";
 
 const VALUE_CHARS_MAX = 2_000;
+const CHANGES_MAX = 20;
 
 export function dialogView(colours: Colours, width: number): Differences {
   return new Differences({ colours, width, label: letterOf, advice: "e opens all of them" });
@@ -36,5 +39,13 @@ function whole(version: Version, at: number, view: Differences): string {
   const head = `  ${view.marked(at)}  ${about}`;
   if (deleted) return head;
   const preview = valuePreview({ ...version, value: value.slice(0, VALUE_CHARS_MAX) });
-  return `${head}\n${preview.replace(/^/gm, "     ")}`;
+  const changes = (version.changed ?? []).filter(({ path }) => path !== "");
+  const lines = [preview, ...changes.slice(0, CHANGES_MAX).map(changeLine)];
+  if (changes.length > CHANGES_MAX) lines.push(`and ${changes.length - CHANGES_MAX} more`);
+  return `${head}\n${lines.join("\n").replace(/^/gm, "     ")}`;
+}
+
+function changeLine({ path, before, value }: Change): string {
+  const from = before === null ? "added" : before === undefined ? "changed to" : `${shortened(before, 60)} →`;
+  return printable(`${path}: ${value === null ? "removed" : `${from} ${shortened(value, 60)}`}`);
 }

@@ -1,6 +1,7 @@
 /** The conflict inbox over HTTP (docs/guide/inbox.md), as `kvorum resolve` uses it. */
 import type { ContentKind } from "@kvorum/core";
 import { writeBack, type Choice, type MergeView, type ShownVersion } from "@kvorum/core/checks";
+import type { Change } from "../../conflicts/raced-edits.js";
 import type { TableName } from "../../conflicts/table-items.js";
 import type { KvorumApi } from "../api.js";
 import type { SiblingView } from "../http/envelope.js";
@@ -20,6 +21,8 @@ export interface Version extends SiblingView {
   /** This version deletes the key. */
   readonly deleted: boolean;
   readonly bytes: number;
+  /** Only beside a delete. */
+  readonly changed?: readonly Change[];
 }
 
 export interface Conflict extends Name {

@@ -148,7 +148,11 @@ export class NodeMetrics {
     });
     addGauges(this.registry, stats, [
       ["kvorum_keys", "Live keys that this node stores as a primary replica", (now) => now.liveKeys],
-      ["kvorum_conflicts", "Keys on this node that have concurrent versions (siblings)", (now) => now.conflicts],
+      [
+        "kvorum_conflicts",
+        "Keys on this node that have concurrent versions (siblings), or a change concurrent with a delete",
+        (now) => now.conflicts,
+      ],
       ["kvorum_watchers", "Watchers that are waiting for changes on this node", (now) => now.watch.watchers],
       [
         "kvorum_watch_buffer_bytes",

@@ -95,7 +95,7 @@ describe("one key", () => {
   });
 
   test.each([
-    ["PUT", at("x"), "{oops", {}, "position 1"],
+    ["PUT", at("x"), "{oops", {}, "line 1, column 2"],
     ["PUT", at("x"), "{}", { "kvorum-changes": "unknown" }, "leave out Kvorum-Changes"],
     ["PUT", `${at("x")}&rebase=true`, "{}", { "idempotency-key": "k" }, "needs Kvorum-Attempt"],
     ["PUT", "kv/d/x?rebase=true", "{}", {}, "needs siblings=document"],

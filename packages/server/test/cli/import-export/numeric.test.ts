@@ -94,3 +94,46 @@ test.each([
   expect((await kvorum(`import refused - ${flags}`, input)).err).toContain(reason);
   expect((await kvorum("keys refused")).out).toBe("");
 });
+
+test("I1246: --boolean makes booleans, and an empty cell gives no field", async () => {
+  const csv = "id;done;Paid;n\na;TRUE;no;1\nb; 0 ;Yes;2\nc;;WAHR;3\n";
+  expect((await kvorum("import flags - --key id --boolean done,paid --numeric n", csv)).exit).toBe(0);
+  const stored = await Promise.all(["a", "b", "c"].map(async (key) => (await kvorum(`get flags ${key}`)).json));
+  expect(stored).toEqual([
+    { id: "a", done: true, Paid: false, n: 1 },
+    { id: "b", done: false, Paid: true, n: 2 },
+    { id: "c", Paid: true, n: 3 },
+  ]);
+});
+
+test.each([
+  ["--key id --boolean done", "id,done\na,true\nb,maybe\n", 1, /"maybe" in line 3, column "done"/],
+  ["--key id --boolean dne", "id,done\na,true\n", 1, /"dne", which --boolean names/],
+  ["--key id --boolean done --numeric Done", "id,done\na,1\n", 1, /"done".*both/],
+  ["--key id --boolean done", '{"id":"a","done":"true"}', 1, /--boolean.* CSV/],
+  ["--boolean done", "key,value\na,true\n", 2, /--boolean goes with --key/],
+])("I1246: %s stores nothing of %j", async (flags, input, exit, message) => {
+  expect(await kvorum(`import unflagged - ${flags}`, input)).toMatchObject({
+    exit,
+    err: expect.stringMatching(message),
+  });
+  expect((await kvorum("keys unflagged")).out).toBe("");
+});
+
+test.each([
+  ["Total", true],
+  ["GRAND TOTAL:", true],
+  ["Summe", true],
+  ["North Total", true],
+  ["total-recall", false],
+  ["Summer", false],
+])("I1246: the key %j is stored, and taken for a row of totals: %s", async (key, warns) => {
+  for (const flags of ["--key sku", "--key sku --numeric stock"]) {
+    const { exit, err } = await kvorum(`import sums - ${flags}`, `sku,stock\na,1\n${key},1\n`);
+    expect([exit, err.match(/in line 3, which looks like a row of totals/g)?.length]).toEqual([
+      0,
+      warns ? 1 : undefined,
+    ]);
+    expect(err).toContain("stored 2 keys");
+  }
+});

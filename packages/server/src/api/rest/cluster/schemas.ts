@@ -140,9 +140,10 @@ export const risk = z.object({
     count: count.meta({ description: "On all replicas together" }),
     oldest: oldestTombstone.extend({ on: name }).nullable(),
   }),
-  conflicts: count
-    .nullable()
-    .meta({ description: "The number of keys with several values; null if it could not be determined" }),
+  conflicts: count.nullable().meta({
+    description:
+      "The number of keys with several values, or with a change concurrent with a delete; null if it could not be determined",
+  }),
   undecided: count.optional().meta({ description: "How many of up to 500 conflicts do not merge automatically" }),
   collections: z
     .array(z.object({ bucket: name, key: z.string(), items: count }))

@@ -99,6 +99,14 @@ const sibling = envelope.shape.siblings.element.extend({
   kind,
   bytes: count,
   base: z.int().meta({ description: "Its index in `bases`" }),
+  changed: z
+    .array(z.object({ path: z.string(), value: z.string().nullable(), before: z.string().nullish() }))
+    .optional()
+    .meta({
+      description:
+        "Beside a delete: what this version has changed that the delete had not seen. Values are JSON, and null " +
+        "where nothing stands. `before` is left out if it is not known",
+    }),
 });
 
 const partValue = z.string().nullable().meta({ description: "JSON, or lines of a text; null: it is not there" });

@@ -2,12 +2,6 @@
 
 export type DecimalMark = "." | ",";
 
-export interface NumberColumns {
-  readonly numeric?: readonly string[] | undefined;
-  /** Without it, a cell has no thousands separators, and its decimal mark is a point. */
-  readonly decimal?: DecimalMark | undefined;
-}
-
 /** A spreadsheet may write the minus sign U+2212, and separate thousands by any space or by an apostrophe. */
 const patternOf = (mark: string, groups: string): RegExp =>
   new RegExp(`^([-+\u2212]?)(?=${mark}?\\d)(\\d*${groups})(?:${mark}(\\d*))?(e[-+]?\\d+)?$`, "i");

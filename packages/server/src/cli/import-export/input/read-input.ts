@@ -5,10 +5,9 @@ import { DAMAGED, Decoder } from "./decoder.js";
 import { InputError, RECORD_CHARS_MAX } from "./input-error.js";
 import { JsonReader } from "./json-reader.js";
 import { splitterFor } from "./json-splitters.js";
-import type { NumberColumns } from "./numbers.js";
-import { TableReader } from "./table-reader.js";
+import { TableReader, type TypedColumns } from "./table-reader.js";
 
-export interface InputOptions extends NumberColumns {
+export interface InputOptions extends TypedColumns {
   /** The fields that make up a record's key. Without any, records have the fields `key` and `value`. */
   readonly key?: readonly string[] | undefined;
   /** Those that make up its sort key. */
@@ -48,9 +47,12 @@ export async function* readInput(
     if (reader === undefined) {
       if (text.trim() === "") continue;
       const splitter = splitterFor(text, piece.isLast, onNote);
-      if (splitter !== undefined && options.numeric !== undefined)
-        throw new InputError("is JSON, which has its own numbers: --numeric is for CSV and TSV");
-      reader = splitter === undefined ? new TableReader(text, key, sort, options) : new JsonReader(splitter, key, sort);
+      if (splitter !== undefined && (options.numeric ?? options.boolean) !== undefined)
+        throw new InputError("is JSON, which has its own types: --boolean or --numeric is for CSV and TSV");
+      reader =
+        splitter === undefined
+          ? new TableReader(text, key, sort, options, onNote)
+          : new JsonReader(splitter, key, sort);
     }
     const items = reader.push(text, piece.isLast);
     if (reader.pending > recordCharsMax) {

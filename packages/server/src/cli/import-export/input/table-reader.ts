@@ -3,15 +3,27 @@ import Papa from "papaparse";
 import { plural } from "../../output.js";
 import { itemOf, type ImportEntry, type SourceItem } from "../entry.js";
 import { LINE_FIELDS, lineEntry } from "../json-lines.js";
+import { booleanOf } from "./booleans.js";
 import { DAMAGED, isDamaged } from "./decoder.js";
 import { InputError, namesOf } from "./input-error.js";
 import { keyFields, optionsNaming, recordEntry } from "./keys.js";
-import { numberOf, type NumberColumns } from "./numbers.js";
+import { numberOf, type DecimalMark } from "./numbers.js";
 
 /** Those with a space come first: where both fit the header, spaces before cells are only layout. */
 const DELIMITERS = [", ", "; ", ",", ";", "\t", "|"];
 /** Titles and notes may stand above the header. */
 const HEADER_ROWS_MAX = 30;
+/** What spreadsheets and reports call a row of sums. It may also be a real key, so the row is stored, with a warning. */
+const TOTALS =
+  /^(?:(?:.* )?(?:sub-?)?totals?|sum|(?:gesamt|zwischen)?summe|gesamt(?:ergebnis)?|total g[eé]n[eé]ral|totale|totaal|somme|suma)(?: \(.*\))? ?:?$/i;
+const TOTALS_NOTED_MAX = 5;
+
+export interface TypedColumns {
+  readonly numeric?: readonly string[] | undefined;
+  /** Without it, a cell has no thousands separators, and its decimal mark is a point. */
+  readonly decimal?: DecimalMark | undefined;
+  readonly boolean?: readonly string[] | undefined;
+}
 
 type Row = readonly string[];
 
@@ -30,7 +42,8 @@ export class TableReader {
   readonly #keyCount: number;
   /** `"name":` for each column; with Kvorum's own columns, the name of the field. */
   readonly #labels: Row;
-  readonly #numericColumns: ReadonlySet<number>;
+  readonly #types = new Map<number, "numeric" | "boolean">();
+  #totalsNoted = 0;
   #rows = 0;
   #line = 1;
   #rest = "";
@@ -40,7 +53,8 @@ export class TableReader {
     head: string,
     readonly key: readonly string[],
     readonly sort: readonly string[],
-    readonly numbers: NumberColumns = {},
+    readonly typed: TypedColumns = {},
+    readonly onNote: (note: string) => void = () => {},
   ) {
     this.#newline = /^[^\n]*\r[^\r\n]/.test(head.slice(0, 4096)) ? "\r" : "\n";
     this.#header = this.#headerOf(head);
@@ -56,11 +70,17 @@ export class TableReader {
     if (names.some((name, at) => name !== "" && this.#labels[at] === "")) throw new InputError(this.#misfit(names));
     if (isDamaged(names.join()))
       throw new InputError(`has a header that ${DAMAGED}: name the encoding with --encoding`);
-    const numeric = keyFields(numbers.numeric ?? [], (name) => placeIn(names, name) >= 0);
-    const missing = numeric.filter((name) => name === "" || placeIn(names, name) < 0);
-    if (missing.length > 0)
-      throw new InputError(`has ${namesOf(names)}, and not ${namesOf(missing)}, which --numeric names`);
-    this.#numericColumns = new Set(numeric.map((name) => placeIn(names, name)));
+    for (const type of ["numeric", "boolean"] as const) {
+      const given = keyFields(typed[type] ?? [], (name) => placeIn(names, name) >= 0);
+      const missing = given.filter((name) => name === "" || placeIn(names, name) < 0);
+      if (missing.length > 0)
+        throw new InputError(`has ${namesOf(names)}, and not ${namesOf(missing)}, which --${type} names`);
+      for (const at of given.map((name) => placeIn(names, name))) {
+        if ((this.#types.get(at) ?? type) !== type)
+          throw new InputError(`has the column ${JSON.stringify(names[at])}, which both --numeric and --boolean name`);
+        this.#types.set(at, type);
+      }
+    }
   }
 
   get pending(): number {
@@ -85,9 +105,24 @@ export class TableReader {
       // Rows are split at line feeds, so that a file may mix both kinds of line end.
       if (row.at(-1)?.endsWith("\r") === true) row.push((row.pop() as string).replace(/\r+$/, ""));
       if (this.#rows++ <= this.#header.at || row.every(isBlank) || this.#isHeader(row)) continue;
-      items.push(itemOf(mayBeDamaged && isDamaged(row.join()) ? DAMAGED : this.#entryOf(row, line), line));
+      const entry = mayBeDamaged && isDamaged(row.join()) ? DAMAGED : this.#entryOf(row, line);
+      if (typeof entry !== "string") this.#noteTotals(row, line);
+      items.push(itemOf(entry, line));
     }
     return items;
+  }
+
+  /** The label stands in the first column, or in one of the key's. */
+  #noteTotals(row: Row, line: number): void {
+    const isLabel = (cell: string, at: number): boolean =>
+      (at === 0 || (this.key.length > 0 && this.#keyColumns.includes(at))) &&
+      cell.length < 80 &&
+      TOTALS.test(cell.trim());
+    const label = row.find(isLabel);
+    if (label === undefined || ++this.#totalsNoted > TOTALS_NOTED_MAX) return;
+    this.onNote(
+      `has ${JSON.stringify(label)} in line ${line}, which looks like a row of totals; it is stored like any other row, so delete its key if it is one`,
+    );
   }
 
   /** Files that were joined repeat it. */
@@ -112,21 +147,22 @@ export class TableReader {
     for (let at = 0; at < names.length; at++) {
       const cell = row[at] as string;
       if (names[at] === "") continue;
-      if (!this.#numericColumns.has(at)) json += `,${this.#labels[at]}${JSON.stringify(cell)}`;
+      if (!this.#types.has(at)) json += `,${this.#labels[at]}${JSON.stringify(cell)}`;
       // An empty cell gives no field, which an increment counts as 0.
-      else if (!isBlank(cell)) json += `,${this.#labels[at]}${this.#numberIn(cell, at, line)}`;
+      else if (!isBlank(cell)) json += `,${this.#labels[at]}${this.#valueIn(cell, at, line)}`;
     }
     return recordEntry(parts, this.#keyCount, `{${json.slice(1)}}`);
   }
 
   /** @throws InputError, because the whole column may be text, or have another decimal mark. */
-  #numberIn(cell: string, column: number, line: number): string {
+  #valueIn(cell: string, column: number, line: number): string {
     const { names, delimiter } = this.#header;
-    const number = numberOf(cell, this.numbers.decimal, delimiter.charAt(0));
-    if (typeof number === "string") return number;
+    const isBoolean = this.#types.get(column) === "boolean";
+    const value = isBoolean ? booleanOf(cell) : numberOf(cell, this.typed.decimal, delimiter.charAt(0));
+    if (typeof value === "string") return value;
     const shown = JSON.stringify(cell.length > 40 ? `${cell.slice(0, 40)}…` : cell);
     throw new InputError(
-      `has ${shown} in line ${line}, column ${JSON.stringify(names[column])}, which ${number.problem}`,
+      `has ${shown} in line ${line}, column ${JSON.stringify(names[column])}, which ${value.problem}`,
     );
   }
 

@@ -1,0 +1,58 @@
+/** Finds the place of a syntax error in JSON (I1244). `JSON.parse` names it only for some errors, and differently in each engine. */
+
+const SPACE = /[ \t\r\n]*/y;
+const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
+// oxlint-disable-next-line no-control-regex
+const STRING_PIECE = /[^"\\\0-\x1f]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
+/** The search cannot pause, so it gives up in a text with more tokens. */
+const STEPS_MAX = 200_000;
+
+/** Such as `a comma before "}" at line 2, column 12`. Undefined if the text is JSON, or too long to say. */
+export function syntaxErrorIn(source: string): string | undefined {
+  const text = source.replace(/^\ufeff/, "");
+  const at = errorAt(text);
+  if (at === undefined) return undefined;
+  const [before, [found]] = [text.slice(0, at).trimEnd(), text.slice(at, at + 2)];
+  const isLastComma = before.endsWith(",") && (found === "}" || found === "]");
+  const head = isLastComma ? before.slice(0, -1) : text.slice(0, at);
+  let line = 1;
+  for (let end = head.indexOf("\n"); end >= 0; end = head.indexOf("\n", end + 1)) line++;
+  const what = `${isLastComma ? "a comma before" : "an unexpected"} ${found === undefined ? "end" : JSON.stringify(found)}`;
+  return `${what} at line ${line}, column ${head.length - head.lastIndexOf("\n")}`;
+}
+
+/** The same, to follow "is not JSON"; empty if there is none. */
+export function syntaxErrorSuffix(text: string): string {
+  const error = syntaxErrorIn(text);
+  return error === undefined ? "" : `: ${error}`;
+}
+
+function errorAt(text: string): number | undefined {
+  let [at, steps] = [0, 0];
+  const skip = (pattern: RegExp): boolean => {
+    pattern.lastIndex = at;
+    if (++steps > STEPS_MAX || !pattern.test(text)) return false;
+    at = pattern.lastIndex;
+    return true;
+  };
+  const take = (character: string | undefined): boolean => skip(SPACE) && text[at] === character && ++at > 0;
+  const restOfString = (): boolean => {
+    while (skip(STRING_PIECE));
+    return text[at] === '"' && ++at > 0;
+  };
+  /** The brackets that have to follow, the innermost last. */
+  const closing: string[] = [];
+  for (;;) {
+    if (closing.at(-1) === "}" && !(take('"') && restOfString() && take(":"))) break;
+    const bracket = take("{") ? "}" : take("[") ? "]" : undefined;
+    if (bracket !== undefined && !take(bracket)) {
+      closing.push(bracket);
+      continue;
+    }
+    if (bracket === undefined && !(take('"') ? restOfString() : skip(SCALAR))) break;
+    while (closing.length > 0 && take(closing.at(-1))) closing.pop();
+    if (closing.length === 0 && take(undefined)) return undefined;
+    if (closing.length === 0 || !take(",")) break;
+  }
+  return steps > STEPS_MAX ? undefined : at;
+}
