@@ -33,6 +33,8 @@ export { PATCH_VALUE } from "./merging/write/patching.js";
 export { continuesSave } from "./merging/write/successive.js";
 export { withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";
+export { namesOfPointer } from "./merging/values/paths.js";
+export { startIn } from "./merging/write/derived.js";
 export { recordChanges } from "./merging/write/recording.js";
 export {
   RulesAt,

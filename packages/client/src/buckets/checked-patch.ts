@@ -1,46 +1,73 @@
-/** The cluster knows no schema. So the client applies a patch itself, and lets the schema see the result before it is written (SPEC, I632). */
+/**
+ * The cluster knows no schema. So the client applies a patch itself, to the value as a read shows it, and lets the schema see the
+ * result before it is written (SPEC, I632, I1190).
+ */
 import {
+  isJsonObject,
+  MERGE_PATCH_TYPE,
+  parsePatch,
   PATCH_VALUE,
   replacementProblem,
   sharedLimits,
+  type Json,
   type Outcome,
   type PatchType,
   type Primitives,
 } from "@kvorum/core/client";
+import { utf8 } from "#platform";
+import type { Pointer } from "../codecs/edits/defaults.js";
+import type { Patchable, PatchPaths } from "../codecs/edits/start.js";
+import { JSON_TYPE } from "../codecs/json-codec.js";
+import { schemaOf } from "../codecs/merge-aids.js";
 import { errorOf, ValidationError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../base/key.js";
 import { nodeText, textOf } from "../base/primitives.js";
 import { Recent } from "../transports/recent.js";
 import type { Held, Requests, Target } from "../updating/target.js";
 import { Update } from "../updating/update.js";
-import type { Deadline } from "../waits/deadline.js";
+import { after } from "../waits/after.js";
+import { inTime, type Deadline } from "../waits/deadline.js";
 import type { PatchOptions } from "./options.js";
-import { accepted } from "./values.js";
+import { accepted, pointersOf, refusing, type Place } from "./values.js";
 
-type Typed = Pick<Held, "bytes" | "contentType">;
+export type Typed = Pick<Held, "bytes" | "contentType">;
 
 export interface PatchBody {
   readonly bytes: Uint8Array;
   readonly type: PatchType;
   /** It would replace the whole value, which its caller may not know. So it is checked against that value first. */
   readonly isSuspect: boolean;
+  /** The caller has asked for a JSON Merge Patch, and so knows that `null` removes a field. */
+  readonly isExplicit: boolean;
 }
+
+interface SentPatch {
+  readonly patch: PatchBody;
+  readonly old: Typed | undefined;
+  readonly idempotencyKey: string | undefined;
+  /** Called if the patch must start from another value than `old`. A read shows the same for both. */
+  readonly storeStart: (start: Typed) => Promise<unknown>;
+}
+
+const NO_FIELDS: Typed = { bytes: /* @__PURE__ */ utf8("{}"), contentType: JSON_TYPE };
 
 /** The calls with an idempotency key that have passed. A retry would be checked against its own result. */
 const passed = new Recent<true>(sharedLimits.clientOwnWritesMax);
 
 /** For a patch that is then sent as it is, so that another write can come between. Other faults are left to the cluster to name. */
-export async function checkPatch<T>(
-  target: Pick<Target<T>, "name" | "transport" | "codec">,
+export async function preparePatch<T>(
+  place: Place<T>,
   key: Key,
-  { patch, old, idempotencyKey }: { patch: PatchBody; old: Typed | undefined; idempotencyKey: string | undefined },
+  { patch, old, idempotencyKey, storeStart }: SentPatch,
   deadline: Deadline,
 ): Promise<void> {
-  const call = idempotencyKey && `${JSON.stringify(idempotencyKey)} ${clusterKeyOf(target, key)}`;
+  const call = idempotencyKey && `${JSON.stringify(idempotencyKey)} ${clusterKeyOf(place, key)}`;
   if (call && passed.get(call)) return;
-  const result = applied(patch, old);
+  const start = await patchStart(place, patch, old, deadline);
+  const result = applied(patch, start ?? old);
   if (!result.ok) return;
-  await accepted(target.codec, result.value, deadline);
+  await checked(place, start, result.value, deadline);
+  if (start !== undefined && start.bytes !== old?.bytes) await storeStart(start);
   if (call) passed.set(call, true);
 }
 
@@ -51,18 +78,20 @@ export function fitsUpdate({ idempotencyKey, expires }: PatchOptions): boolean {
 
 /** The patch as an update, which writes exactly the value that the schema has seen. */
 export function patchAsUpdate<T, Result>(
-  { name, transport, codec, options: defaults }: Target<T>,
+  place: Target<T>,
   requests: Requests,
   { key, patch, options }: { key: Key; patch: PatchBody; options: PatchOptions },
   deadline: Deadline,
 ): Update<unknown, Result> {
+  const { name, transport, codec, options: defaults } = place;
   let bytes: Uint8Array;
-  const change = (old: unknown): unknown => {
-    const result = applied(patch, old as Held | undefined);
-    if (!result.ok) throw errorOf(result.failure);
-    ({ bytes } = result.value);
-    return accepted(codec, result.value, deadline);
-  };
+  const change = (old: unknown): unknown =>
+    after(patchStart(place, patch, old as Held | undefined, deadline), (start) => {
+      const result = applied(patch, start ?? (old as Held | undefined));
+      if (!result.ok) throw errorOf(result.failure);
+      ({ bytes } = result.value);
+      return checked(place, start, result.value, deadline);
+    });
   const target: Target<unknown> = {
     name,
     transport,
@@ -80,6 +109,45 @@ export function patchAsUpdate<T, Result>(
     { explain: options.explain, ifExists: options.ifExists, ttl: options.ttl ?? defaults.ttl },
     deadline,
   );
+}
+
+type Start = Typed & Patchable;
+
+/** Undefined without a schema, if that rejects `old`, or if it has no defaults for a missing value. */
+export function patchStart<T>(
+  place: Place<T>,
+  patch: PatchBody,
+  old: Typed | undefined,
+  deadline: Deadline,
+): Start | undefined | Promise<Start | undefined> {
+  const { bytes, contentType } = old ?? NO_FIELDS;
+  const given = schemaOf(place.codec)?.patchable(bytes, pathsOf(patch), pointersOf(place, deadline));
+  return after(inTime(given, deadline), (start) =>
+    start === undefined || start.bytes === NO_FIELDS.bytes ? undefined : { ...start, contentType },
+  );
+}
+
+function checked<T>(place: Place<T>, start: Start | undefined, result: Typed, deadline: Deadline): T | Promise<T> {
+  return after(accepted(place.codec, result, deadline), (shown) =>
+    after(
+      refusing(() => start?.check(result.bytes, shown)),
+      () => shown,
+    ),
+  );
+}
+
+function pathsOf({ type, bytes, isExplicit }: PatchBody): PatchPaths {
+  const parsed = parsePatch(type, textOf(bytes));
+  if (!parsed.ok) return { changed: [], nulls: [] };
+  if (parsed.patch.type !== MERGE_PATCH_TYPE)
+    return { changed: parsed.patch.operations.map(({ names }) => names), nulls: [] };
+  const [changed, nulls]: [Pointer[], Pointer[]] = [[], []];
+  const visit = (part: Json | undefined, names: Pointer): void => {
+    if (isJsonObject(part)) for (const name of Object.keys(part)) visit(part[name], [...names, name]);
+    else (part !== null ? changed : isExplicit ? [] : nulls).push(names);
+  };
+  visit(parsed.patch.value, []);
+  return { changed, nulls };
 }
 
 function applied(patch: PatchBody, old: Typed | undefined): Outcome<Typed> {

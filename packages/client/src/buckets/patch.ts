@@ -1,11 +1,12 @@
 /** Sends a patch to an owner of the key, which reads, merges, applies and writes it as it does for `PATCH`. */
+import { lastExpiry } from "@kvorum/core/checks";
 import { MERGE_PATCH_TYPE, mergeVersions, patchTypeFor, replacesWhole } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
 import { withOwnBytes } from "../codecs/own-bytes.js";
 import { strictText } from "../codecs/utf8.js";
 import { contextText } from "../results/context-text.js";
-import { KvorumError, ValidationError } from "../errors.js";
+import { ConditionFailedError, KvorumError, ValidationError } from "../errors.js";
 import type { Key } from "../base/key.js";
 import { MERGING } from "../merging/conflicted.js";
 import { NO_RULES } from "../merging/rules.js";
@@ -13,9 +14,9 @@ import { rememberWritten } from "../merging/recent-reads.js";
 import { threeWayResolver } from "../resolvers/three-way.js";
 import type { Deadline } from "../waits/deadline.js";
 import { readingOf, writingOf } from "./asked.js";
-import { checkPatch, type PatchBody } from "./checked-patch.js";
+import { preparePatch, type PatchBody, type Typed } from "./checked-patch.js";
 import { foundValue, tell, type Resolved } from "./found.js";
-import { ownTypeOf } from "./kept.js";
+import { keeping, ownTypeOf } from "./kept.js";
 import type { PatchOptions } from "./options.js";
 import { rememberSource } from "./sources.js";
 import { decoded, encoded } from "./values.js";
@@ -68,9 +69,18 @@ export async function patched<T>(
     const merge =
       read.versions.length === 0 ? undefined : mergeVersions(read.versions, read.merging.merge ?? NO_RULES, MERGING);
     const old = merge?.bytes && { bytes: merge.bytes, contentType: merge.contentType };
+    const storeStart = (start: Typed): Promise<unknown> => {
+      const expiry = old === undefined ? { ttl, expires } : keeping(lastExpiry(read.siblings));
+      const place = old === undefined ? { ifAbsent: true } : { context: read.contextText };
+      const asked = { w, sloppy, signal, timeout: deadline.left("codec"), ...expiry, ...place };
+      const writing = writingOf(asked, versions.options, start.contentType);
+      return versions.send(key, start.bytes, writing, old && versions.basisOf(read)).catch((error: unknown) => {
+        if (!(error instanceof ConditionFailedError)) throw error;
+      });
+    };
     // The owner refuses siblings that do not merge, and with `ifExists` a missing key.
     if (merge === undefined ? !ifExists : old !== undefined)
-      await checkPatch(versions, key, { patch: body, old, idempotencyKey }, deadline);
+      await preparePatch(versions, key, { patch: body, old, idempotencyKey, storeStart }, deadline);
     each.timeout = deadline.left("codec");
   }
   const writing = { ...writingOf(each, versions.options, type), patch: { r }, ifVersion: ifExists ? "*" : undefined };
@@ -104,9 +114,9 @@ export function patchBody<T>(codec: Codec<T>, patch: unknown, isMergePatch = fal
     throw new ValidationError("bad-parameter", `only JSON can be patched, and this codec writes ${ownTypeOf(codec)}`);
   }
   const bytes = encoded(codecOfPatch, patch, undefined) as Uint8Array;
-  if (isMergePatch) return { bytes, type: MERGE_PATCH_TYPE, isSuspect: false };
+  if (isMergePatch) return { bytes, type: MERGE_PATCH_TYPE, isSuspect: false, isExplicit: true };
   const text = strictText.decode(bytes);
-  return { bytes, type: patchTypeFor(text), isSuspect: replacesWhole(text) };
+  return { bytes, type: patchTypeFor(text), isSuspect: replacesWhole(text), isExplicit: false };
 }
 
 /** Decodes the new value. The patch was applied, so no program may take an error for a reason to send it again. */

@@ -16,7 +16,7 @@ import { recentRead } from "../merging/recent-reads.js";
 import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../results/read-result.js";
 import type { Deadline } from "../waits/deadline.js";
-import { encoded, refuseValue } from "./values.js";
+import { encodedEdit, refuseValue, type Place } from "./values.js";
 
 /** A source also holds the decoded value and a copy of it. */
 function remember(name: string, source: () => Source, bytes: number): void {
@@ -59,18 +59,16 @@ export interface EarlierRead {
 
 /** Encodes the value of a put. If this process does not remember the read, as when a form comes back to another server, the current value stands in. */
 export function encodedAfter<T>(
-  codec: Codec<T>,
+  place: Place<T>,
   value: T,
   earlier: EarlierRead,
   deadline: Deadline,
 ): Uint8Array | Promise<Uint8Array> {
   const { context, key } = earlier;
   const ownName = `${context} ${key}`;
-  const encode = (next: T, source: Source | undefined): Uint8Array | Promise<Uint8Array> => {
-    const given = encoded(codec, next, context, source);
-    return given instanceof Promise ? deadline.within("codec", given) : given;
-  };
-  const schema = schemaOf(codec);
+  const encode = (next: T, source: Source | undefined): Uint8Array | Promise<Uint8Array> =>
+    encodedEdit(place, next, context, deadline, source);
+  const schema = schemaOf(place.codec);
   if (schema === undefined) return encode(value, undefined);
   const written = recall(context, "written");
   const known = recall(context, "source")?.() ?? (written && { bytes: written }) ?? recall(ownName, "source")?.();

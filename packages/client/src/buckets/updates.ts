@@ -17,7 +17,7 @@ import { writingOf } from "./asked.js";
 import { foundValue, writtenOf, type Resolved } from "./found.js";
 import { contentTypeOf } from "./kept.js";
 import type { BucketOptions, UpdateOptions } from "./options.js";
-import { decoded, encoded, isThenable } from "./values.js";
+import { decoded, encoded, encodedEdit, isThenable } from "./values.js";
 import { Versions, type Current } from "./versions.js";
 
 /**
@@ -135,7 +135,7 @@ export class BucketUpdate<T> implements Target<T>, Requests {
   }
 
   encoded(value: T, version: string | undefined, deadline: Deadline, from?: Source): Uint8Array | Promise<Uint8Array> {
-    return inTime(encoded(this.codec, value, version, this.#source ?? from), deadline);
+    return encodedEdit(this, value, version, deadline, this.#source ?? from);
   }
 
   /** `after`: the context of an earlier write of the round, which did not wait for a slow change. */

@@ -3,6 +3,7 @@
  * them.
  */
 import { copyOf } from "#platform";
+import { namesOfPointer } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { schemaOf } from "../codecs/merge-aids.js";
@@ -13,26 +14,74 @@ import { isBytes } from "../base/is-bytes.js";
 import { historyOf, type Conflicted } from "../merging/conflicted.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
 import { RawSibling, type Sibling } from "../results/read-result.js";
+import type { Transport } from "../transports/transport.js";
 import { after } from "../waits/after.js";
-import type { Deadline } from "../waits/deadline.js";
+import { inTime, type Deadline } from "../waits/deadline.js";
 
-/**
- * `source`: what the program has made the value from. With a schema, all that it left alone stays as it is stored there.
- * @throws ValidationError `bad-value` if the codec refuses the value; then nothing was written.
- */
+/** A bucket with its codec. */
+export interface Place<T> {
+  readonly name: string;
+  readonly transport: Transport;
+  readonly codec: Codec<T>;
+}
+
+/** @throws ValidationError `bad-value` if the codec refuses the value; then nothing was written. */
 export function encoded<T>(
   codec: Codec<T>,
   value: T,
   context: string | null | undefined,
-  source?: Source,
 ): Uint8Array | Promise<Uint8Array> {
   try {
-    const read = readWith(context);
-    const given = (source && schemaOf(codec)?.edit(value, source, read)) ?? encodeWith(codec, value, read);
+    const given = encodeWith(codec, value, readWith(context));
     if (givesOwnBytes(codec)) return given instanceof Promise ? given.catch(refuseValue) : given;
     return isThenable(given) ? Promise.resolve(given).then(copiedBytes).catch(refuseValue) : copiedBytes(given);
   } catch (error) {
     return refuseValue(error);
+  }
+}
+
+/** The same for a value that the program has made from `source`. With a schema, all that it left alone stays as it is stored there. */
+export function encodedEdit<T>(
+  place: Place<T>,
+  value: T,
+  context: string | null | undefined,
+  deadline: Deadline,
+  source: Source | undefined,
+): Uint8Array | Promise<Uint8Array> {
+  const schema = source && schemaOf(place.codec);
+  if (source === undefined || schema === undefined) return inTime(encoded(place.codec, value, context), deadline);
+  const { bytes, value: given, siblings, isLater = false } = source;
+  const known = { bytes, value: given, siblings, isLater, pointers: pointersOf(place, deadline) };
+  return inTime(
+    refusing(() => schema.edit(value, known, readWith(context))),
+    deadline,
+  );
+}
+
+/** The settings are asked for each time: a backfill may begin right after somebody else has added its index. */
+export function pointersOf({ name, transport }: Place<unknown>, deadline: Deadline): Source["pointers"] {
+  return async () => {
+    const asking = { timeoutMs: deadline.left("read"), signal: deadline.ends.signal };
+    const config = await transport.bucketConfig(name, asking).catch((error: unknown) => {
+      if (error instanceof KvorumError && error.code === "forbidden") return undefined;
+      throw error;
+    });
+    const indexed = Object.values(config?.indexes ?? {}).flatMap(({ paths }) => paths);
+    return [...Object.keys(config?.merge ?? {}), ...indexed].map((path) => namesOfPointer(path) ?? []);
+  };
+}
+
+/** What `call` throws is the schema's refusal, unless it is the failure of a request. */
+export function refusing<R>(call: () => R | Promise<R>): R | Promise<R> {
+  const refuse = (error: unknown): never => {
+    if (error instanceof KvorumError && !(error instanceof ValidationError)) throw error;
+    return refuseValue(error);
+  };
+  try {
+    const given = call();
+    return given instanceof Promise ? given.catch(refuse) : given;
+  } catch (error) {
+    return refuse(error);
   }
 }
 

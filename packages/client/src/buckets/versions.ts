@@ -26,7 +26,7 @@ import { foundSiblings, foundValue, withGuesses, type Resolved, type Siblings } 
 import { contentTypeOf, isStoredForm, ownTypeOf, sourcesOf, type Stored } from "./kept.js";
 import type { BucketOptions, PutOptions, ReadOptions } from "./options.js";
 import { encodedAfter, rememberSiblings, rememberSource, sourceOf } from "./sources.js";
-import { decoded, decodedSiblings, encoded, resolved } from "./values.js";
+import { decoded, decodedSiblings, encoded, encodedEdit, resolved } from "./values.js";
 
 /** A read after its resolver. */
 export interface Current<T> {
@@ -126,7 +126,9 @@ export class Versions<T> {
     const form = this.saves?.isOfOneForm(options) ? { context: options.context as string, deadline } : undefined;
     if (!(given instanceof Promise)) return this.#save(key, given, writing, basis, form);
     return given.then((bytes) => {
-      return this.#save(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, basis, form);
+      // The encoding may have read the key, and found it as the writer had.
+      const read = basis ?? (this.#isRecorded ? recentRead(options.context) : undefined);
+      return this.#save(key, bytes, { ...writing, timeoutMs: deadline.left("codec") }, read, form);
     });
   }
 
@@ -148,10 +150,7 @@ export class Versions<T> {
       (found.siblings === 1 || (await deadline.within("codec", isStoredForm(this.codec, found, stored))));
     const bytes = isKept
       ? stored.value
-      : await deadline.within(
-          "codec",
-          Promise.resolve(encoded(this.codec, found.value, context, this.sourceOf(basis.read, current))),
-        );
+      : await encodedEdit(this, found.value, context, deadline, this.sourceOf(basis.read, current));
     const contentType = isKept ? stored.contentType : contentTypeOf(this.codec, sources);
     const writing = writingOf({ ...options, context, timeout: deadline.left("codec") }, this.options, contentType);
     return this.send(key, bytes, { ...writing, isNextStep: true, touch: touchOf(basis.read.versions) }, basis);
@@ -190,7 +189,7 @@ export class Versions<T> {
     }
     const read = (r?: number): Promise<ReadResult> =>
       this.read(key, { r, signal, sloppy, timeout: deadline.left("read") });
-    return encodedAfter(this.codec, value, { context, key: clusterKeyOf(this, key), read }, deadline);
+    return encodedAfter(this, value, { context, key: clusterKeyOf(this, key), read }, deadline);
   }
 
   #save(

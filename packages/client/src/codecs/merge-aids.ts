@@ -2,6 +2,7 @@
 import type { Codec } from "./codec.js";
 import type { Part } from "./edits/rebuild.js";
 import type { Source } from "./edits/source.js";
+import type { Patchable, PatchPaths } from "./edits/start.js";
 import { givesOwnBytes } from "./own-bytes.js";
 import type { ReadNumbers } from "./rounded.js";
 
@@ -14,6 +15,12 @@ export interface ExactFormat {
 interface SchemaAids {
   /** Encodes a value that the program has made from `source`. */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
+  /** What a patch of these bytes starts from. Undefined if the schema rejects them. */
+  patchable(
+    bytes: Uint8Array,
+    paths: PatchPaths,
+    pointers: Source["pointers"],
+  ): Patchable | undefined | Promise<Patchable | undefined>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
   /** Whether the schema had nothing to add or convert when it encoded `value` to these bytes. */
   isOutput(value: unknown, bytes: Uint8Array): boolean;

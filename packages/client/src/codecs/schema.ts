@@ -11,6 +11,7 @@ import { normalForm, type Form } from "./edits/normal-form.js";
 import { noteOrigins } from "./edits/origins.js";
 import { Part } from "./edits/rebuild.js";
 import { basisOf, type Source } from "./edits/source.js";
+import { Starts, type Patchable, type PatchPaths, type Shown } from "./edits/start.js";
 import { run, tried, waited, type Steps } from "./edits/steps.js";
 import { isObject, same, valueAt, withoutDigits, type Path } from "./edits/trees.js";
 import { aidsOf, withAids, type ExactFormat } from "./merge-aids.js";
@@ -49,6 +50,9 @@ class CheckedFormat<T> {
   readonly #exact: ExactFormat;
   /** What the schema gave for each write, by its bytes. An update can then skip a further run of the schema. */
   readonly #outputs = new WeakMap<Uint8Array, unknown>();
+  /** The stored values that have needed `migrate`. */
+  readonly #migrated = new WeakSet<Uint8Array>();
+  readonly #starts: Starts;
 
   constructor(
     private readonly inner: Codec<unknown>,
@@ -56,6 +60,9 @@ class CheckedFormat<T> {
     private readonly options: Options,
   ) {
     this.#exact = aidsOf(inner).exact as ExactFormat;
+    this.#starts = new Starts(this.#exact, (stored) =>
+      tried(() => after(this.#checkStored(inner.decode(this.#exact.encode(stored, undefined), inner)), valueOf)),
+    );
   }
 
   decode(bytes: Uint8Array, form: StoredForm): T | Promise<T> {
@@ -85,7 +92,24 @@ class CheckedFormat<T> {
   /** What `migrate` returns counts as stored, so that the next write stores the new shape. */
   partOf(bytes: Uint8Array): Part | Promise<Part> {
     const stored = this.#exact.decode(bytes);
-    return after(this.#read(bytes), ({ value, migrated = stored }) => new Part(migrated, value));
+    return after(this.#read(bytes), ({ value, migrated }) => {
+      if (migrated !== undefined) this.#migrated.add(bytes);
+      return new Part(migrated === undefined ? stored : migrated, value);
+    });
+  }
+
+  patchable(
+    bytes: Uint8Array,
+    paths: PatchPaths,
+    pointers: Source["pointers"],
+  ): Patchable | undefined | Promise<Patchable | undefined> {
+    return after(run(tried(() => this.partOf(bytes))), (part) =>
+      part === undefined ? undefined : run(this.#starts.patchable(this.#shown(bytes, part), paths, pointers)),
+    );
+  }
+
+  #shown(bytes: Uint8Array, part: Part): Shown {
+    return { bytes, part, isMigrated: this.#migrated.has(bytes) };
   }
 
   *#edit(next: unknown, source: Source, read: ReadNumbers | undefined): Steps<Uint8Array> {
@@ -110,7 +134,14 @@ class CheckedFormat<T> {
       warn("KVORUM_TRANSFORM", `the schema converts ${path.join(".") || "the value"} at each read: ${advice}`);
       break;
     }
-    return this.#noted(form.encode(stored), edit.output);
+    // The program may go on modifying its value while the bucket's settings are asked for.
+    const bytes = form.encode(stored);
+    const own = same(stored, edit.output) ? stored : this.#exact.decode(bytes);
+    const result = yield* this.#starts.completed(new Part(own, edit.output), source.pointers);
+    const written = result === own ? bytes : form.encode(result);
+    if (source.bytes !== undefined && !basis.isUnmerged)
+      yield* this.#starts.note(this.#shown(source.bytes, basis.roots[0] as Part), result, written);
+    return this.#noted(written, edit.output);
   }
 
   #formFor(next: unknown, read: ReadNumbers | undefined, isExact = false): Form {

@@ -1,7 +1,6 @@
 /** A typed bucket whose keys are registers: reads and writes are linearizable, and a write can have a condition. */
-import { versionOfTag } from "@kvorum/core/client";
 import { NO_OPTIONS } from "../buckets/asked.js";
-import { checkPatch, fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
+import { fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
 import type { WithCursor } from "../buckets/cursors.js";
 import type { Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
@@ -25,6 +24,7 @@ import { copyOfKey, shownKey, type Key } from "../base/key.js";
 import { PacedTransport } from "../transports/paced.js";
 import type { Deadline } from "../waits/deadline.js";
 import type { ConsistentCollection } from "./collection.js";
+import { preparedPatch } from "./patches.js";
 import type {
   ConsistentBatchOperation,
   ConsistentDeleteOptions,
@@ -39,7 +39,7 @@ import type {
   Versioned,
   VersionWritten,
 } from "./options.js";
-import { heldIn, Registers, versioned, versionWritten } from "./registers.js";
+import { Registers, versioned, versionWritten } from "./registers.js";
 import { RegisterRequests } from "./update-requests.js";
 import { Update } from "../updating/update.js";
 import type { UpdateLines } from "../updating/update-line.js";
@@ -180,19 +180,12 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
       const { bytes, type } = body;
       if (registers.hasSchema || body.isSuspect) {
         each = copyOfOptions("consistent patch", each);
-        const { ifVersion, idempotencyKey, signal } = each;
         const call = { key, patch: body, options: each };
-        if (ifVersion === undefined && fitsUpdate(each))
+        if (each.ifVersion === undefined && fitsUpdate(each))
           return this.#lines.update(
             patchAsUpdate<T, Versioned<T>>(registers, new RegisterRequests(registers), call, deadline),
           );
-        const read = await registers.read(key, { signal }, deadline);
-        const old = read && heldIn(read);
-        const mayApply =
-          old === undefined
-            ? ifVersion === undefined && !each.ifExists
-            : ["*", old.version].includes(versionOfTag(ifVersion ?? "*"));
-        if (mayApply) await checkPatch(registers, key, { patch: call.patch, old, idempotencyKey }, deadline);
+        each = await preparedPatch(registers, key, body, each, deadline);
       }
       const written = await registers.write(key, bytes, type, { ...each, patch: { r: undefined } }, deadline);
       const { version, trace } = versionWritten(each, written);

@@ -9,7 +9,7 @@ import { checkOptions } from "../buckets/option-check.js";
 import type { CallOptions } from "../buckets/options.js";
 import { encodedAfter, rememberSource } from "../buckets/sources.js";
 import type { ValueSource } from "../buckets/value-lists.js";
-import { decoded, encoded } from "../buckets/values.js";
+import { decoded, encodedEdit } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { schemaOf } from "../codecs/merge-aids.js";
@@ -154,8 +154,7 @@ export class Registers<T> {
     deadline: Deadline,
     source?: Source,
   ): Uint8Array | Promise<Uint8Array> {
-    const given = encoded(this.codec, value, version, source);
-    return given instanceof Promise ? deadline.within("codec", given) : given;
+    return encodedEdit(this, value, version, deadline, source);
   }
 
   /** A put that names a version is an edit of it. */
@@ -168,7 +167,7 @@ export class Registers<T> {
     if (!this.hasSchema || !ifVersion || ifVersion === "*") return this.encoded(value, ifVersion, deadline);
     const read = (): Promise<ReadResult | undefined> => this.read(key, { signal }, deadline);
     return encodedAfter(
-      this.codec,
+      this,
       value,
       { context: versionOfTag(ifVersion), key: clusterKeyOf(this, key), read },
       deadline,

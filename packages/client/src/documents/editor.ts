@@ -6,6 +6,7 @@ import type { Written } from "../buckets/found.js";
 import { beforeRetry, isTemporary, liveOf } from "../buckets/live.js";
 import type { PutOptions } from "../buckets/options.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
+import { schemaOf } from "../codecs/merge-aids.js";
 import { ValidationError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey, type Key } from "../base/key.js";
 import { NO_RULES } from "../merging/rules.js";
@@ -154,11 +155,13 @@ export class Editor<T> {
     const steps = this.#steps;
     const deadline = steps.deadline({});
     const view = (await steps.viewOf(read, deadline)) as View;
-    const [seen, edited] = await Promise.all([
+    // All three in the form that the program sees, or a default or a migration would pass for a change.
+    const [seen, edited, written] = await Promise.all([
       steps.encoded(this.#base?.value as T, undefined, deadline),
       steps.encoded(this.#value as T, undefined, deadline),
+      schemaOf(steps.codec) ? steps.encoded(await steps.decoded(view, deadline), undefined, deadline) : view.bytes,
     ]);
-    const bytes = rebased({ seen, written: view.bytes, rules: read.merging.merge ?? NO_RULES }, edited);
+    const bytes = rebased({ seen, written, rules: read.merging.merge ?? NO_RULES }, edited);
     return steps.decoded({ ...view, bytes }, deadline);
   }
 

@@ -1,7 +1,7 @@
 /** The writes of a document that need no turn, because its owner merges them. */
 import { parsePatch, patchRulesProblem } from "@kvorum/core/client";
 import { writingOf } from "../buckets/asked.js";
-import { checkPatch, fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
+import { fitsUpdate, patchAsUpdate, patchStart, preparePatch, type Typed } from "../buckets/checked-patch.js";
 import { tell, writtenOf, type Written } from "../buckets/found.js";
 import { keeping } from "../buckets/kept.js";
 import type { PatchOptions, PutOptions } from "../buckets/options.js";
@@ -78,14 +78,23 @@ export class Editing<T> {
       ? patchRulesProblem(parsed.patch, read.merging.merge ?? NO_RULES, steps.name)
       : parsed.reason;
     const old = await steps.viewOf(read, deadline);
+    // The schema's defaults stand in for a missing document, as `initial` does.
+    const defaults = (old ?? initial) === undefined ? await patchStart(steps, patch, undefined, deadline) : undefined;
     // Only the patch itself tells the owner whether it assigns a value that is in question.
-    if (problem === undefined && !old?.questions.length && fitsUpdate(options))
-      return lines.update(
-        patchAsUpdate<T, Document<T>>(steps, new DocumentRequests(steps, options), { key, patch, options }, deadline),
-      );
+    if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
+      const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
+      return lines.update(patchAsUpdate<T, Document<T>>(steps, requests, { key, patch, options }, deadline));
+    }
+    const { r, w, sloppy, idempotencyKey } = options;
+    const storeStart = async (start: Typed): Promise<unknown> => {
+      if (old === undefined || problem !== undefined) return undefined;
+      const writing = { r, w, sloppy, context: old.version, ...keeping(old.expires) };
+      return steps.write(key, { ...start, action: "put", only: old.only, read: read.body }, writing, deadline);
+    };
+    const first = initial ?? defaults;
     if (old !== undefined || !options.ifExists)
-      await checkPatch(steps, key, { patch, old: old ?? initial, idempotencyKey: options.idempotencyKey }, deadline);
-    return standing(await this.#write({ ...edit, only: old?.only }, options).catch(refusePatch));
+      await preparePatch(steps, key, { patch, old: old ?? first, idempotencyKey, storeStart }, deadline);
+    return standing(await this.#write({ ...edit, initial: first?.bytes, only: old?.only }, options).catch(refusePatch));
   }
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {
@@ -181,7 +190,7 @@ export class Editing<T> {
     const read = (r?: number): Promise<ReadResult> => this.#read({ r, sloppy });
     const shown = async (now: ReadResult): Promise<Uint8Array | undefined> =>
       now.versions.length > 1 ? (await steps.viewOf(now, deadline))?.bytes : undefined;
-    return encodedAfter(steps.codec, value, { context, key: clusterKeyOf(steps, key), read, shown }, deadline);
+    return encodedAfter(steps, value, { context, key: clusterKeyOf(steps, key), read, shown }, deadline);
   }
 
   /** Returns the whole document, so the caller has seen all that the context covers. */

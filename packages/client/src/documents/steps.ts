@@ -4,9 +4,10 @@ import { readingOf, writingOf } from "../buckets/asked.js";
 import { msOf } from "../buckets/durations.js";
 import type { BucketOptions, CallOptions, PatchOptions, PutOptions, ReadOptions } from "../buckets/options.js";
 import { rememberSource } from "../buckets/sources.js";
-import { encoded } from "../buckets/values.js";
+import { encodedEdit } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
+import { startOf } from "../codecs/edits/start.js";
 import { schemaOf } from "../codecs/merge-aids.js";
 import { contextText } from "../results/context-text.js";
 import { ValidationError } from "../errors.js";
@@ -70,9 +71,13 @@ export class DocumentSteps<T> implements Target<T> {
     deadline: Deadline,
   ): Promise<Edited> {
     const { bytes, contentType, action, hasLost, only, isImmediate, initial } = edit;
-    const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - (initial?.length ?? 0);
-    if (initial !== undefined && room < 0)
-      throw new ValidationError("too-large", "the value and initial are together too large for one request");
+    const start = initial === undefined ? startOf(bytes)?.bytes : undefined;
+    const before = initial ?? start;
+    const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - (before?.length ?? 0);
+    if (before !== undefined && room < 0) {
+      const what = initial ? "initial" : "the fields that the schema has migrated";
+      throw new ValidationError("too-large", `the value and ${what} are together too large for one request`);
+    }
     const state = edit.read ?? recall(options.context, "state")?.read.body;
     const read = (state?.length ?? 0) <= room ? state : undefined;
     // A decision keeps the expiry.
@@ -82,7 +87,7 @@ export class DocumentSteps<T> implements Target<T> {
     writing.timeoutMs = deadline.left("write");
     if (options.ifExists === true) writing.ifVersion = "*";
     writing.isNextStep = action === "update";
-    writing.document = { action, hasLost, only, isImmediate, initial, r: options.r ?? this.options.r, read };
+    writing.document = { action, hasLost, only, isImmediate, initial, start, r: options.r ?? this.options.r, read };
     const done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
     const context = contextText(done.context);
     // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
@@ -123,6 +128,6 @@ export class DocumentSteps<T> implements Target<T> {
     deadline: Deadline,
     source?: Source,
   ): Uint8Array | Promise<Uint8Array> {
-    return inTime(encoded(this.codec, value, context, source), deadline);
+    return encodedEdit(this, value, context, deadline, source);
   }
 }

@@ -3,7 +3,8 @@
  * versions in the cluster since.
  */
 import { randomUUID, sha256, utf8 } from "#platform";
-import { equalBytes, peekContext, recordChanges, type MergeVersion } from "@kvorum/core/client";
+import { equalBytes, peekContext, recordChanges, startIn, type MergeVersion } from "@kvorum/core/client";
+import { startOf } from "../codecs/edits/start.js";
 import { contextBytes } from "../results/context-text.js";
 import type { ReadResult } from "../results/read-result.js";
 import { MERGING } from "./conflicted.js";
@@ -62,5 +63,6 @@ export function recordOf(
 ): Uint8Array | undefined {
   const { merge = NO_RULES, changes } = read.merging;
   const { text, keyedHash, mergeText } = MERGING;
-  return recordChanges(read.versions, written, joinedRules(merge, rules), { text, keyedHash, mergeText, changes });
+  const options = { text, keyedHash, mergeText, changes, start: startIn(startOf(written.value)?.bytes, text) };
+  return recordChanges(read.versions, written, joinedRules(merge, rules), options);
 }

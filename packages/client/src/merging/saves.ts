@@ -3,6 +3,7 @@
  * brings back what the second has undone. So the second is sent with the context of the first one's answer (SPEC, I629).
  */
 import { contentOf, continuesSave, mergeVersions, type Json, type MergeRules } from "@kvorum/core/client";
+import { startOf } from "../codecs/edits/start.js";
 import { contextText } from "../results/context-text.js";
 import type { WriteResult } from "../connection/request-options.js";
 import { Recent } from "../transports/recent.js";
@@ -68,7 +69,7 @@ export class Saves {
     const { context, bytes, deadline } = save;
     const name = `${this.#name} ${context}`;
     const last = recall(name, "save");
-    const written = recall(context, "draft")?.written ?? recall(context, "written");
+    const written = startOf(bytes)?.whole() ?? recall(context, "draft")?.written ?? recall(context, "written");
     const start = last?.start ?? { basis: recentRead(context), written };
     const before = last?.answer;
     const isForm = last && this.#continues(last, save);

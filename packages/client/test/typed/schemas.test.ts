@@ -186,7 +186,7 @@ describe("an edit", () => {
     expect((await raw.get(key))?.value).toEqual({ text: "a", big, done: true });
   });
 
-  test("of a long list runs the schema three times", async () => {
+  test("of a long list runs the schema three times, and twice more for the default that it changes", async () => {
     let runs = 0;
     const all = Array.from({ length: 1000 }, (_, by) => ({ text: `t${by}`, by }));
     const change = (value: any[]) => value.map(done).reverse();
@@ -197,7 +197,7 @@ describe("an edit", () => {
         change,
       ),
     ).toEqual(change(all));
-    expect(runs).toBe(3);
+    expect(runs).toBe(5);
   });
 
   test("of a forgotten read does not take an old converted value for a new one", async () => {

@@ -106,6 +106,9 @@ export interface Merge {
   changed(): readonly (readonly ChangedPath[])[];
 }
 
+/** A value as it is stored, and as a schema has shown it. Both may leave out the members that are equal. */
+export type Start = readonly [stored: Json, shown: Json];
+
 export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "mergeText"> {
   /** Default: `digests`. */
   readonly changes?: ChangesSetting | undefined;
@@ -124,6 +127,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly expiresAlone?: boolean | undefined;
   /** The writer has found no value, and has started from this one. It is the ancestor of concurrent creations. */
   readonly initial?: Json | undefined;
+  /** What a schema has made of the value that the writer has read, or a function that looks for that (write/derived.ts). */
+  readonly start?: Start | ((old: Json, next: Json) => Start | undefined) | undefined;
   /**
    * Whether all attempts of the write with this dot are among the versions that were read. Its receipt may then be
    * dropped.

@@ -51,6 +51,8 @@ export interface DocumentWrite {
   readonly isRemembered?: boolean | undefined;
   /** The initial value, as JSON. The owner records an update against it, or patches it, if the key has no value. */
   readonly initial?: Uint8Array | undefined;
+  /** Of a put or an update without `initial`: what a schema has made of the value that was read, as the JSON of a `Start`. */
+  readonly start?: Uint8Array | undefined;
   /** The writer is a client of this release, and has merged its read as that does (I927). Only decoding sets it. */
   readonly olderRelease?: OlderRelease | undefined;
 }
@@ -125,6 +127,8 @@ const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
  * a frame on which release 0.2 closes the connection. Release 0.3 passes them on, and ignores them.
  */
 const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
+/** The same, with a `start` in the place of `initial`. Release 0.4 would refuse a further flag, but passes these bytes on. */
+const FIELDS_WITH_START = /* @__PURE__ */ Uint8Array.of(0xff, 0xfc);
 /**
  * A document has no `touch` either. These bytes in its place say that the writer merges as release 0.5 does. Earlier releases check
  * that they are a touch, pass them on, and ignore them. So they are the touch of a version that no member can have written.
@@ -354,27 +358,33 @@ export function mergeMarkOf({ action, olderRelease }: DocumentWrite): Uint8Array
   return olderRelease === undefined && followsMerge(action) ? CURRENT_MERGE : undefined;
 }
 
-type LaterFields = Pick<DocumentWrite, "initial" | "isImmediate">;
+type LaterFields = Pick<DocumentWrite, "initial" | "start" | "isImmediate">;
 
 /** Flags (initial, immediate), and the initial value up to the end. Their presence says that the writer has release 0.4 or a later one. */
-export function laterFieldsOf({ action, initial, isImmediate, olderRelease }: DocumentWrite): Uint8Array | undefined {
-  if (initial === undefined && (olderRelease === "0.3" || !followsMerge(action))) return undefined;
+export function laterFieldsOf(document: DocumentWrite): Uint8Array | undefined {
+  const { action, initial, start, isImmediate, olderRelease } = document;
+  const value = initial ?? start;
+  if (value === undefined && (olderRelease === "0.3" || !followsMerge(action))) return undefined;
   const at = DOCUMENT_FIELDS.length;
-  const fields = new Uint8Array(at + 1 + (initial?.length ?? 0));
-  fields.set(DOCUMENT_FIELDS);
-  fields[at] = (initial === undefined ? 0 : 1) | (isImmediate === true ? 2 : 0);
-  if (initial !== undefined) fields.set(initial, at + 1);
+  const fields = new Uint8Array(at + 1 + (value?.length ?? 0));
+  fields.set(value === initial ? DOCUMENT_FIELDS : FIELDS_WITH_START);
+  fields[at] = (value === undefined ? 0 : 1) | (isImmediate === true ? 2 : 0);
+  if (value !== undefined) fields.set(value, at + 1);
   return fields;
 }
 
 function laterFieldsIn(changes: Uint8Array | undefined): LaterFields | undefined {
   const at = DOCUMENT_FIELDS.length;
-  if (changes === undefined || !equalBytes(changes.subarray(0, at), DOCUMENT_FIELDS)) return undefined;
+  if (changes === undefined) return undefined;
+  const hasStart = equalBytes(changes.subarray(0, at), FIELDS_WITH_START);
+  if (!hasStart && !equalBytes(changes.subarray(0, at), DOCUMENT_FIELDS)) return undefined;
   const bits = changes[at] ?? 0xff;
   if (bits > 0b11 || (!hasFlag(bits, 0) && changes.length > at + 1))
     throw new MalformedError("unknown fields of a document");
+  const value = hasFlag(bits, 0) ? changes.subarray(at + 1) : undefined;
   return {
-    initial: hasFlag(bits, 0) ? changes.subarray(at + 1) : undefined,
+    initial: hasStart ? undefined : value,
+    start: hasStart ? value : undefined,
     isImmediate: hasFlag(bits, 1) ? true : undefined,
   };
 }
@@ -395,6 +405,7 @@ function readDocument(reader: Reader, later: LaterFields | undefined, isCurrent:
     only,
     isRemembered: hasFlag(bits, 3) && !isPatchOfInitial({ action, ...later }),
     initial: later?.initial,
+    start: later?.start,
     isImmediate: later?.isImmediate,
     olderRelease: !followsMerge(action) || isCurrent ? undefined : later === undefined ? "0.3" : "0.4",
   };

@@ -20,6 +20,8 @@ export interface Editing {
   /** Equal for the attempts of one write. */
   readonly receipt?: Uint8Array;
   readonly olderRelease?: OlderRelease;
+  /** The stored value and the shown one. */
+  readonly start?: unknown;
   readonly attempt?: "first" | "done";
 }
 
@@ -51,6 +53,7 @@ export class DocumentKey extends Key {
         operation: undefined,
         writer,
         olderRelease: how.olderRelease,
+        start: how.start === undefined ? undefined : bytesOf(JSON.stringify(how.start)),
       },
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
       ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },

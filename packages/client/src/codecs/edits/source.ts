@@ -1,5 +1,6 @@
 /** What a write through a schema was made from. */
 import { equalBytes } from "@kvorum/core/client";
+import type { Pointer } from "./defaults.js";
 import { originOf, type Decoding } from "./origins.js";
 import { Part, type Basis } from "./rebuild.js";
 import { tried, type Steps } from "./steps.js";
@@ -13,6 +14,8 @@ export interface Source {
   readonly siblings?: readonly Uint8Array[] | undefined;
   /** This is a later value than the one that the program has read. */
   readonly isLater?: boolean;
+  /** Gives the paths that the bucket's rules and indexes name. It is called only if the value lacks a default. */
+  readonly pointers?: (() => Promise<readonly Pointer[]>) | undefined;
 }
 
 /** Undefined if the schema can read nothing of the source. The program has then not seen it, and replaces it. */

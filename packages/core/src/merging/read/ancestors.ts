@@ -14,6 +14,8 @@ import { VersionVector, orderVectors } from "../../versions/version-vector.js";
 import { isBeforeAllWrites } from "./copied-clocks.js";
 import { earlierAt, type Old } from "./earlier.js";
 import { canonicalJson, isJsonList, sameJson, type Json } from "../values/json.js";
+import { derivedSince } from "../record/births.js";
+import type { Cursor } from "../record/cursor.js";
 import { coversAll } from "../record/marks.js";
 import type { Earlier } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
@@ -95,9 +97,13 @@ class Cut {
   #find(path: MergePath): Old {
     const witnesses = this.#witnesses(path);
     const unchanged = witnesses.find(({ at }) => coversAll(this.events, at.marks));
-    if (unchanged !== undefined) return { value: unchanged.at.value };
+    if (unchanged?.at.value !== undefined) return { value: unchanged.at.value };
+    // A witness that lacks the path may only lack the schema that has shown it to the others.
+    const derived = witnesses.find(({ at }) => isDerivedFrom(at, this.events));
+    if (derived !== undefined) return { value: derived.at.value };
     const replaced = this.#replacedAt(path);
     if (typeof replaced === "object") return replaced;
+    if (unchanged !== undefined) return { value: undefined };
     for (const side of witnesses) {
       const undone = this.#undone(path, side);
       if (undone !== undefined) return undone;
@@ -173,6 +179,11 @@ class Cut {
       ),
     };
   }
+}
+
+function isDerivedFrom({ value, node, entry }: Cursor, events: VersionVector): boolean {
+  const since = value === undefined || node?.children !== undefined ? undefined : derivedSince(entry);
+  return since !== undefined && coversAll(events, since);
 }
 
 /** Whether a writer has started from an `initial` value. That is then the ancestor, although no write has stored it. */

@@ -23,6 +23,7 @@ import {
   fromEqualStarts,
   hasDiscarded,
   joinTallies,
+  startOf,
   type Counter,
 } from "../record/tally.js";
 import { takesNewest, type PathRule } from "../values/rules.js";
@@ -82,6 +83,13 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
     clock: side.version.clock,
   }));
   const isOfRelease02 = sides.every(({ version }) => version.release02 === "certainly");
+  const isCounted = sides.every(({ at }) => at.node?.entry?.tally !== undefined);
+  const byTotals = (a: Counter, b: Counter): Decimal | undefined => {
+    const [one, other] = [addUnseen(a, b), addUnseen(b, a)];
+    // These differ only if the sides have counted from different numbers, such as two defaults. Neither is more right.
+    if (one !== undefined && other !== undefined && compareDecimals(one, other) !== 0) return undefined;
+    return one ?? other ?? byStart(a, b);
+  };
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
     // The rule `count` records increments only in tallies. Anything else was an assignment, and assignments of the same
     // value count as one, unless one of them has reset increments of the other side.
@@ -92,16 +100,16 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
     // Both sides have created the key, and their records no longer tell whether they set the counter or added to 0. In
     // release 0.2, every write added.
     if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
+    // A migration has given both the counter, each from changes that the other has not seen. What they share would count twice.
+    if (typeof old === "object" && old.value === undefined && isCounted && startOf(a) !== 0 && startOf(b) !== 0)
+      return undefined;
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
     return isCountable(base) ? addDecimals(a.value, addDecimals(b.value, base, -1)) : undefined;
   };
   const sum = mergedPairwise(counters, (one, other) => {
     if (mayCountTwice(one.clock, other.clock)) return undefined;
     const [a, b] = [aligned(one, other), aligned(other, one)];
-    const value =
-      hasUnseenPut(a, b) || hasUnseenPut(b, a)
-        ? besideAssignment(a, b)
-        : (addUnseen(a, b) ?? addUnseen(b, a) ?? byStart(a, b));
+    const value = hasUnseenPut(a, b) || hasUnseenPut(b, a) ? besideAssignment(a, b) : byTotals(a, b);
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
   });
   return sum && countedOnce(sum);

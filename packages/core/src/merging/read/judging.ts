@@ -12,7 +12,7 @@
 import type { Ancestors } from "./ancestors.js";
 import { isJsonList, type Json } from "../values/json.js";
 import { unseenAssignment } from "../record/assignments.js";
-import { birthOf } from "../record/births.js";
+import { birthOf, derivedSince } from "../record/births.js";
 import { carriedBy, carriesAny, isDecision, isEditedCandidate, marksOfChanges } from "../record/carried.js";
 import { coversAll, type Marks } from "../record/marks.js";
 import { hasSeen, hasUnseenEntry, type Side, type MergePath } from "./merge-path.js";
@@ -152,6 +152,8 @@ export class Judge {
     if (side.at.value === undefined && side.at.marks.length + other.at.marks.length === 0) return "unchanged";
     // Both have seen the same changes and still differ, so they were merged with different rules.
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
+    if (lacksDerived(side, other)) return "unchanged";
+    if (lacksDerived(other, side)) return "changed";
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
@@ -159,6 +161,12 @@ export class Judge {
     // because the list of ids also differs when an element is added.
     return old === "open" || (old === "other" && this.path.way?.isOrder !== true) ? "changed" : undefined;
   }
+}
+
+/** Unless its record names a removal, a side that lacks a derived value has no schema that shows it (I1190). */
+function lacksDerived(side: Side, other: Side): boolean {
+  const isDerived = other.at.value !== undefined && derivedSince(other.at.entry) !== undefined;
+  return isDerived && side.at.value === undefined && !hasUnseenEntry(side, other.version.clock);
 }
 
 /** A side cannot have removed a path that was created by a write which it has not seen (I626). */

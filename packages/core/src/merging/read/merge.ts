@@ -83,6 +83,16 @@ export function mergeForWrite(
   return { ...walk.merge(root, root.sides), questions: walk.questions };
 }
 
+/** For questions about single paths. Undefined if the versions cannot be merged. */
+export function rootOf(
+  versions: readonly MergeVersion[],
+  rules: MergeRules,
+  hashing: Hashing,
+): Pick<Prepared, "root" | "ancestors"> | undefined {
+  const prepared = prepare(oldestFirst(versions), rules, hashing);
+  return typeof prepared === "string" ? undefined : prepared;
+}
+
 function oldestFirst(versions: readonly MergeVersion[]): Placed[] {
   const placed = versions
     .map((version, index) => ({ version, index }))

@@ -7,7 +7,7 @@
  *
  * If Bob's clock does not cover A5, he never had `/k`, and the merge keeps it without a conflict.
  */
-import { OWN, sameMarks, type Marks } from "./marks.js";
+import { NO_MARKS, OWN, sameMarks, type Marks } from "./marks.js";
 import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type PathEntry, type Kept } from "./record.js";
 
 /** A birth is stored as an earlier value with an empty text. Release 0.2 reads that as a value that is not known. */
@@ -29,6 +29,16 @@ export function birthOf({ marks, removals, isAbsent, earlier }: PathEntry): Mark
   if (last.kept.kind !== "absent" || removals.length > 0 || isAbsent) return undefined;
   const first = earlier[0] as Earlier;
   return first === last ? marks : first.kept.kind === "open" ? undefined : first.since;
+}
+
+/**
+ * For a value that a schema has derived, and that a write has only stored: the changes from which it stems (write/derived.ts).
+ * Undefined for any other entry.
+ */
+export function derivedSince(entry: PathEntry): Marks | undefined {
+  const { isExact, marks, tally } = entry;
+  if (isExact || tally === undefined || tally.totals.length > 0 || tally.assigned !== undefined) return undefined;
+  return sameMarks(birthOf(entry) ?? NO_MARKS, marks) ? tally.base : undefined;
 }
 
 /** The earlier values of an entry that keeps only its birth. */

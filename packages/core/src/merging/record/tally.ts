@@ -110,13 +110,20 @@ function mayHaveDropped({ totals }: Tally, { stamp }: Total): boolean {
   return totals.length >= TOTALS_MAX && totals.every((kept) => kept.stamp >= stamp);
 }
 
+/** The number from which the totals count. */
+export function startOf({ value, tally }: Pick<Counter, "value" | "tally">): Decimal {
+  return addDecimals(value, sumOf(tally), -1);
+}
+
+function sumOf({ totals }: Tally): Decimal {
+  return totals.reduce<Decimal>((all, { sum }) => addDecimals(all, sum), 0);
+}
+
 /**
  * Merges two counters that were independently set to the same number, and were then incremented: the result is that
  * number plus the totals of both. Undefined if they started from different numbers, or have no totals.
  */
 export function fromEqualStarts(a: Counter, b: Counter): Decimal | undefined {
-  const sumOf = ({ totals }: Tally): Decimal => totals.reduce<Decimal>((all, { sum }) => addDecimals(all, sum), 0);
-  const startOf = ({ value, tally }: Counter): Decimal => addDecimals(value, sumOf(tally), -1);
   const joined = joinTallies(a, b);
   if (joined.totals.length === 0 || compareDecimals(startOf(a), startOf(b)) !== 0) return undefined;
   return addDecimals(startOf(a), sumOf(joined));

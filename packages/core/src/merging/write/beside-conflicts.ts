@@ -16,13 +16,14 @@ import { printJson, type Json } from "../values/json.js";
 import { mergeForWrite } from "../read/merge.js";
 import { keysOf } from "../read/orders.js";
 import { withCandidates, withConflictsOfLists, type Choice } from "./candidate-values.js";
-import { afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
+import { afterMigration, afterWrite, intentAt, type Intent, type Meaning } from "./question-writes.js";
+import { migratedDepth } from "./derived.js";
 import { rebased } from "./rebasing.js";
 import { Cursor } from "../record/cursor.js";
 import { copyOf, type ChangeNode, type MarkedCandidate, type CarriedConflict } from "../record/record.js";
 import { Trail } from "../record/trail.js";
 import { Recorder, type Carrying } from "./recorder.js";
-import { encodedRecord, recordChanges } from "./recording.js";
+import { encodedRecord, recordChanges, recordedWith } from "./recording.js";
 import { translated } from "./older-clients.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import { inSameOrder } from "../values/shapes.js";
@@ -65,7 +66,8 @@ export function besideConflicts(
   const node = withConflictsOfLists(trail, Cursor.root(draft, merge.node), after.value) as ChangeNode;
   const isRecorded = options.changes !== "off";
   const recorded = (version: Written, value: Json, carrying: Carrying, how: RecordOptions): Written => {
-    const root = new Recorder(version, how, false, carrying).changed(trail, Cursor.root(draft, copyOf(node)), value);
+    const recorder = new Recorder(version, how, false, carrying);
+    const root = recordedWith(recorder, trail, Cursor.root(draft, copyOf(node)), value, how);
     return { ...version, changes: root && isRecorded ? encodedRecord(root, versions, version, rules, how) : undefined };
   };
 
@@ -77,9 +79,15 @@ export function besideConflicts(
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
     const rule = question.order ? "whole" : here.rules.rule;
     const intent = intentAt(question, options);
-    const { carried, provenance } = afterWrite(here, rule, question, value, intent);
+    const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
+    const { carried, provenance } = isMigrated
+      ? afterMigration(question, value)
+      : afterWrite(here, rule, question, value, intent);
     if (carried.length === 0) return { provenance };
-    waiting.set(question, { ...question, candidates: isRecorded ? carried : withEditInAll(here, carried, intent) });
+    waiting.set(question, {
+      ...question,
+      candidates: isRecorded || isMigrated ? carried : withEditInAll(here, carried, intent),
+    });
     return carried.at(-1) as MarkedCandidate;
   };
   const own = recorded(written, after.value, unlessDecided, options);
@@ -93,7 +101,11 @@ export function besideConflicts(
       picks.flatMap((each) => each.writer ?? each.versions.map((at) => versions[at]?.origin?.writer)),
     );
     return {
-      ...recorded(version, value, (_, question) => pick(question) ?? "left", { ...options, isSettled: undefined }),
+      ...recorded(version, value, (_, question) => pick(question) ?? "left", {
+        ...options,
+        isSettled: undefined,
+        start: undefined,
+      }),
       writer: more.length === 0 ? writer : undefined,
     };
   });

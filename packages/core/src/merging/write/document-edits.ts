@@ -24,6 +24,7 @@ import { applyAnswers, type Answer } from "../values/answers.js";
 import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
 import { showValues, type ShownDocument } from "../read/document.js";
 import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "../values/json.js";
+import { migratedDepth, startAmong, startIn } from "./derived.js";
 import { keptExpiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "../read/merge.js";
 import type { PatchType } from "../values/patch.js";
@@ -32,7 +33,7 @@ import { asReadBy } from "./older-clients.js";
 import { meaningOfPatch, patched } from "./patching.js";
 import { coversAll } from "../record/marks.js";
 import { RulesAt } from "../values/rules.js";
-import type { OpenPath } from "../types.js";
+import type { OpenPath, Start } from "../types.js";
 import { bytesOfText, contentOf } from "../record/contents.js";
 import { countingOf, type FunctionInput, type Made, type NewVersion } from "./versions-function.js";
 import { areCarried } from "../read/waiting.js";
@@ -43,9 +44,10 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly contentType: string;
   readonly ifAbsent: boolean;
   readonly ifExists?: boolean | undefined;
-  /** See `DocumentWrite` for these three. */
+  /** See `DocumentWrite` for these four. */
   readonly only?: string | undefined;
   readonly initial?: Uint8Array | undefined;
+  readonly start?: Uint8Array | undefined;
   readonly olderRelease?: OlderRelease | undefined;
   readonly operation: Operation | undefined;
 }
@@ -77,7 +79,8 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     const { argument, versions, seen, attempt } = input;
     if (attempt === "done" || hasLost(input)) return 0;
     const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
-    const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + (argument.initial?.length ?? 0);
+    const before = argument.initial ?? argument.start;
+    const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + (before?.length ?? 0);
     return own + weightOfVersions([...versions, ...read]);
   },
   run(input, primitives) {
@@ -136,8 +139,12 @@ class Editor {
     const initial = this.#initialFor(base);
     if (!initial.ok) return initial;
     const { olderRelease } = argument;
+    const start =
+      startIn(argument.start, this.#options.text) ?? startAmong(versions, seen.context.vector, rules, this.#options);
+    const buried = base && typeof start === "object" ? this.#buriedBy(start, base, content.value) : undefined;
+    if (buried !== undefined) return buried;
     const made = base
-      ? this.#write(base, written, expiry, { initial: initial.value?.value, isBlind, olderRelease })
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, olderRelease })
       : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
@@ -233,6 +240,16 @@ class Editor {
     const { writer } = argument;
     const changes = recordOfForgottenRead(versions, { ...written, context, writer }, rules, this.#options);
     return { ...written, changes, writer, replaces: withoutRaced(context, versions) };
+  }
+
+  /** A conflict can stay open at a field that is migrated, but not inside one: no version would have its place any more. */
+  #buriedBy(start: Start, { versions }: Base, next: Json): Outcome<never> | undefined {
+    const questions = versions.length > 1 ? this.#show(versions)?.questions : undefined;
+    const inside = questions?.find(({ steps }) => (migratedDepth(start, next, steps) ?? Infinity) < steps.length);
+    const path = inside && JSON.stringify(abridged(inside.path, 200));
+    return path === undefined
+      ? undefined
+      : fail("siblings", `the schema migrates a field that has a conflict inside, at ${path}: resolve that first`);
   }
 
   /** A document that has merged to more than the limit may keep its size (I922). */

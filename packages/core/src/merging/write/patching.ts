@@ -14,6 +14,8 @@ import type { Computation } from "../../base/primitives.js";
 import type { Sibling } from "../../versions/sibling.js";
 import { valueAt } from "../values/answers.js";
 import { parseJson, printJson, printJsonWithin, sameJson, type Json } from "../values/json.js";
+import type { VersionVector } from "../../versions/version-vector.js";
+import { startAmong } from "./derived.js";
 import { keptExpiry } from "./kept-expiry.js";
 import { mergeVersions } from "../read/merge.js";
 import {
@@ -134,6 +136,8 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
   readonly written: Pick<Sibling, "value" | "contentType">;
   /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
   readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
+  /** The versions that the writer has not seen, and its context: see `startAmong`. */
+  readonly beside?: { readonly versions: readonly Sibling[]; readonly seen: VersionVector } | undefined;
   /** The writer has found nothing, and puts its value: see `isBlind` and `expiresAlone`. */
   readonly isPut?: boolean | undefined;
 }
@@ -142,8 +146,9 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
 export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
   name: "change record",
   weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
-  run({ versions, written, rules, changes, forgotten, isPut }, { text, keyedHash, mergeText }) {
-    const options = { text, keyedHash, mergeText, changes, isBlind: isPut, expiresAlone: isPut };
+  run({ versions, written, rules, changes, forgotten, beside, isPut }, { text, keyedHash, mergeText }) {
+    const start = beside && startAmong(beside.versions, beside.seen, rules, { text, keyedHash });
+    const options = { text, keyedHash, mergeText, changes, start, isBlind: isPut, expiresAlone: isPut };
     if (forgotten === undefined) return ok(recordChanges(versions, written, rules, options));
     return ok(recordOfForgottenRead(versions, { ...written, ...forgotten }, rules, options));
   },

@@ -61,6 +61,16 @@ export function intentAt(question: OpenPath, { decides, isRelative, isIncremente
   };
 }
 
+/** A migration has moved or converted only the candidate that was shown. Its writer has not decided against the others. */
+export function afterMigration({ candidates }: CarriedConflict, next: Json | undefined): AfterWrite {
+  const shown = candidates.at(-1) as MarkedCandidate;
+  const all = [...candidates.slice(0, -1), { ...shown, value: next, parts: undefined, edited: { from: next } }];
+  return {
+    carried:
+      all.length === 1 ? [] : all.map((each) => ({ edited: { from: each.value }, ...each, provenance: undefined })),
+  };
+}
+
 /** `rule`: that of the question's path. `next`: what the write has there. */
 export function afterWrite(
   trail: Trail,

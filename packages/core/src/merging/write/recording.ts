@@ -21,7 +21,9 @@ import type { ChangeNode } from "../record/record.js";
 import { thinReceipts } from "../record/receipts.js";
 import { Trail } from "../record/trail.js";
 import { withCounters, withLists } from "./creations.js";
+import { recordedFromStart } from "./derived.js";
 import { Recorder } from "./recorder.js";
+import type { Json } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import type { MergeVersion, RecordOptions } from "../types.js";
 import { contentOf, recordOf } from "../record/contents.js";
@@ -92,7 +94,9 @@ function changedRecord(
   const record = only && recordOf(only, text);
   const trail = Trail.root(RulesAt.root(rules), options);
   const few =
-    only?.contentType === "application/json" && written.contentType === only.contentType
+    only?.contentType === "application/json" &&
+    written.contentType === only.contentType &&
+    typeof options.start !== "object"
       ? narrowed(only.value, written.value, trail, record)
       : undefined;
   if (few === undefined && only?.contentType === written.contentType && equalBytes(only.value, written.value))
@@ -117,6 +121,18 @@ function changedRecord(
     const content = few === undefined ? contentOf(only, text) : ({ kind: "json", value: few[0] } as const);
     base = content.kind === next.kind ? Cursor.root(content.value, record as ChangeNode) : undefined;
   }
-  const recorder = new Recorder(written, options, next.kind === "text");
-  return base && recorder.changed(trail, base, next.value);
+  return base && recordedWith(new Recorder(written, options, next.kind === "text"), trail, base, next.value, options);
+}
+
+/** The record of `next`, which follows `old` or what a schema has made of that. */
+export function recordedWith(
+  recorder: Recorder,
+  trail: Trail,
+  old: Cursor,
+  next: Json,
+  { start }: Pick<RecordOptions, "start">,
+): ChangeNode | undefined {
+  const record = (from: Cursor): ChangeNode | undefined => recorder.changed(trail, from, next);
+  const known = typeof start === "function" ? start(old.value as Json, next) : start;
+  return known === undefined ? record(old) : recordedFromStart(trail, old, known, record);
 }

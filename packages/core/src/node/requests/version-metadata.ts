@@ -61,8 +61,11 @@ export function comparisonOf(node: ExtensionParts, write: Extended, held: KeySta
   const read = versionsRead(node, request.key.hash, context, [held], () => node.states.encode(held));
   const { merge = NO_RULES, changes } = node.buckets.configOf(request.key.id);
   const written = { value, contentType };
-  if (read !== undefined) return { versions: read, written, rules: merge, changes, isPut: hasFoundNothing(context) };
   const hasSeenAll = held.siblings.every(({ dot }) => context.vector.covers(dot));
+  if (read !== undefined) {
+    const beside = hasSeenAll ? undefined : { versions: held.siblings, seen: context.vector };
+    return { versions: read, written, rules: merge, changes, beside, isPut: hasFoundNothing(context) };
+  }
   return hasSeenAll
     ? undefined
     : { versions: held.siblings, written, rules: merge, changes, forgotten: { context, writer } };

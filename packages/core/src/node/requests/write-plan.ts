@@ -91,7 +91,7 @@ function patchPlan(command: PutCommand, bucket: BucketConfig): Outcome<PatchPlan
 
 function documentPlan(command: PutCommand, document: DocumentWrite, bucket: BucketConfig): Outcome<DocumentPlan> {
   const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs, writer, operation, context, sloppy } = command;
-  const { action, r, read, only, initial, olderRelease, hasLost, isImmediate, isRemembered = false } = document;
+  const { action, r, read, only, initial, start, olderRelease, hasLost, isImmediate, isRemembered = false } = document;
   if (value === undefined || command.patch !== undefined)
     return fail("bad-parameter", "a write of a document has a value, and says itself whether that is a patch");
   if (isRemembered && action !== "update") return NOT_AN_UPDATE;
@@ -113,6 +113,7 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       writer,
       only,
       initial,
+      start,
       olderRelease,
       operation: operation && { id: operation.id, check: operation.check },
     },
@@ -202,6 +203,8 @@ function sizeRefusal(command: PutCommand, valueBytesMax: number): Outcome<never>
   const initialBytes = document?.initial?.length ?? 0;
   if (initialBytes > valueBytesMax)
     return fail("too-large", `the initial value is ${initialBytes} bytes, and the limit is ${valueBytesMax}`);
+  // It has a value twice, and that may have merged to more than the limit.
+  if ((document?.start?.length ?? 0) > 4 * valueBytesMax) return tooLarge(document?.start as Uint8Array, valueBytesMax);
   const most = (value?.length ?? 0) + limits.changesBytesBeyondValue;
   if (changes === undefined || changes.length <= most) return undefined;
   return fail("too-large", `the change record is ${changes.length} bytes, and the limit for this value is ${most}`);

@@ -139,6 +139,7 @@ export const clientMessages = {
               isImmediate: optional(fc.constant(true)),
               only: optional(fc.string()),
               initial: optional(bytes()),
+              start: optional(bytes()),
               olderRelease: optional(fc.constantFrom("0.3" as const, "0.4" as const)),
             })
             // Release 0.3 knows no initial value, and the bytes of a patch or a touch do not name their writer's release.
@@ -147,6 +148,7 @@ export const clientMessages = {
               isRemembered: each.isRemembered && each.action !== "patch",
               isImmediate: each.action === "update" && each.olderRelease !== "0.3" ? each.isImmediate : undefined,
               initial: each.olderRelease === "0.3" ? undefined : each.initial,
+              start: each.olderRelease === "0.3" || each.initial !== undefined ? undefined : each.start,
               olderRelease: each.action === "patch" || each.action === "touch" ? undefined : each.olderRelease,
             })),
         ),

@@ -111,6 +111,7 @@ export class ConditionalUpdates {
     const { conflicts: mode, merge: rules = NO_RULES, changes: setting } = buckets.configOf(key.id);
     // A sum needs the receipts that a round settles. Without an expiry, the round finds the one to keep.
     if (RulesAt.root(rules).maySum || (ttlSeconds ?? expiresAtMs) === undefined) return undefined;
+    if (edit.start !== undefined) return undefined;
     if (membership.clockDoubt !== undefined || value.length > settings.valueBytesMax) return undefined;
     const record = replica.glance(key);
     if (record === undefined || record === "absent") return undefined;
