@@ -98,8 +98,7 @@ it.each([true, false])(
       );
     const calls: [method: string, path: string, body?: object][] = [
       ["DELETE", `/v1/buckets/${filled}`],
-      ["PUT", `/v1/buckets/${name}`, { ttl: 5 }],
-      ["PATCH", `/v1/buckets/${name}`, { ttl: 6 }],
+      [hangsUp ? "PUT" : "PATCH", `/v1/buckets/${name}`, { ttl: 5 }],
       ["PUT", kv(emptied, "old"), {}],
       ["DELETE", `/v1/tokens/${name}`],
       ["POST", "/v1/tokens", { name: `revoked-${hangsUp}`, rights: ["read"] }],

@@ -44,12 +44,14 @@ export class DeclaringTransport extends PreparingTransport {
     options: O,
     send: (options: O) => Promise<R>,
   ): Promise<R> {
-    if (!this.declaration.isReady(need)) {
-      const deadline = this.deadlineOf(options);
-      return this.declaration
-        .prepare(need, deadline)
-        .then(() => send({ ...options, timeoutMs: deadline.left("read") }));
-    }
+    if (this.declaration.isReady(need)) return this.#send(need, options, send);
+    const deadline = this.deadlineOf(options);
+    return this.declaration
+      .prepare(need, deadline)
+      .then(() => this.#send(need, { ...options, timeoutMs: deadline.left("read") }, send));
+  }
+
+  #send<O extends CallOptions, R>(need: Need, options: O, send: (options: O) => Promise<R>): Promise<R> {
     if (need === "read") return send(options);
     return send(options).then(
       (result) => {
@@ -58,7 +60,7 @@ export class DeclaringTransport extends PreparingTransport {
         return this.#restore(need, options).then(() => result);
       },
       async (error: unknown) => {
-        // That is how members refuse an increment without its rule, and a search without its index.
+        // That is how members refuse an increment without its rule, and a search without its index. One may also have heard of them just too late.
         const code = need === "write" ? "bad-parameter" : "not-found";
         const mayLack = error instanceof KvorumError && error.code === code && error.effect === "none";
         if (mayLack && (await this.#restore(need, options))) return send(options);

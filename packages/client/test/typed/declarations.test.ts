@@ -206,6 +206,19 @@ test.each([true, false])(
   },
 );
 
+test("a first increment is sent again if its member has not heard of the rule that another program is adding", async () => {
+  const node = await startMemoryNode();
+  onTestFinished(() => node.close());
+  const transport = new TransportAround(node);
+  let reads = 0;
+  transport.bucketConfig = async (...args) => {
+    if (reads++ > 0) await node.setBucketConfig("b", { merge }, {});
+    return { ...(await node.bucketConfig(...args)), merge };
+  };
+  const documents = new Kvorum(stackOver(transport)).documents("b", { merge });
+  expect((await documents.patch("k", { increment: { "/n": 1 } })).value).toEqual({ n: 1 });
+});
+
 test("a wrong declaration is refused at once, and an option that earlier releases ignored only gives a warning", async () => {
   const [kv, said] = [await fake(), warnings()];
   expect(() => kv.documents("b", { merge: { n: "sum" } })).toThrow("is not a JSON Pointer");

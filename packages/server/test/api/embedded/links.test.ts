@@ -62,6 +62,21 @@ test.concurrent("a till counts offline from its first start, through restarts, a
   expect([await omitting.links.list(), await valueOf(omitting, "stock", "ink")]).toEqual([[], { stock: 3 }]);
 });
 
+test.concurrent("I1200: a till's declaration adds its rules offline, and only its indexes once the link decides the rules", async () => {
+  await sites.hq.documents("declared", SUM).patch("pen", { increment: { "/stock": 10 } });
+  const link = await sites.invite("declaring", ["declared"]);
+  const first = await till("declaring", offline(link));
+  await first.documents("declared", SUM).patch("pen", { increment: { "/stock": -1 } });
+  await first.close();
+  const kv = await till("declaring", link);
+  await kv.links.wait("hq");
+  const indexes = { byStock: { paths: ["/stock"] } };
+  const stock = kv.documents("declared", { merge: { ...SUM.merge, "/sold": "sum" }, indexes, timeout: 60_000 });
+  await stock.patch("pen", { increment: { "/stock": -1 } });
+  expect(await stock.find("byStock", { equal: [8] }).toArray()).toMatchObject([{ key: "pen" }]);
+  expect((await kv.configuration("declared")).merge).toEqual(SUM.merge);
+});
+
 test.concurrent.each(["before", "after"])(
   "merge: true does not hide a folder from %s the link was made",
   async (name) => {
