@@ -2,7 +2,6 @@
  * Every edit starts from the value that a read shows: migrated, and with its defaults (SPEC, I1190). The change record must know
  * that start, or it would take the schema's work for the writer's own. So it is noted beside the bytes that are written.
  */
-import type { ExactFormat } from "../merge-aids.js";
 import { defaultsIn, isNamed, keptIn, withDefaults, withValues } from "./defaults.js";
 import type { Default, Pointer, Show } from "./defaults.js";
 import { Part } from "./rebuild.js";
@@ -49,7 +48,7 @@ export function startOf(bytes: Uint8Array): Start | undefined {
 
 export class Starts {
   constructor(
-    private readonly exact: ExactFormat,
+    private readonly exact: { decode(bytes: Uint8Array): unknown; encode(value: unknown, read: undefined): Uint8Array },
     private readonly show: Show,
   ) {}
 
