@@ -1,10 +1,12 @@
 /** Short histories in which an edit was lost, doubled or put in another place (I905, I906). */
 import { expect, it } from "vitest";
+import { showDocument } from "../../src/merging/read/document.js";
+import { withReleases } from "../../src/merging/record/release-0.2.js";
 import { hasChangesOfRival } from "../../src/merging/values/containment.js";
 import { RulesAt } from "../../src/merging/values/rules.js";
 import { DocumentKey } from "./document-key.js";
 import { meet, sites } from "./sites.js";
-import { textOf, type Read } from "./support.js";
+import { hashing, textOf, type Read } from "./support.js";
 
 it("a line stays before the disputed one that it was typed before, when the rivals are carried on", () => {
   const [a, b, c] = sites({ text: "one\ntwo\n", n: 0 }, { "/text": "text" });
@@ -68,4 +70,11 @@ it("a save after a retry beside a conflict keeps the elements that others have a
   const { value, questions } = key.show();
   expect((value as { list: string[] }).list.toSorted()).toEqual(["book", "cup", "ink", "pen"]);
   expect(questions.map(({ path }) => path)).toEqual(["/title"]);
+});
+
+it("I902: counters that two writers have created under release 0.2 add up, also after writes without a record", () => {
+  const [a, b] = sites(undefined, { "/n": "sum" }, "off");
+  const { state, rules } = meet(a.replace({ n: 1 }).save({ n: 2 }), b.replace({ n: 1 }).save({ n: 3 }));
+  const shown = showDocument(withReleases(state.siblings, { certainFrom: 0, until: Infinity }), rules, hashing);
+  expect([shown?.value, shown?.questions]).toEqual([{ n: 5 }, []]);
 });

@@ -20,6 +20,18 @@ describe("a joining node", () => {
     ).toEqual(["n1", "n2"]);
   });
 
+  it("replaces a member, even if the seed has restarted with a clock that is behind that member's join", () => {
+    const cluster = TestCluster.of(1);
+    cluster.start("n2");
+    cluster.settle();
+    for (const name of ["n1", "n2"]) cluster.kill(name);
+    cluster.member("n1").skewMs = -3_600_000;
+    cluster.restart("n1");
+    const joiner = cluster.start("n2", cluster.emptyStorage());
+    cluster.settle();
+    expect([joiner.fatal, joiner.node?.ready()]).toEqual([undefined, true]);
+  });
+
   it("I613: is refused if it runs 0.2 and all members run a later release", () => {
     const joiner = stranger(TestCluster.of(1), { role: "joiner", name: "n2", instance: 7 });
     const join = { kind: "join", name: "n2", instance: 7, zone: "default", weight: 1 } as const;

@@ -120,6 +120,20 @@ describe("a proposer", () => {
     expect(searches).toHaveBeenCalledTimes(3);
   });
 
+  it("does not run a first attempt again that reaches a new proposer, which has missed its retry a minute before", () => {
+    const r = new RegisterCluster(3, { gossipIntervalMs: 1_000, receiptsMax: 8 });
+    const [away, other] = r.owners("k");
+    r.cluster.stop(away);
+    const retried = valueOf(r.put(other, "k", "first", { operation: tag(0, 500) }));
+    for (let n = 1; n <= 20; n++) valueOf(r.put(other, "k", "later", { operation: tag(n) }));
+    r.cluster.timeline.run(70_000);
+    r.cluster.restart(away);
+    r.cluster.settle();
+    r.cluster.stop(other);
+    expect(valueOf(r.put(away, "k", "first", { operation: tag(0) })).context).toEqual(retried.context);
+    expect(r.read(away, "k")?.value).toBe("later");
+  });
+
   it("I598: tells a retry with a TTL the expiry that its first attempt has set", () => {
     const r = new RegisterCluster();
     const first = valueOf(r.put("n1", "k", "a", { ttlSeconds: 60, operation: tag(1) }));

@@ -39,3 +39,14 @@ test("an update without a value ends its turn", () => {
   cluster.put(first, "k", "", { document: { action: "update" }, context: cluster.contextOf(first, "k") });
   expect(put().ms).toBeLessThan(50);
 });
+
+test("a read that has passed a silent first owner is answered once, although that owner replies late", () => {
+  const { cluster, first, second } = setUp();
+  const wake = cluster.pause(first);
+  const answers: boolean[] = [];
+  cluster.beginGet(second, "k", ({ ok }) => answers.push(ok), { lostForMs: 0 });
+  cluster.timeline.until(() => answers.length > 0, 5_000, "the answer", 1);
+  wake();
+  cluster.timeline.run(1_000);
+  expect([answers, cluster.member(second).fatal]).toEqual([[true], undefined]);
+});
