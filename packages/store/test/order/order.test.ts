@@ -1,6 +1,6 @@
 /** What the order does about damage (I557), and what its reads cost (I559). */
 import { Rng } from "@kvorum/core";
-import { checkStore, run, SimulatedDisk, type LogOptions, type LogStorage } from "@kvorum/store";
+import { checkStore, run, SimulatedDisk, type LogStorage } from "@kvorum/store";
 import { expect, test, vi } from "vitest";
 import { count as countOf } from "../../../core/test/counts.js";
 import { testPrimitives } from "../../../core/test/primitives.js";

@@ -9,6 +9,9 @@ import type { Change } from "./patch.js";
 
 const ENTRY = "packages/simulator/src/index.ts";
 
+// esbuild's process inherits this. With Go's default, a quarter of its time goes into garbage collection.
+process.env["GOGC"] ??= "400";
+
 export function optionsFor(root: string, changes: () => readonly Change[]): BuildOptions {
   return {
     bundle: true,

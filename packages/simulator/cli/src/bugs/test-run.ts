@@ -20,9 +20,10 @@ interface TestResult {
 }
 
 const [REPORT, BUNDLE] = ["report.json", "packages/server/dist/bundle"];
-/** As in `npm run sim`: no core is left for V8's work in the background. */
+/** Most tests end before optimized code has paid for its compilation, and no core is left for V8's other threads. */
 const V8_FLAGS = [
   "--always-sparkplug",
+  process.version.startsWith("v20.") ? "--interrupt-budget=1000000" : "--invocation-count-for-turbofan=30000",
   "--max-inlined-bytecode-size-cumulative=300",
   "--single-threaded-gc",
   "--max-semi-space-size=32",
