@@ -64,7 +64,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
-  --applications   in each run, four of ten applications use the typed client, and nothing may be lost, doubled or needlessly hidden; limited like --links
+  --applications   in each run, four of ten applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
   --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else

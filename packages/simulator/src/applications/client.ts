@@ -1,6 +1,6 @@
 /** The typed client that ships, over the simulated network. Only its sockets and its choice of a member are replaced. */
 import { Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
-import { fail, limits, ok, type BucketConfig, type GetCommand, type PutCommand, type Reply } from "@kvorum/core";
+import { fail, limits, ok, type GetCommand, type Node, type PutCommand, type Reply } from "@kvorum/core";
 import type { Site } from "../sites/site.js";
 
 export interface Seat {
@@ -15,14 +15,17 @@ export interface Seat {
 
 /** How long a member comes last after a request to it has failed. */
 const SHUNNED_MS = 2_000;
+/** Longer than a member takes to give up a change of settings. */
+const SILENCE_MS = 20_000;
 
 export function clientAt({ name, site, reach, knowsRing }: Seat): Kvorum {
   const failedAtMs = new Map<string, number>();
   const liking = site.rng(`${name}/members`).shuffle([...site.names, `n${site.names.length + 1}`]);
 
-  const choose = (id: Uint8Array): string | undefined => {
+  const choose = (id?: Uint8Array): string | undefined => {
     const reached = reach().filter((member) => site.isUp(member));
-    const owners = knowsRing && reached[0] ? site.node(reached[0])?.placement(site.keyOfId(id).partition).all : [];
+    const owners =
+      knowsRing && id && reached[0] ? site.node(reached[0])?.placement(site.keyOfId(id).partition).all : [];
     const members = [...(owners ?? []), ...liking].filter((member) => reached.includes(member));
     return members.find((member) => site.nowMs - (failedAtMs.get(member) ?? -Infinity) > SHUNNED_MS) ?? members[0];
   };
@@ -38,7 +41,25 @@ export function clientAt({ name, site, reach, knowsRing }: Seat): Kvorum {
     });
   };
 
-  const configOf = (bucket: string): BucketConfig | undefined => site.nodes[0]?.bucketConfig(bucket);
+  /** Settings and lists go straight to a member in reach, which may die before it answers. */
+  const ask = <T>(reply: Reply<T>, question: (node: Node, reply: Reply<T>) => void): void => {
+    const member = choose();
+    if (member === undefined) return reply(fail("stopping", "no member is in reach"));
+    const { node, process } = site.member(member);
+    const silence = fail("stopping", `${member} has not answered`, "unknown");
+    const cancel = site.timeline.after(SILENCE_MS, () => reply(silence));
+    process?.run(() => question(node as Node, (outcome) => (cancel(), reply(outcome))));
+  };
+
+  const direct: Pick<Node, "readBucketConfig" | "setBucketConfig" | "find"> & { ranges: Pick<Node["ranges"], "scan"> } =
+    {
+      readBucketConfig: (bucket, timeoutMs, reply) =>
+        ask(reply, (node, done) => node.readBucketConfig(bucket, timeoutMs, done)),
+      setBucketConfig: (bucket, edit, reply, requester) =>
+        ask(reply, (node, done) => node.setBucketConfig(bucket, edit, done, requester)),
+      find: (query, options, reply) => ask(reply, (node, done) => node.find(query, options, done)),
+      ranges: { scan: (query, options, reply) => ask(reply, (node, done) => node.ranges.scan(query, options, done)) },
+    };
   const api = {
     cluster: () => ({ cluster: site.name }),
     keyOf: (bucket: string, key: string) => site.keyOf(bucket, key),
@@ -46,11 +67,8 @@ export function clientAt({ name, site, reach, knowsRing }: Seat): Kvorum {
     get: send,
     put: (timeoutMs: number, command: PutCommand, reply: Reply<unknown>) =>
       send(timeoutMs, { ...command, writer: name }, reply),
-    bucketConfig: (bucket: string) => configOf(bucket) ?? {},
-    readBucketConfig: (bucket: string, _: number, reply: Reply<BucketConfig>) => {
-      const config = configOf(bucket);
-      reply(config ? ok(config) : fail("stopping", "no member is up"));
-    },
+    bucketConfig: (bucket: string) => site.nodes[0]?.bucketConfig(bucket) ?? {},
+    ...direct,
   } as unknown as EmbeddedApi;
   const { primitives } = site;
   const timeoutMs = limits.requestTimeoutMs;

@@ -11,6 +11,7 @@ import type { Site } from "../sites/site.js";
 import { calmShape } from "../world/shape.js";
 import { waitingJobs } from "../world/waiting-jobs.js";
 import { clientAt } from "./client.js";
+import { FINDS_COMPARED, runDeployment, STARTS_WHILE_SPLIT } from "./deployment/run.js";
 import { applicationFaults, Faults } from "./faults.js";
 import { lookIntoHistory } from "./history.js";
 import { LAYOUTS, type Layout } from "./layouts.js";
@@ -21,7 +22,7 @@ import { applicationsOf } from "./programs/all.js";
 import type { Application } from "./programs/application.js";
 import { isAtRest } from "./rest.js";
 import { User } from "./user.js";
-import { inVirtualTime, sleep } from "./virtual-time.js";
+import { inVirtualTime, played, sleep } from "./virtual-time.js";
 
 export const TRACES_CHECKED = "traces checked";
 export const QUESTIONS_OPEN = "questions open at the end";
@@ -36,6 +37,8 @@ export const applicationEvents: readonly string[] = [
   MOVES_CHECKED,
   QUESTIONS_OPEN,
   THREE_SITES,
+  FINDS_COMPARED,
+  STARTS_WHILE_SPLIT,
 ];
 
 const ACTIVE_MS = 16_000;
@@ -47,8 +50,23 @@ const USERS = 4;
 const SIBLINGS_MAX = 32;
 const EXPIRY_LOOK_MS = 2_500;
 
+/** One seed in so many also runs a deployment, in a cluster of its own. */
+const SEEDS_A_DEPLOYMENT = 5;
+
 /** A thread must make its runs one after the other. */
 export async function runApplications(seed: number, options: RunOptions): Promise<RunSummary> {
+  const own = await runPrograms(seed, options);
+  if (seed % SEEDS_A_DEPLOYMENT !== 0) return own;
+  const deployment = await runDeployment(seed, options);
+  return {
+    ...own,
+    steps: own.steps + deployment.steps,
+    sometimes: { ...deployment.sometimes, ...own.sometimes },
+    violations: [...own.violations, ...deployment.violations],
+  };
+}
+
+async function runPrograms(seed: number, options: RunOptions): Promise<RunSummary> {
   const world = new LinkedWorld(seed, { ...options, primitives: { ...options.primitives, mergeText } });
   const { timeline, ledger, sites } = world;
   const run = new ApplicationsRun(world, seed);
@@ -125,7 +143,7 @@ class ApplicationsRun {
 
   async play(): Promise<void> {
     const { world } = this;
-    await this.#do(this.#found());
+    await played(world, this.#found());
     for (const application of this.#applications) {
       const founder = this.#user(application, "founder", 0);
       await Promise.all(application.keys.map((key) => application.create(founder, key)));
@@ -135,7 +153,7 @@ class ApplicationsRun {
     this.waitsFor = "users and faults to end";
     const endMs = world.timeline.nowMs + ACTIVE_MS;
     await Promise.all([
-      ...this.#faults.routines(ACTIVE_MS).map((routine) => this.#do(routine)),
+      ...this.#faults.routines(ACTIVE_MS).map((routine) => played(world, routine)),
       ...this.#applications.flatMap((each) => Array.from({ length: USERS }, (_, at) => this.#work(each, at, endMs))),
     ]);
     healSites(world);
@@ -230,15 +248,6 @@ class ApplicationsRun {
       tell: options.story && ((text) => this.world.tell(text)),
     });
   }
-
-  #do(routine: Routine): Promise<void> {
-    return new Promise((resolve) => this.world.begin(ending(routine, resolve)));
-  }
-}
-
-function* ending(routine: Routine, end: () => void): Routine {
-  yield* routine;
-  end();
 }
 
 function mayStillChange(sights: readonly Sight[]): boolean {

@@ -40,7 +40,7 @@ type Change = Pick<Write, "saw" | "left" | "adds" | "addsAlike" | "removes">;
 /** A write as far as it is known before its answer. */
 type Intent = Change & Pick<Write, "kind" | "call" | "opened" | "ttlMs">;
 
-const FAULTS = ["timeout", "unreachable", "quorum-not-met", "stopping", "not-owner", "overloaded", "clock-skew"];
+export const FAULTS = ["timeout", "unreachable", "quorum-not-met", "stopping", "not-owner", "overloaded", "clock-skew"];
 const NOTHING: Change = { saw: [], left: [], adds: [], addsAlike: [], removes: [] };
 const GIVEN_UP = new Error("the user has nothing to change");
 

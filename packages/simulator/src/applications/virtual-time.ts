@@ -4,6 +4,8 @@ import { realTime } from "@kvorum/client/internal";
 import { Rng } from "@kvorum/core";
 import { continuations } from "../retrying/retriers.js";
 import { seeded } from "../retrying/seeded.js";
+import type { LinkedWorld } from "../sites/linked-world.js";
+import type { Routine } from "../workload/routines.js";
 import type { Timeline } from "../world/timeline.js";
 import { EPOCH_MS } from "../world/wall-clock.js";
 
@@ -49,6 +51,15 @@ export function inVirtualTime(
 
 export function sleep(timeline: Timeline, forMs: number): Promise<void> {
   return new Promise((resolve) => timeline.after(forMs, resolve));
+}
+
+/** Resolves when the routine has ended. */
+export function played(world: Pick<LinkedWorld, "begin">, routine: Routine): Promise<void> {
+  function* ending(end: () => void): Routine {
+    yield* routine;
+    end();
+  }
+  return new Promise((resolve) => world.begin(ending(resolve)));
 }
 
 function replace(owner: object, name: string, value: unknown): () => void {
