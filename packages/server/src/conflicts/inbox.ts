@@ -124,7 +124,7 @@ export interface ShownConflict {
   /** A `MergeView` as JSON. Undefined if only whole versions can be chosen. */
   readonly merge: Uint8Array | undefined;
   /** Only beside a delete: the result of {@link RACED_EDITS}. */
-  readonly changed: readonly (Uint8Array | undefined)[] | undefined;
+  readonly edits: readonly (Uint8Array | undefined)[] | undefined;
   readonly resolutions: readonly HistoryLine[];
 }
 
@@ -154,7 +154,7 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
       kind === "image" || shown.versions.length < 2
         ? undefined
         : await keys.computeIfPossible(VIEW, { versions: story.versions, rules: keys.rulesOf(name.bucket) }),
-    changed:
+    edits:
       shown.reason === "delete"
         ? await keys.computeIfPossible(RACED_EDITS, { versions: shown.versions, rules: keys.rulesOf(name.bucket) })
         : undefined,

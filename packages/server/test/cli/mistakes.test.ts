@@ -115,7 +115,7 @@ describe("I1245: a delete that raced an edit", () => {
 
   test("tells what the edit has changed", async () => {
     const changedIn = async (key: string) =>
-      conflict.parse(await json("GET", `conflicts/raced/${key}`)).siblings.map(({ changed }) => changed);
+      conflict.parse(await json("GET", `conflicts/raced/${key}`)).siblings.map(({ edits }) => edits);
     const [edit, deletion] = await changedIn("lamp");
     expect(deletion).toBeUndefined();
     expect(edit?.toSorted((a, b) => a.path.localeCompare(b.path))).toEqual([

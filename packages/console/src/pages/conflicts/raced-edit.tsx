@@ -8,11 +8,11 @@ import type { Version } from "./types.js";
 
 const SHOWN_MAX = 20;
 
-export function RacedEdit({ version: { changed, kind, dot } }: { readonly version: Version }) {
+export function RacedEdit({ version: { edits, kind, dot } }: { readonly version: Version }) {
   const comparer = useMemo(() => new Comparer(diffWordsWithSpace), [dot]);
-  if (changed === undefined || (kind !== "json" && kind !== "text")) return null;
+  if (edits === undefined || (kind !== "json" && kind !== "text")) return null;
   // The whole new value follows anyway.
-  if (changed.every(({ path, before }) => path === "" && before === undefined))
+  if (edits.every(({ path, before }) => path === "" && before === undefined))
     return <p class="dim">What this version has changed is not recorded.</p>;
   const isJson = kind === "json";
   const plain = (json: string): string => (isJson ? json : (JSON.parse(json) as string));
@@ -23,7 +23,7 @@ export function RacedEdit({ version: { changed, kind, dot } }: { readonly versio
     <div class="raced-edit">
       <h3>Changes that the delete has not seen</h3>
       <dl>
-        {changed.slice(0, SHOWN_MAX).map(({ path, before, value }) => (
+        {edits.slice(0, SHOWN_MAX).map(({ path, before, value }) => (
           <div key={path}>
             <dt class="mono">{path || (isJson ? "the value" : "the text")}</dt>
             <dd>
@@ -34,7 +34,7 @@ export function RacedEdit({ version: { changed, kind, dot } }: { readonly versio
           </div>
         ))}
       </dl>
-      {changed.length > SHOWN_MAX && <p class="dim">and {count(changed.length - SHOWN_MAX, "more change")}</p>}
+      {edits.length > SHOWN_MAX && <p class="dim">and {count(edits.length - SHOWN_MAX, "more change")}</p>}
     </div>
   );
 }

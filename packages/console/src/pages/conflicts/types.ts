@@ -59,7 +59,7 @@ export interface Version {
   /** Its place in `bases`. */
   readonly base: number;
   /** Only beside a delete. Values are JSON, and null where nothing stands; `before` is missing if it is not known. */
-  readonly changed?: readonly {
+  readonly edits?: readonly {
     readonly path: string;
     readonly value: string | null;
     readonly before?: string | null;

@@ -39,7 +39,7 @@ function whole(version: Version, at: number, view: Differences): string {
   const head = `  ${view.marked(at)}  ${about}`;
   if (deleted) return head;
   const preview = valuePreview({ ...version, value: value.slice(0, VALUE_CHARS_MAX) });
-  const changes = (version.changed ?? []).filter(({ path }) => path !== "");
+  const changes = (version.edits ?? []).filter(({ path }) => path !== "");
   const lines = [preview, ...changes.slice(0, CHANGES_MAX).map(changeLine)];
   if (changes.length > CHANGES_MAX) lines.push(`and ${changes.length - CHANGES_MAX} more`);
   return `${head}\n${lines.join("\n").replace(/^/gm, "     ")}`;

@@ -22,7 +22,7 @@ export interface Version extends SiblingView {
   readonly deleted: boolean;
   readonly bytes: number;
   /** Only beside a delete. */
-  readonly changed?: readonly Change[];
+  readonly edits?: readonly Change[];
 }
 
 export interface Conflict extends Name {

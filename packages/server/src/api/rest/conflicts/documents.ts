@@ -32,7 +32,7 @@ export function noteDocument(note: Note | undefined): Json {
 }
 
 export function conflictDocument(primitives: Primitives, name: Name, shown: ShownConflict): Json {
-  const { story, context, kind, note, resolutions, restored, merge, state, carried, reading, changed } = shown;
+  const { story, context, kind, note, resolutions, restored, merge, state, carried, reading, edits } = shown;
   const { versions, bases, reason } = story;
   const second = versions[1];
   return {
@@ -44,7 +44,7 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
       kind: contentKindOf([version], primitives.text),
       bytes: version.value.length,
       base: bases.findIndex((base) => base.versions.includes(at)),
-      changed: changed?.[at] && new RawJson(changed[at]),
+      edits: edits?.[at] && new RawJson(edits[at]),
     })),
     since: second === undefined ? null : stampMs(second.stamp),
     kind,

@@ -99,7 +99,7 @@ const sibling = envelope.shape.siblings.element.extend({
   kind,
   bytes: count,
   base: z.int().meta({ description: "Its index in `bases`" }),
-  changed: z
+  edits: z
     .array(z.object({ path: z.string(), value: z.string().nullable(), before: z.string().nullish() }))
     .optional()
     .meta({
