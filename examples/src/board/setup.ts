@@ -18,7 +18,7 @@ const NOTES = "Release on Friday\n\n- Ada writes the announcement\n- Bob tests t
 
 /** Returns the key with which the application's server signs grants. */
 export async function setUp(cluster: LocalCluster): Promise<string> {
-  const kv = await cluster.connect({ name: "Setup" });
+  const kv = await cluster.connect({ name: "Setup", timeout: "30s" });
   for (const [at, [key, owner, title]] of ISSUES.entries()) {
     const created = Date.now() - (at + 1) * 7 * 3_600_000;
     await openIssues(kv).put({ key, sort: `sample-${at}` }, { title, owner, done: false, created });
