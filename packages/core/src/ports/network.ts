@@ -69,5 +69,7 @@ export interface Network {
   readonly obstacle?: string | undefined;
   /** The same for one address. */
   obstacleAt?(address: Address): string | undefined;
+  /** A number that grows while the process takes connections or requests from a queue, on any of its ports. */
+  readonly queued?: number | undefined;
   close(done: () => void): void;
 }

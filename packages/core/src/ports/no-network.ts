@@ -16,6 +16,9 @@ export function heldBack(network: Network, isHeld: () => boolean): Network {
       return isHeld() ? "this member's disk has no room to record its start" : network.obstacle;
     },
     obstacleAt: (address) => network.obstacleAt?.(address),
+    get queued() {
+      return network.queued;
+    },
     close: (done) => network.close(done),
   };
 }

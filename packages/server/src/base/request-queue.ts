@@ -47,6 +47,8 @@ export interface Waiter {
 class RequestQueue {
   /** Changes at the end of each turn in which the queue was used. */
   turn = 0;
+  /** Counts the connections that were accepted, and the requests that have begun after waiting here. */
+  taken = 0;
   readonly #waiting = new Set<Waiter>();
   readonly #late = new Set<Waiter>();
   readonly #afterAccepting: (() => void)[] = [];
@@ -72,6 +74,7 @@ class RequestQueue {
 
   /** Listens for a server's connections. Only a turn without one shows that no further connection waits. */
   readonly accepted = (): void => {
+    this.taken++;
     this.#hasAccepted = true;
     this.#places = 0;
     this.#acceptingSinceMs ??= performance.now();
@@ -131,6 +134,7 @@ class RequestQueue {
       if (waiter.isLate()) this.#late.add(waiter);
       else {
         this.#places--;
+        this.taken++;
         waiter.proceed();
       }
     }

@@ -192,7 +192,7 @@ export class NodeParts {
     const { memberTable } = membership;
     this.linkFacts = new LinkFacts(primitives, facts, (floor) => membership.stamp(floor));
     this.siteNames = new SiteNames(facts, this.linkFacts, membership);
-    this.pauses = new Pauses(clock, () => this.catchUp.beginAfterPause());
+    this.pauses = new Pauses(clock, options.network, () => this.catchUp.beginAfterPause());
     this.catchUp = new CatchUp(clock, facts, membership, this.pauses);
     this.attempts = new LateAttempts({ clock, pauses: this.pauses, catchUp: this.catchUp, membership });
     this.releases = new Releases(facts, memberTable, environment.clock, options.isFromRelease02 === true);

@@ -5,9 +5,10 @@
 import { limits } from "../../base/limits.js";
 import { IDLE, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
+import type { Network } from "../../ports/network.js";
 
 const LOOKS_PER_ROUND = 4;
-/** The sockets count as read when a timer of this length fires in time, or after {@link READING_MAX_MS}. */
+/** The sockets count as read when a timer of this length fires in time and nothing has been queued, or after {@link READING_MAX_MS}. */
 const READING_STEP_MS = 50;
 const READING_MAX_MS = 1_000;
 
@@ -23,6 +24,7 @@ export class Pauses {
 
   constructor(
     private readonly clock: Clock,
+    private readonly network: Pick<Network, "queued">,
     private readonly onPause: () => void,
   ) {}
 
@@ -81,11 +83,13 @@ export class Pauses {
 
   #awaitCalm(): void {
     const dueMs = this.clock.monotonicMs() + READING_STEP_MS;
+    // Node.js accepts one connection in a turn. On a busy machine the timer can be in time after very few turns.
+    const { queued } = this.network;
     this.clock.after(READING_STEP_MS, () => {
       this.notice();
       const nowMs = this.clock.monotonicMs();
-      const isBusy = nowMs - dueMs > READING_STEP_MS / 2 && nowMs - this.#wokeAtMs < READING_MAX_MS;
-      if (isBusy) return this.#awaitCalm();
+      const isBusy = nowMs - dueMs > READING_STEP_MS / 2 || this.network.queued !== queued;
+      if (isBusy && nowMs - this.#wokeAtMs < READING_MAX_MS) return this.#awaitCalm();
       this.#readAtMs = nowMs;
       for (const run of this.#waiting.splice(0)) run();
     });

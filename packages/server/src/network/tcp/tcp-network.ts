@@ -175,6 +175,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#obstacles.latest;
   }
 
+  get queued(): number {
+    return requestQueue.taken;
+  }
+
   obstacleAt(address: Address): string | undefined {
     return this.#obstacles.at(address);
   }
