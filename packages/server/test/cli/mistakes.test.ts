@@ -69,8 +69,10 @@ describe("I1244: a body that is not JSON", () => {
     ["POST", "conflicts/b/k/resolve"],
   ])("%s %s names the place", async (method, path) => {
     const headers = { "content-type": method === "PATCH" ? "application/merge-patch+json" : "application/json" };
-    const response = await fetch(`${url}/v1/${path}`, { method, headers, body: COMMA[0] });
-    expect(await response.json()).toMatchObject({ status: 400, detail: expect.stringContaining(COMMA[1]) });
+    expect(await json(method, path, COMMA[0], headers)).toMatchObject({
+      status: 400,
+      detail: expect.stringContaining(COMMA[1]),
+    });
   });
 
   test.each([
