@@ -174,7 +174,7 @@ test.each([
 test.each([
   ["POST", "/v1/kv/b/k", "DELETE, GET, HEAD, PATCH, PUT"],
   ["PROPFIND", "/v1/kv/b/k", "DELETE, GET, HEAD, PATCH, PUT"],
-  ["OPTIONS", "/v1/buckets/b", "DELETE, GET, HEAD, PUT"],
+  ["OPTIONS", "/v1/buckets/b", "DELETE, GET, HEAD, PATCH, PUT"],
   ["DELETE", "/v1/cluster", "GET, HEAD"],
   ["POST", "/", "GET, HEAD"],
 ])("%s on %s is refused with 405 and the allowed methods", async (method, path, allow) => {

@@ -117,7 +117,7 @@ function judgeKey(world: LinkedWorld, key: string): void {
     const tags = key.startsWith("papers/") ? editsIn(paperOf(ledger, site, key, values)) : values.map(tagIn);
     // A twin has the foreign keys of the site from whose backup it was made.
     for (const write of site.name === "twin" ? [] : all)
-      if (!writes.includes(write) && tags.includes(write.tag))
+      if (!writes.includes(write) && (tags.includes(write.tag) || (writes.length === 0 && values.length > 0)))
         ledger.report(STAYS_OUTSIDE, `${site.name} has ${described(write)}`);
     for (const write of writes.filter(({ kind }) => kind !== "delete")) {
       const later = writes.filter(({ replaces, outcome }) => outcome !== "not-done" && replaces.includes(write.tag));

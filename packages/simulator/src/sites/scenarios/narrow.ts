@@ -22,7 +22,7 @@ export const narrow: readonly LinkedScenario[] = [
   {
     name: "the inviting site takes no key outside the prefix from a faulty caller",
     *play(scene, a, b) {
-      yield* scene.at(b).put(OWN);
+      for (const key of [FOREIGN, OWN]) yield* scene.at(b).put(key);
       const line = scene.world.addLine(b, a, 20);
       line.narrowing = PREFIX;
       const id = idOfName(b.primitives, FOREIGN);
