@@ -5,7 +5,7 @@
  */
 import { Rng } from "@kvorum/core";
 import { SimulatedDisk, type LogStorage } from "@kvorum/store";
-import { expect, test } from "vitest";
+import { test } from "vitest";
 import { count } from "../../../core/test/counts.js";
 import { bytes, record, text } from "../../../server/test/storage/asking.js";
 import { diskOptions, Ended, open, Turns } from "../crash/life.js";
