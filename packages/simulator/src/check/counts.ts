@@ -4,8 +4,10 @@ import {
   decodeRecord,
   decodeRegister,
   isRegisterBody,
+  racedAmong,
   SYSTEM_BUCKET,
   valued,
+  versionsOf,
   withSharedExpiry,
   type Node,
 } from "@kvorum/core";
@@ -21,11 +23,17 @@ const SCRUB_MS = 60_000;
 const LOOK_MS = 250;
 /** An expiry may be counted this much later. */
 const LATE_MS = 2_000;
-/** Each with the least number of values that a key needs to count. */
+/** Each with the least number of values that a key needs to count. Beside a delete that has raced it, one is a conflict. */
 const FIGURES = [
   ["liveKeys", 1],
   ["conflicts", 2],
 ] as const;
+
+interface Counted {
+  /** When the key's values expire. */
+  readonly expiries: readonly number[];
+  readonly hasRacedDelete: boolean;
+}
 
 export function counts(bench: Bench): Checker {
   const { world } = bench;
@@ -56,13 +64,16 @@ function problemsOf(bench: Bench, name: string): Problem[] {
   const { world, ends } = bench;
   const node = world.node(name);
   if (node === undefined) return [];
-  const keys = expiriesOn(bench, node);
+  const keys = keysOn(bench, node);
   const stats = node.stats();
-  const unreadable = keys.filter((expiries) => expiries === undefined).length;
+  const unreadable = keys.filter((key) => key === undefined).length;
   const boundMs = ends.apartMs + LATE_MS;
   return FIGURES.flatMap(([figure, valuesMin]) => {
     const countAt = (nowMs: number): number =>
-      keys.filter((expiries = []) => expiries.filter((atMs) => atMs > EPOCH_MS + nowMs).length >= valuesMin).length;
+      keys.filter((key) => {
+        const values = key?.expiries.filter((atMs) => atMs > EPOCH_MS + nowMs).length ?? 0;
+        return values >= (key?.hasRacedDelete === true ? 1 : valuesMin);
+      }).length;
     const fits = (marginMs: number, more = 0): boolean =>
       countAt(world.nowMs + marginMs) <= stats[figure] && stats[figure] <= countAt(world.nowMs - marginMs) + more;
     if (fits(0)) return [];
@@ -74,8 +85,8 @@ function problemsOf(bench: Bench, name: string): Problem[] {
   });
 }
 
-/** For each key that the member owns, when its values expire; undefined if its record cannot be read. */
-function expiriesOn({ world }: Bench, node: Node): (number[] | undefined)[] {
+/** For each key that the member owns; undefined if its record cannot be read. */
+function keysOn({ world }: Bench, node: Node): (Counted | undefined)[] {
   const { primitives } = world;
   const names = new BucketNames(primitives);
   const records = world.records(node.self, (id) => names.of(id) !== SYSTEM_BUCKET);
@@ -84,9 +95,11 @@ function expiriesOn({ world }: Bench, node: Node): (number[] | undefined)[] {
     .map(({ key, bytes }) => {
       const body = decodeRecord(primitives, key.hash, bytes)?.body;
       if (body === undefined) return undefined;
-      const values = isRegisterBody(body)
-        ? [decodeRegister(primitives.text, body).content.value]
-        : withSharedExpiry(valued(node.states.decode(body)));
-      return values.filter((value) => value !== undefined).map(({ expiresAtMs = Infinity }) => expiresAtMs);
+      const state = isRegisterBody(body) ? undefined : node.states.decode(body);
+      const values = state ? withSharedExpiry(valued(state)) : [decodeRegister(primitives.text, body).content.value];
+      return {
+        expiries: values.filter((value) => value !== undefined).map(({ expiresAtMs = Infinity }) => expiresAtMs),
+        hasRacedDelete: state !== undefined && racedAmong(versionsOf(state)).length > 0,
+      };
     });
 }
