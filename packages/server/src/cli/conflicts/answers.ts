@@ -46,7 +46,8 @@ export class Answers {
 
   /** Lets another program use the terminal while `work` runs. */
   async aside<T>(work: () => Promise<T>): Promise<T> {
-    this.#lines.pause();
+    // Node.js 24 throws if the input has ended already.
+    if (!this.#isOver) this.#lines.pause();
     try {
       return await work();
     } finally {
