@@ -1,6 +1,7 @@
 /** Builds the simulator from its sources and a bug's changes. That takes less time than starting it in a copy of the checkout. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { setFlagsFromString } from "node:v8";
 import { compileFunction } from "node:vm";
 import type * as Simulator from "@kvorum/simulator";
 import { context, type BuildContext, type BuildOptions } from "esbuild";
@@ -48,6 +49,8 @@ export class Bundler {
     names: readonly Name[],
   ): Promise<Pick<typeof Simulator, Name>> {
     this.#changes = changes;
+    // V8's cache would keep every bundle, until the process does little but collect garbage.
+    setFlagsFromString("--no-compilation-cache");
     try {
       const { outputFiles = [] } = await (await this.#contextFor(names.join())).rebuild();
       const module = { exports: {} };
@@ -60,6 +63,7 @@ export class Bundler {
   }
 
   async close(): Promise<void> {
+    setFlagsFromString("--compilation-cache");
     for (const each of this.#contexts.values()) await each.dispose();
   }
 
