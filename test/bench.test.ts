@@ -12,7 +12,7 @@ import { cleanEnvironment } from "./support/program.js";
 import { SHORT_LIVED } from "./support/v8.js";
 
 /** These tests are about the command, so a small ring will do. Quick gossip ends the waits for members early. */
-const SMALL = { KVORUM_PARTITIONS: "16", KVORUM_GOSSIP_INTERVAL: "200ms" };
+const SMALL = { KVORUM_PARTITIONS: "64", KVORUM_GOSSIP_INTERVAL: "200ms" };
 const env = { ...cleanEnvironment(), ...(!isLong && SMALL) };
 const run = (...args: string[]) => promisify(execFile)(process.execPath, [...SHORT_LIVED, main, ...args], { env });
 const main = fileURLToPath(new URL("../bench/dist/main.js", import.meta.url));
