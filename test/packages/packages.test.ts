@@ -164,7 +164,7 @@ describe("from a tarball", { timeout }, () => {
     const notices = read(withKvorum, "node_modules/kvorum/THIRD-PARTY-NOTICES.txt");
     expect(notices).toMatch(/^== .*@aws-sdk\/client-s3 .*==\n\nApache License/m);
     for (const name of ["preact", "@preact/signals", "@preact/signals-core", "commander", "xxhash-wasm", "zod"])
-      expect(notices).toMatch(new RegExp(`^==.* ${name} \\d\\S+ \\(MIT\\).* ==\\n\\n[^=]*Copyright`, "m"));
+      expect(notices).toMatch(new RegExp(`^==.* ${name} \\d\\S+ \\(MIT\\).* ==\\n\\n[^]{0,200}Copyright`, "m"));
     const zod = JSON.parse(read(withKvorum, "node_modules/kvorum/dist/node_modules/zod/package.json")) as object;
     expect(zod).toMatchObject({ version: expect.stringMatching(/^\d+\./), license: "MIT" });
   });
