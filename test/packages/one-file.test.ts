@@ -48,5 +48,5 @@ it("runs a cluster from one file in an empty folder", async () => {
   await once(socket, "open");
   socket.terminate();
   expect((await link("hq", { to: url(1), token: `kvorum_${"1f".repeat(26)}` })).detail).toContain("responds with 401");
-  expect(await readFile(file, "utf8")).toMatch(/^== ws [\d.]+ ==\n\nCopyright/m);
+  expect(await readFile(file, "utf8")).toMatch(/^== ws [\d.]+ \(MIT\) ==\n\nCopyright/m);
 });
