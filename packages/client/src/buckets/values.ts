@@ -58,7 +58,7 @@ export function encodedEdit<T>(
   );
 }
 
-/** The settings are asked for each time: a backfill may begin right after somebody else has added its index. */
+/** The settings are asked for each time: a backfill may begin right after another program has added its index. */
 export function pointersOf({ name, transport }: Place<unknown>, deadline: Deadline): Source["pointers"] {
   return async () => {
     const asking = { timeoutMs: deadline.left("read"), signal: deadline.ends.signal };

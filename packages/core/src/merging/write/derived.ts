@@ -49,7 +49,7 @@ export function recordedFromStart(
   [stored, shown]: Start,
   record: (start: Cursor) => ChangeNode | undefined,
 ): ChangeNode | undefined {
-  // Nobody knows which field a migration has made of which. So each stems from all that it has removed or converted.
+  // The request does not say which old field became which new one. So each new field stems from all removed or converted ones.
   const trial = new Derivation([]);
   trial.applied(trail, old, stored, shown);
   const derivation = new Derivation(unionOf(trial.sources));
