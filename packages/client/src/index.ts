@@ -86,6 +86,8 @@ export type { TlsOptions } from "./tls/tls-options.js";
 export type {
   BucketConfig,
   GrantEntry,
+  GrantLimits,
+  GrantListEntry,
   GrantRight,
   IndexFilter,
   IndexSetting,

@@ -1,27 +1,34 @@
 /** Signs grants. It uses only WebCrypto, so that it also runs in an edge worker. */
 import {
   allowProblem,
+  coverageOf,
   encodeBase64url,
   grantLengthProblem,
+  grantLimitsProblem,
   grantUserProblem,
+  hasList,
   sharedLimits,
   tokenIdOfGrantKey,
   type GrantEntry,
+  type GrantLimits,
+  type GrantListEntry,
 } from "@kvorum/core/client";
 import { secondsOf, type Duration } from "./buckets/durations.js";
 import { ValidationError } from "./errors.js";
 
-/** What {@link signGrant} signs. */
-export interface GrantOptions {
-  /** The user's id. It appears in the audit log, and keeps the idempotency keys of users apart. */
+/** What {@link signGrant} signs. `GrantOptions<GrantListEntry>` also has entries with lists. */
+export interface GrantOptions<Entry extends GrantListEntry = GrantEntry> {
+  /** The user's id. It is the writer of the user's writes, appears in the audit log, and keeps the idempotency keys of users apart. */
   readonly user: string;
   /** Seconds until the grant expires, or a duration such as `"15m"`; at most a day. */
   readonly ttl: Duration;
   /** What the user may do. Each request also needs its right in the token that the grant key belongs to. */
-  readonly allow: readonly GrantEntry[];
+  readonly allow: readonly Entry[];
+  /** How often and how much the user may write. */
+  readonly limits?: GrantLimits | undefined;
 }
 
-const OPTIONS: readonly string[] = ["user", "ttl", "allow"];
+const OPTIONS: readonly string[] = ["user", "ttl", "allow", "limits"];
 
 /**
  * Returns a grant: a JWT that a user's client sends in place of a token. Call it on your server, because the grant key
@@ -34,7 +41,7 @@ const OPTIONS: readonly string[] = ["user", "ttl", "allow"];
  * ```
  * @throws ValidationError that names the mistake in the key or the options
  */
-export async function signGrant(grantKey: string, options: GrantOptions): Promise<string> {
+export async function signGrant(grantKey: string, options: GrantOptions<GrantListEntry>): Promise<string> {
   // A key from a file ends in a line break.
   const secret = typeof grantKey === "string" ? grantKey.trim() : "";
   const kid = tokenIdOfGrantKey(secret);
@@ -48,7 +55,7 @@ export async function signGrant(grantKey: string, options: GrantOptions): Promis
   const utf8 = new TextEncoder();
   const signed = [
     { alg: "HS256", typ: "JWT", kid },
-    { sub: options.user, exp, allow: options.allow },
+    { sub: options.user, exp, allow: entriesOf(options), limits: options.limits },
   ]
     .map((part) => encodeBase64url(utf8.encode(JSON.stringify(part))))
     .join(".");
@@ -59,15 +66,24 @@ export async function signGrant(grantKey: string, options: GrantOptions): Promis
   return grant;
 }
 
-function optionsProblem(options: GrantOptions): string | undefined {
+/** Release 0.4 would ignore `limits`, but it refuses a list. So a grant with limits gets one (I1281). */
+function entriesOf({ allow, limits }: GrantOptions<GrantListEntry>): readonly object[] {
+  if (limits === undefined || allow.some(hasList)) return allow;
+  return allow.map((entry, at) =>
+    at > 0 ? entry : { ...entry, bucket: undefined, buckets: coverageOf(entry).buckets },
+  );
+}
+
+function optionsProblem(options: GrantOptions<GrantListEntry>): string | undefined {
   if (typeof options !== "object" || options === null) return "the options are an object with user, ttl and allow";
   const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
-  if (unknown !== undefined) return `unknown option ${JSON.stringify(unknown)}; the options are user, ttl and allow`;
+  if (unknown !== undefined)
+    return `unknown option ${JSON.stringify(unknown)}; the options are user, ttl, allow and limits`;
   const seconds = secondsOf(options.ttl);
   const most = sharedLimits.grantSecondsMax;
   if (typeof seconds !== "number" || !(seconds >= 1 && seconds <= most))
     return `ttl is 1-${most} seconds, or a duration such as "15m", not ${String(options.ttl)}`;
-  return grantUserProblem(options.user, "user") ?? allowProblem(options.allow);
+  return grantUserProblem(options.user, "user") ?? allowProblem(options.allow) ?? grantLimitsProblem(options.limits);
 }
 
 function refuse(problem: string | undefined): void {

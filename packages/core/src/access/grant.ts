@@ -17,11 +17,43 @@ export type GrantEntry = { readonly bucket: string; readonly rights: readonly Gr
   | { readonly prefix: string; readonly key?: never }
 );
 
+/**
+ * A {@link GrantEntry} that may have lists: `buckets` in place of `bucket`, and `keys` or `prefixes` in place of `key` or
+ * `prefix`. It covers each pair of a bucket and a key. An empty list covers nothing.
+ */
+export type GrantListEntry = { readonly rights: readonly GrantRight[] } & OneOf<{
+  bucket: string;
+  buckets: readonly string[];
+}> &
+  OneOf<{ key: string; keys: readonly string[]; prefix: string; prefixes: readonly string[] }>;
+
+/** Exactly one of the fields. */
+type OneOf<T> = {
+  [K in keyof T]: Readonly<Pick<T, K>> & { readonly [Other in Exclude<keyof T, K>]?: never };
+}[keyof T];
+
+/** What the user of a grant may write. Each node counts by itself. */
+export interface GrantLimits {
+  /** A positive number. Further writes wait, within their timeout. */
+  readonly writesPerSecond?: number | undefined;
+  /** The size of the largest value: a positive integer. */
+  readonly valueBytes?: number | undefined;
+}
+
+/** An entry of either form, as lists. */
+export interface Coverage {
+  readonly buckets: readonly string[];
+  readonly keys: readonly string[];
+  readonly prefixes: readonly string[];
+  readonly rights: readonly GrantRight[];
+}
+
 const GRANT_KEY = /^kvorum_grant_([0-9a-f]{12})_[0-9a-f]{64}$/;
 const JWT = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 /** The name appears in logs, and a line break would end it in the name of a transaction. */
 const USER = /^[^\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]+$/u;
-const ENTRY_FIELDS: readonly string[] = ["bucket", "key", "prefix", "rights"];
+const ENTRY_FIELDS: readonly string[] = ["bucket", "buckets", "key", "keys", "prefix", "prefixes", "rights"];
+const LIMIT_FIELDS: readonly string[] = ["writesPerSecond", "valueBytes"];
 
 /** `secret`: 32 bytes. */
 export function grantKeyText(tokenId: string, secret: Uint8Array): string {
@@ -45,7 +77,7 @@ export function isGrantRight(right: unknown): right is GrantRight {
 export function grantLengthProblem({ length }: string): string | undefined {
   const most = sharedLimits.grantCharsMax;
   if (length <= most) return undefined;
-  return `the grant has ${length} characters, and the limit is ${most}; cover several keys with one prefix`;
+  return `the grant has ${length} characters, and the limit is ${most}; list keys that have the same rights in one entry, or cover them with a prefix`;
 }
 
 /** `field`: what the caller calls the user's name. */
@@ -55,7 +87,7 @@ export function grantUserProblem(user: unknown, field: string): string | undefin
   return `${field} is a string of 1-${most} printable characters, not ${shown(user)}`;
 }
 
-/** What is wrong with a grant's list of {@link GrantEntry}, or undefined. */
+/** What is wrong with a grant's list of {@link GrantListEntry}, or undefined. */
 export function allowProblem(allow: unknown): string | undefined {
   if (!Array.isArray(allow)) return `allow is a list of entries, not ${shown(allow)}`;
   for (const [index, entry] of allow.entries()) {
@@ -69,22 +101,72 @@ function entryProblem(entry: unknown): string | undefined {
   if (typeof entry !== "object" || entry === null) return `an entry is an object, not ${shown(entry)}`;
   // A field that is ignored may have been meant to narrow the entry.
   const unknown = Object.keys(entry).find((field) => !ENTRY_FIELDS.includes(field));
-  if (unknown !== undefined) return `unknown field ${quote(unknown)}; an entry has bucket, rights, and key or prefix`;
-  const { bucket, key, prefix, rights } = entry as Record<string, unknown>;
-  if (typeof bucket !== "string") return `bucket is a string, not ${shown(bucket)}`;
-  if (bucket === SYSTEM_BUCKET) return `the bucket ${bucket} belongs to the cluster itself`;
+  if (unknown !== undefined) return `unknown field ${quote(unknown)}; the fields are ${ENTRY_FIELDS.join(", ")}`;
+  const fields = entry as Record<string, unknown>;
+  const { rights } = fields;
+  const hasOneOf = (...names: string[]): boolean => names.filter((name) => name in entry).length === 1;
+  if (!hasOneOf("bucket", "buckets")) return "an entry has either bucket or buckets";
   if (!Array.isArray(rights) || rights.length === 0 || ![...(rights as unknown[])].every(isGrantRight))
     return `rights is a list of one or more of ${grantRights.join(", ")}`;
-  if ("key" in entry === "prefix" in entry) return 'an entry has either key or prefix; prefix: "" covers the bucket';
-  if ("prefix" in entry) return bucketProblem(bucket) ?? prefixProblem(prefix);
+  if (!hasOneOf("key", "keys", "prefix", "prefixes"))
+    return 'an entry has either key or prefix, or one list of keys or prefixes; prefix: "" covers the bucket';
   return (
-    bucketProblem(bucket) ?? (typeof key === "string" ? keyProblem(key, true) : `key is a string, not ${shown(key)}`)
+    namesProblem(fields, "bucket", "buckets", grantedBucketProblem) ??
+    namesProblem(fields, "key", "keys", (key) => keyProblem(key, true)) ??
+    namesProblem(fields, "prefix", "prefixes", keyPrefixProblem)
   );
 }
 
-function prefixProblem(prefix: unknown): string | undefined {
-  if (typeof prefix !== "string") return `prefix is a string, not ${shown(prefix)}`;
-  return keyPrefixProblem(prefix);
+/** Checks the field `one`, or each item of the field `many`, if the entry has it. */
+function namesProblem(
+  entry: Readonly<Record<string, unknown>>,
+  one: string,
+  many: string,
+  problemOf: (name: string) => string | undefined,
+): string | undefined {
+  const { [one]: name, [many]: names } = entry;
+  if (one in entry) return typeof name === "string" ? problemOf(name) : `${one} is a string, not ${shown(name)}`;
+  if (!(many in entry)) return undefined;
+  if (!Array.isArray(names)) return `${many} is a list of strings, not ${shown(names)}`;
+  for (const [index, each] of (names as unknown[]).entries()) {
+    const problem = namesProblem({ [one]: each }, one, many, problemOf);
+    if (problem !== undefined) return `${many}[${index}]: ${problem}`;
+  }
+  return undefined;
+}
+
+function grantedBucketProblem(bucket: string): string | undefined {
+  return bucket === SYSTEM_BUCKET ? `the bucket ${bucket} belongs to the cluster itself` : bucketProblem(bucket);
+}
+
+export function coverageOf({ bucket, buckets, key, keys, prefix, prefixes, rights }: GrantListEntry): Coverage {
+  const listOf = (one?: string, many: readonly string[] = []): readonly string[] => (one === undefined ? many : [one]);
+  return { buckets: listOf(bucket, buckets), keys: listOf(key, keys), prefixes: listOf(prefix, prefixes), rights };
+}
+
+/** Whether an entry has a list. Release 0.4 refuses a grant with such an entry. */
+export function hasList({ buckets, keys, prefixes }: GrantListEntry): boolean {
+  return (buckets ?? keys ?? prefixes) !== undefined;
+}
+
+/** Whether a claim has a field of {@link GrantLimits}. */
+export function namesLimit(claim: unknown): boolean {
+  return LIMIT_FIELDS.some((field) => field in Object(claim));
+}
+
+/** What is wrong with a grant's {@link GrantLimits}, or undefined. */
+export function grantLimitsProblem(limits: unknown): string | undefined {
+  if (limits === undefined) return undefined;
+  const form = `limits is an object with ${LIMIT_FIELDS.join(" or ")}`;
+  if (typeof limits !== "object" || limits === null || Array.isArray(limits)) return form;
+  const unknown = Object.keys(limits).find((field) => !LIMIT_FIELDS.includes(field));
+  if (unknown !== undefined) return `unknown limit ${quote(unknown)}; ${form}`;
+  const { writesPerSecond = 1, valueBytes = 1 } = limits as GrantLimits;
+  if (!Number.isFinite(writesPerSecond) || writesPerSecond <= 0)
+    return `limits.writesPerSecond is a positive number, not ${shown(writesPerSecond)}`;
+  if (!Number.isSafeInteger(valueBytes) || valueBytes <= 0)
+    return `limits.valueBytes is a positive integer, not ${shown(valueBytes)}`;
+  return undefined;
 }
 
 function shown(value: unknown): string {

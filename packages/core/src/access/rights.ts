@@ -1,6 +1,7 @@
 /** Who may do what: rights, the callers that have them, and the question that every API asks (decision 50). */
 import { isTableBucket, quote, type Keys } from "../base/names.js";
 import { isWrite, type Operation } from "../base/transaction.js";
+import type { GrantLimits } from "./grant.js";
 
 /** All rights. Stored tokens encode a right by its position here, so new ones must be added at the end. */
 export const rights = ["read", "list", "write", "configure", "observe", "operate", "administer", "backup"] as const;
@@ -36,6 +37,10 @@ export interface Caller {
   readonly name: string;
   /** Only a grant's rights depend on keys, so an API need not decode them for other callers. */
   readonly isGrant?: boolean;
+  /** The `sub` of a grant. */
+  readonly user?: string | undefined;
+  /** The limits of a grant that has some. */
+  readonly limits?: GrantLimits | undefined;
   /** False once the credential was revoked or has expired, also on connections that are open. */
   readonly isValid: boolean;
   /** The only buckets that it has rights on, by name or prefix; undefined for all. */

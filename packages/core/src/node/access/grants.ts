@@ -1,9 +1,15 @@
 /** Verifies grants, and tells what their holders may do (decision 87). */
 import {
   allowProblem,
+  coverageOf,
   grantLengthProblem,
+  grantLimitsProblem,
   grantUserProblem,
-  type GrantEntry,
+  hasList,
+  namesLimit,
+  type Coverage,
+  type GrantLimits,
+  type GrantListEntry,
   type GrantRight,
 } from "../../access/grant.js";
 import { GRANT_ENDED, type Caller, type Right } from "../../access/rights.js";
@@ -40,10 +46,15 @@ export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | st
   const { grantKey, caller } = verifier.signerOf(kid);
   const isSigned = isSameSecret(hmac(grantKey, `${head}.${body}`), decodeBase64url(signature) ?? new Uint8Array());
   if (!isSigned || caller === undefined) return UNKNOWN_SIGNER;
-  const { sub, exp, nbf, allow } = fieldsOf(text, body);
+  const { sub, exp, nbf, allow, limits: claim } = fieldsOf(text, body);
   const problem = grantUserProblem(sub, "sub") ?? timeProblem(exp, nbf, nowMs()) ?? allowProblem(allow);
   if (problem !== undefined) return problem;
-  const holder = new GrantHolder(caller, sub as string, allow as GrantEntry[], 1_000 * (exp as number), nowMs);
+  const entries = allow as GrantListEntry[];
+  // Release 0.4 ignores this claim, so a grant in its form may have one that is the application's own (I1281).
+  const own = namesLimit(claim) || entries.some(hasList) ? claim : undefined;
+  const wrongLimit = grantLimitsProblem(own);
+  if (wrongLimit !== undefined) return wrongLimit;
+  const holder = new GrantHolder(caller, { sub, exp, allow, limits: own } as Claims, nowMs);
   return holder.isValid ? holder : GRANT_ENDED;
 }
 
@@ -65,21 +76,32 @@ function timeProblem(exp: unknown, nbf: unknown, nowMs: number): string | undefi
   return nbf === undefined || (typeof nbf === "number" && nbf <= signersNow) ? undefined : "its nbf has not come yet";
 }
 
+interface Claims {
+  readonly sub: string;
+  readonly exp: number;
+  readonly allow: readonly GrantListEntry[];
+  readonly limits: GrantLimits | undefined;
+}
+
 class GrantHolder implements Caller {
   readonly #token: Caller;
-  readonly #allow: readonly GrantEntry[];
+  readonly #allow: readonly Coverage[];
   readonly #expiresAtMs: number;
   readonly #nowMs: () => number;
   /** Differs between users, and stays when a grant is renewed, because writes are named by it (I1024). */
   readonly name: string;
   readonly isGrant = true;
+  readonly user: string;
+  readonly limits: GrantLimits | undefined;
 
-  constructor(token: Caller, user: string, allow: readonly GrantEntry[], expiresAtMs: number, nowMs: () => number) {
+  constructor(token: Caller, claims: Claims, nowMs: () => number) {
     this.#token = token;
-    this.#allow = allow;
-    this.#expiresAtMs = expiresAtMs;
+    this.#allow = claims.allow.map(coverageOf);
+    this.#expiresAtMs = 1_000 * claims.exp;
     this.#nowMs = nowMs;
-    this.name = `${token.name}/${user}`;
+    this.name = `${token.name}/${claims.sub}`;
+    this.user = claims.sub;
+    this.limits = claims.limits;
   }
 
   get isValid(): boolean {
@@ -87,19 +109,21 @@ class GrantHolder implements Caller {
   }
 
   get buckets(): readonly string[] {
-    return [...new Set(this.#allow.map(({ bucket }) => bucket))];
+    return [...new Set(this.#allow.flatMap(({ buckets }) => buckets))];
   }
 
   may(right: Right, bucket?: string, keys: Keys = { prefix: "" }): boolean {
     const isGranted = this.#allow.some(
-      (entry) => entry.bucket === bucket && entry.rights.includes(right as GrantRight) && covers(entry, keys),
+      (entry) =>
+        entry.buckets.includes(bucket as string) && entry.rights.includes(right as GrantRight) && covers(entry, keys),
     );
     return isGranted && this.#token.may(right, bucket);
   }
 }
 
-function covers(entry: GrantEntry, keys: Keys): boolean {
-  if (keys === "none") return true;
-  if (entry.prefix === undefined) return "key" in keys && keys.key === entry.key;
-  return ("key" in keys ? keys.key : keys.prefix).startsWith(entry.prefix);
+function covers({ keys, prefixes }: Coverage, asked: Keys): boolean {
+  if (asked === "none") return keys.length + prefixes.length > 0;
+  if ("key" in asked && keys.includes(asked.key)) return true;
+  const start = "key" in asked ? asked.key : asked.prefix;
+  return prefixes.some((prefix) => start.startsWith(prefix));
 }

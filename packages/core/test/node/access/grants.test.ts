@@ -62,6 +62,16 @@ it("I1020: a grant is refused with the cause, unless all of it is valid", async 
     [entry({ rights: ["configure"] }), "rights is"],
     [entry({ bucket: "*" }), "a bucket's name"],
     [entry({ bucket: "_kvorum" }), "the cluster itself"],
+    [entry({ buckets: ["b"] }), "either bucket or buckets"],
+    [entry({ keys: ["a"] }), "either key or prefix"],
+    [entry({ key: undefined, keys: "ada" }), "keys is a list"],
+    [entry({ key: undefined, keys: ["a", null] }), "keys[1]: key is a string"],
+    [entry({ key: undefined, prefixes: ["a/", "ada"] }), "prefixes[1]: "],
+    [entry({ bucket: undefined, buckets: ["b", "_kvorum"] }), "buckets[1]: the bucket _kvorum"],
+    [sign({ limits: { writesPerSecond: 0 } }), "writesPerSecond is a positive number"],
+    [sign({ limits: { valueBytes: "1kb" } }), "valueBytes is a positive integer"],
+    [sign({ limits: { valueBytes: 1, reads: 1 } }), 'unknown limit "reads"'],
+    [sign({ allow: [{ ...ADA, key: undefined, keys: [] }], limits: { writes: 1 } }), 'unknown limit "writes"'],
     [entry({ key: "k".repeat(2_500) }), "limit is 3000"],
   ];
   for (const [grant, cause] of refused) {
@@ -95,6 +105,29 @@ it("I1021: a request needs its right in one entry of the grant, and in the token
     ["observe"],
   ];
   expect(asked.filter((question) => ada?.may(...question))).toEqual([]);
+});
+
+it("I1280: an entry with lists covers each pair, and no pair across entries", async () => {
+  const cluster = guarded(1);
+  const allow = [
+    { buckets: ["a", "b"], keys: ["1", "2"], rights: ["read"] },
+    { bucket: "c", prefixes: ["3/", "4/"], rights: ["read"] },
+    { buckets: ["d"], keys: [], rights: ["read"] },
+    { buckets: [], prefix: "", rights: ["read"] },
+  ];
+  const ada = accessOf(cluster).identify({ token: await signerOf(cluster)({ allow }) });
+  const keysIn = (bucket: string) => ["1", "2", "12", "3/x", "4/x"].filter((key) => ada?.may("read", bucket, { key }));
+  expect(["a", "b", "c", "d"].map(keysIn)).toEqual([["1", "2"], ["1", "2"], ["3/x", "4/x"], []]);
+  expect([ada?.may("read", "a"), ada?.may("read", "d", "none"), ada?.may("read")]).toEqual([false, false, false]);
+});
+
+it("I1281: the caller has the grant's limits, and an application's own claim of that name is ignored", async () => {
+  const cluster = guarded(1);
+  const sign = signerOf(cluster);
+  const callerWith = async (limits: unknown) => accessOf(cluster).identify({ token: await sign({ limits }) });
+  const limits = { writesPerSecond: 0.5, valueBytes: 1_000 };
+  expect(await callerWith(limits)).toMatchObject({ user: "ada", limits });
+  for (const own of [{ seats: 5 }, "gold", null]) expect(await callerWith(own)).toMatchObject({ limits: undefined });
 });
 
 it("I1026: every member takes a grant of the greatest length, also after a restart, but no other cluster does", async () => {
