@@ -43,6 +43,7 @@ const sources = {
       "@kvorum/core": source("packages/core/src/index.ts"),
       // The longer names first: a name also matches what begins with it.
       "@kvorum/client/internal": source("packages/client/src/internal.ts"),
+      "@kvorum/client/react": source("packages/client/src/react.ts"),
       "@kvorum/client/keyv": source("packages/client/src/keyv.ts"),
       "@kvorum/client/unstorage": source("packages/client/src/unstorage.ts"),
       "@kvorum/client/express-session": source("packages/client/src/express-session.ts"),

@@ -302,6 +302,11 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     return liveOf({ name: this.name, transport: this.#transport }, read, options);
   }
 
+  /** @internal Stands for the client, so that React's hooks recognize a bucket that is opened anew at each render. */
+  get owner(): object {
+    return this.#closed;
+  }
+
   /** The items of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */
   collection(key: string): Collection<T, Found, In> {
     const range = (options: RangeOptions<T> = {}): Listing<unknown> => listing(this.#range(key, options));

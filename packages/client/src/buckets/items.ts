@@ -31,7 +31,7 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
     name,
     async (sort: string, ...values: unknown[]) => await call(name, itemOf(key, sort), ...values),
   ]);
-  return {
+  const collection = {
     key,
     ...Object.fromEntries(onOneItem),
     getMany: async (sorts: Iterable<string>, options?: object) =>
@@ -41,7 +41,9 @@ export function collectionOf<Collection>(bucket: object, key: string, own: Parti
     watch: (options?: object) => call("watch", scopeOf(options)),
     live: (read: unknown, options?: object) => call("live", read, scopeOf(options)),
     ...own,
-  } as Collection;
+  };
+  // For React's hooks. A program that spreads or prints the collection does not see it.
+  return Object.defineProperty(collection, "bucket", { value: bucket }) as Collection;
 }
 
 /** @throws ValidationError if the entry could mean another item (SPEC, I436). */

@@ -268,6 +268,11 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     return liveOf(this.registers, read, options, () => this.#createToWatch(options, false));
   }
 
+  /** @internal As in `Bucket`. */
+  get owner(): object {
+    return this.registers.transport.closed;
+  }
+
   #createToWatch({ signal, key, prefix, cursor }: WatchOptions, isOfItems: boolean): Promise<void> {
     const { registers } = this;
     const isOrdered = isOfItems || registers.options.ordered === true || Boolean(key && prefix);

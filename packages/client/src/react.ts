@@ -1,0 +1,6 @@
+/**
+ * Hooks for React 18 and later: `live` and `edit` for as long as a component is mounted (docs/guide/react.md).
+ * @packageDocumentation
+ */
+export { useEditor, type EditorSource, type EditorState, type UseEditorOptions } from "./react/use-editor.js";
+export { useLive, type LiveSource, type LiveState, type UseLiveOptions } from "./react/use-live.js";

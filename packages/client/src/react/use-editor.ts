@@ -1,0 +1,86 @@
+/** The hook for `edit`. */
+import { ValidationError, warnOfUnknown } from "@kvorum/client/internal";
+import type { Editor, EditorOptions } from "../documents/editor.js";
+import { placeOf, useStore, type Store } from "./use-store.js";
+
+/** `kv.documents(name)`, or one of its collections, whose keys are sort keys. */
+export interface EditorSource<T, K> {
+  edit(key: K, options?: EditorOptions): Editor<T>;
+}
+
+export interface UseEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
+  /** Gets the value that could not be saved after an unmount or a change of the key. Without it, the error is an unhandled rejection. */
+  readonly onUnsaved?: ((error: Error, value: T) => void) | undefined;
+}
+
+/** The editor's properties at this render. Its functions stay the same for as long as the key does, and never reach another key's document. */
+export interface EditorState<T> extends Pick<Editor<T>, "value" | "status" | "error" | "stored"> {
+  /** Takes a value, or a function of the current one. @throws ValidationError while `status` is `loading`, and after the editor has closed. */
+  readonly set: (value: T | ((current: T) => T)) => void;
+}
+
+/** Edits a document while the component is mounted, and saves what is left when it unmounts. Without `documents` or `key`, it stays loading. */
+export function useEditor<T, K>(
+  documents: EditorSource<T, K> | null | undefined,
+  key: NoInfer<K> | null | undefined,
+  options: UseEditorOptions<NoInfer<T>> = {},
+): EditorState<T> {
+  warnOfUnknown("useEditor()", options, ["delay", "onUnsaved"]);
+  const open = (each: EditorOptions): Editor<T> | undefined =>
+    key === undefined || key === null ? undefined : documents?.edit(key, each);
+  return useStore([...placeOf(documents), key], options, () => editorStore(open));
+}
+
+function editorStore<T>(
+  open: (options: EditorOptions) => Editor<T> | undefined,
+): Store<EditorState<T>, UseEditorOptions<T>> {
+  /** Under StrictMode, and when React hides and shows a component, one store has several editors in turn. */
+  let current: Editor<T> | undefined;
+  const opened = (): Editor<T> => {
+    if (current === undefined) throw new ValidationError("bad-parameter", "the editor is still loading");
+    return current;
+  };
+  const loading: EditorState<T> = {
+    value: undefined,
+    status: "loading",
+    error: undefined,
+    stored: undefined,
+    set: (next) => {
+      const editor = opened();
+      // While it loads, the editor throws, and the function has no value to start from.
+      const isChange = typeof next === "function" && editor.status !== "loading";
+      editor.set(isChange ? (next as (current: T) => T)(editor.value as T) : (next as T));
+    },
+  };
+  return {
+    loading,
+    start(show, options) {
+      const onChange = (): void => {
+        const { value, status, error, stored } = opened();
+        show({ ...loading, value, status, error, stored });
+      };
+      const editor = (current = open({ delay: options().delay, onChange }));
+      if (editor === undefined) return () => {};
+      const stopGuarding = guardPage(editor);
+      return () =>
+        void editor
+          .close()
+          .finally(stopGuarding)
+          .catch((error: Error) => {
+            const { onUnsaved } = options();
+            if (onUnsaved === undefined) throw error;
+            onUnsaved(error, editor.value as T);
+          });
+    },
+  };
+}
+
+/** Makes the browser ask before it leaves unsaved changes behind. A component could not do that for the save that outlasts it. */
+function guardPage(editor: Pick<Editor<unknown>, "status">): () => void {
+  const page = globalThis as Partial<EventTarget>;
+  const ask = (event: Event): void => {
+    if (editor.status === "unsaved") event.preventDefault();
+  };
+  page.addEventListener?.("beforeunload", ask);
+  return () => page.removeEventListener?.("beforeunload", ask);
+}
