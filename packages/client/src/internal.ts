@@ -4,7 +4,6 @@
  */
 export { PlainStore } from "./adapters/plain-store.js";
 export { msOf } from "./buckets/durations.js";
-export { fingerprintOf } from "./buckets/fingerprint.js";
 export { warnOfUnknown } from "./buckets/known-options.js";
 export { checkOptions } from "./buckets/option-check.js";
 export { ClientSession, type ClientOptions } from "./connection/client-session.js";

@@ -1,5 +1,6 @@
 /** The hook for `edit`. */
-import { ValidationError, warnOfUnknown } from "@kvorum/client/internal";
+import { ValidationError } from "@kvorum/client";
+import { warnOfUnknown } from "../buckets/known-options.js";
 import type { Editor, EditorOptions } from "../documents/editor.js";
 import { placeOf, useStore, type Store } from "./use-store.js";
 

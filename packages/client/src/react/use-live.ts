@@ -1,5 +1,5 @@
 /** The hook for `live`. */
-import { warnOfUnknown } from "@kvorum/client/internal";
+import { warnOfUnknown } from "../buckets/known-options.js";
 import type { Live, LiveOptions } from "../buckets/live.js";
 import type { KvorumError } from "../errors.js";
 import { placeOf, useStore } from "./use-store.js";

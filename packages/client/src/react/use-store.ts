@@ -1,6 +1,6 @@
 /** What both hooks share: a store that lasts while the hook's inputs mean the same, and that works only while React subscribes to it. */
-import { fingerprintOf } from "@kvorum/client/internal";
 import { useInsertionEffect, useState, useSyncExternalStore } from "react";
+import { fingerprintOf } from "../buckets/fingerprint.js";
 
 /** Creating one must start nothing: React discards some renders, and a server never subscribes. */
 export interface Store<State, Props> {
