@@ -281,7 +281,7 @@ module.exports = {
         path: "^packages/[^/]+/src/",
         pathNot: [
           "^packages/[^/]+/src/index\\.ts$",
-          "^packages/(client|server)/src/(client|internal|testing|tls|react|keyv|unstorage|express-session)\\.ts$",
+          "^packages/(client|server)/src/(client|internal|testing|tls|react|keyv|unstorage|express-session|yjs)\\.ts$",
           "^packages/core/src/(checks|client)\\.ts$",
           "^packages/simulator/src/browser\\.ts$",
           "^$1/",

@@ -47,6 +47,7 @@ const sources = {
       "@kvorum/client/keyv": source("packages/client/src/keyv.ts"),
       "@kvorum/client/unstorage": source("packages/client/src/unstorage.ts"),
       "@kvorum/client/express-session": source("packages/client/src/express-session.ts"),
+      "@kvorum/client/yjs": source("packages/client/src/yjs.ts"),
       "@kvorum/client/tls": source("packages/client/src/tls.ts"),
       "@kvorum/client/testing": source("packages/client/src/testing.ts"),
       "@kvorum/client": source("packages/client/src/index.ts"),

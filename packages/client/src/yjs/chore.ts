@@ -1,0 +1,85 @@
+/** Background work that runs when it is asked for, one run at a time, and is repeated until it succeeds. */
+import { KvorumError } from "@kvorum/client";
+import { isPassing } from "../base/retryable.js";
+import { wakeAfter } from "../waits/time.js";
+
+const RETRY_FIRST_MS = 500;
+
+export interface ChorePlan {
+  readonly work: () => Promise<void>;
+  /** Requests within this time share one run. */
+  readonly delayMs: () => number;
+  readonly retryMaxMs: number;
+  /** `isNew`: the run before did not fail in the same way. */
+  readonly onFailure: (error: Error, isNew: boolean) => void;
+  /** Aborting ends the chore permanently. */
+  readonly signal: AbortSignal;
+}
+
+export class Chore {
+  #isAsked = false;
+  #running: Promise<void> | undefined;
+  #cancelWait: (() => void) | undefined;
+  #failures = 0;
+  #lastFailure: string | undefined;
+
+  constructor(readonly plan: ChorePlan) {
+    plan.signal.addEventListener("abort", () => this.#cancelWait?.());
+  }
+
+  ask(): void {
+    this.#isAsked = true;
+    if (this.#running === undefined && this.#cancelWait === undefined) this.#runAfter(this.plan.delayMs());
+  }
+
+  /** Skips the wait of a run that was asked for. Resolves when the current run has ended, also if it failed. */
+  async hurry(): Promise<void> {
+    if (this.#cancelWait !== undefined) this.#start();
+    await this.#running;
+  }
+
+  /** The next failure counts as the first. */
+  recovered(): void {
+    [this.#failures, this.#lastFailure] = [0, undefined];
+  }
+
+  #runAfter(ms: number): void {
+    if (!this.plan.signal.aborted) this.#cancelWait = wakeAfter(ms, () => this.#start());
+  }
+
+  #start(): void {
+    this.#cancelWait?.();
+    [this.#cancelWait, this.#isAsked] = [undefined, false];
+    if (this.plan.signal.aborted) return;
+    this.#running = Promise.resolve()
+      .then(this.plan.work)
+      .then(
+        () => {
+          this.#running = undefined;
+          this.recovered();
+          if (this.#isAsked) this.ask();
+        },
+        (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
+      );
+  }
+
+  #failed(error: Error): void {
+    const { retryMaxMs, onFailure, signal } = this.plan;
+    this.#running = undefined;
+    if (signal.aborted) return;
+    // Permissions seldom change, and the node logs each refusal.
+    const pauseMs = codeOf(error) === "forbidden" ? retryMaxMs : RETRY_FIRST_MS * 2 ** this.#failures++;
+    this.#runAfter(Math.min(retryMaxMs, pauseMs) * (0.5 + Math.random() / 2));
+    const before = this.#lastFailure;
+    if (!isTemporary(error)) this.#lastFailure = codeOf(error) ?? error.message;
+    onFailure(error, this.#lastFailure !== before);
+  }
+}
+
+export function codeOf(error: unknown): string | undefined {
+  return error instanceof KvorumError ? error.code : undefined;
+}
+
+export function isTemporary(error: unknown): boolean {
+  return error instanceof KvorumError && isPassing(error);
+}

@@ -1,0 +1,36 @@
+/** Reads a Yjs document once, without following it. */
+import type { Kvorum } from "@kvorum/client";
+import { warn } from "#platform";
+import type * as Y from "yjs";
+import { startOf } from "./items.js";
+import { checkDoc, StoredDoc } from "./stored-doc.js";
+import { applyAll } from "./updates.js";
+
+export interface LoadDocOptions {
+  /** Aborting ends the call, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called for each item that is skipped because it is not a valid update. Default: a warning is printed. */
+  readonly onError?: ((error: Error) => void) | undefined;
+}
+
+/**
+ * Applies the stored updates to `doc`, and resolves with `doc`. A key without items leaves it unchanged. It needs only the `read` permission.
+ * @throws ValidationError if the bucket is not ordered, or is strongly consistent; also the errors of a range query.
+ */
+export async function loadDoc(
+  kv: Kvorum<boolean>,
+  bucket: string,
+  key: string,
+  doc: Y.Doc,
+  { signal, onError = ({ message }) => warn("KVORUM_YJS", message) }: LoadDocOptions = {},
+): Promise<Y.Doc> {
+  checkDoc(doc);
+  const stored = new StoredDoc(kv, bucket, key, onError);
+  await stored.check({ mayCreate: true, mayExpire: true, signal });
+  const entries = await stored.read(signal);
+  // Of two compactions that race, the later may sort first. A provider gets that one from its watch.
+  await stored.readFrom(startOf(1), entries, signal);
+  const failure = applyAll(doc, entries.updates);
+  if (failure !== undefined) onError(failure);
+  return doc;
+}

@@ -1,0 +1,77 @@
+/** Shares Yjs's awareness, such as names and cursors. Each provider overwrites one item of its own, which expires if its page dies. */
+import type { Collection } from "@kvorum/client";
+import { randomUUID } from "#platform";
+import {
+  applyAwarenessUpdate,
+  encodeAwarenessUpdate,
+  removeAwarenessStates,
+  type Awareness,
+} from "y-protocols/awareness";
+import type { Item } from "./items.js";
+
+/** The digit is the version of the format. */
+export const PRESENCE = "p1/";
+/** Awareness renews its state every 15 to 18 s. The cluster counts this time, so the page's clock does not matter. */
+const TTL_SECONDS = 30;
+
+export class Presence {
+  readonly #sort: string;
+  /** For each other client, the item that its state came from. */
+  readonly #sorts = new Map<number, string>();
+  #mayBeStored = false;
+
+  constructor(
+    readonly awareness: Awareness,
+    readonly items: Collection<readonly Uint8Array[]>,
+    readonly onInvalid: (sort: string) => void,
+  ) {
+    this.#sort = `${PRESENCE}${awareness.clientID}/${randomUUID().slice(0, 8)}`;
+  }
+
+  async publish(signal: AbortSignal): Promise<void> {
+    const { awareness } = this;
+    if (awareness.getLocalState() === null) return this.withdraw();
+    this.#mayBeStored = true;
+    const state = encodeAwarenessUpdate(awareness, [awareness.clientID]);
+    await this.items.put(this.#sort, [state], { ttl: TTL_SECONDS, signal });
+  }
+
+  /** It never rejects, because the item expires anyway. */
+  async withdraw(): Promise<void> {
+    if (!this.#mayBeStored) return;
+    this.#mayBeStored = false;
+    await this.items.delete(this.#sort).catch(() => {});
+  }
+
+  add({ sort, value }: Item): void {
+    const client = clientOf(sort);
+    if (client === this.awareness.clientID) return;
+    // A new provider for the same Y.Doc counts its states from zero again.
+    if (this.#sorts.get(client) !== sort) this.#forget(client);
+    this.#sorts.set(client, sort);
+    try {
+      for (const state of value) applyAwarenessUpdate(this.awareness, state, this);
+    } catch {
+      this.onInvalid(sort);
+    }
+  }
+
+  delete(sort: string): void {
+    if (this.#sorts.get(clientOf(sort)) === sort) this.#forget(clientOf(sort));
+  }
+
+  forgetOthers(): void {
+    for (const client of this.#sorts.keys()) this.#forget(client);
+  }
+
+  #forget(client: number): void {
+    this.#sorts.delete(client);
+    removeAwarenessStates(this.awareness, [client], this);
+    // Awareness would otherwise ignore the same state when it is read again after an outage.
+    this.awareness.meta.delete(client);
+  }
+}
+
+function clientOf(sort: string): number {
+  return Number.parseInt(sort.slice(PRESENCE.length), 10);
+}
