@@ -29,6 +29,8 @@ export interface GrantOptions<Entry extends GrantListEntry = GrantEntry> {
 }
 
 const OPTIONS: readonly string[] = ["user", "ttl", "allow", "limits"];
+/** With its signature, a grant of this length is the longest that release 0.4 accepts. Up to it, entries get no lists. */
+const AS_GIVEN_CHARS_MAX = 3_000 - 44;
 
 /**
  * Returns a grant: a JWT that a user's client sends in place of a token. Call it on your server, because the grant key
@@ -53,12 +55,16 @@ export async function signGrant(grantKey: string, options: GrantOptions<GrantLis
   const exp = Math.ceil(Date.now() / 1_000 + secondsOf(options.ttl));
 
   const utf8 = new TextEncoder();
-  const signed = [
-    { alg: "HS256", typ: "JWT", kid },
-    { sub: options.user, exp, allow: entriesOf(options), limits: options.limits },
-  ]
-    .map((part) => encodeBase64url(utf8.encode(JSON.stringify(part))))
-    .join(".");
+  const textOf = (allow: readonly GrantListEntry[]): string =>
+    [
+      { alg: "HS256", typ: "JWT", kid },
+      { sub: options.user, exp, allow: options.limits === undefined ? allow : withList(allow), limits: options.limits },
+    ]
+      .map((part) => encodeBase64url(utf8.encode(JSON.stringify(part))))
+      .join(".");
+  const given = textOf(options.allow);
+  const joined = given.length > AS_GIVEN_CHARS_MAX ? textOf(joinedEntries(options.allow)) : given;
+  const signed = joined.length < given.length ? joined : given;
   const { subtle } = globalThis.crypto;
   const key = await subtle.importKey("raw", utf8.encode(secret), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
   const grant = `${signed}.${encodeBase64url(new Uint8Array(await subtle.sign("HMAC", key, utf8.encode(signed))))}`;
@@ -67,11 +73,34 @@ export async function signGrant(grantKey: string, options: GrantOptions<GrantLis
 }
 
 /** Release 0.4 would ignore `limits`, but it refuses a list. So a grant with limits gets one (I1281). */
-function entriesOf({ allow, limits }: GrantOptions<GrantListEntry>): readonly object[] {
-  if (limits === undefined || allow.some(hasList)) return allow;
-  return allow.map((entry, at) =>
-    at > 0 ? entry : { ...entry, bucket: undefined, buckets: coverageOf(entry).buckets },
-  );
+function withList(allow: readonly GrantListEntry[]): readonly GrantListEntry[] {
+  if (allow.some(hasList)) return allow;
+  return allow.map(({ bucket, ...entry }) => ({ ...entry, buckets: [bucket] }) as GrantListEntry);
+}
+
+/** Entries that cover the same: one for all keys, and one for all prefixes, that have the same rights in the same buckets (I1282). */
+function joinedEntries(allow: readonly GrantListEntry[]): readonly GrantListEntry[] {
+  return (["keys", "prefixes"] as const).flatMap((field) => {
+    const named = allow.map(coverageOf).flatMap(({ buckets, rights, [field]: names }) => {
+      return names.map((name) => ({ name, buckets, rights: rights.toSorted() }));
+    });
+    const withAllBuckets = groups(named, ({ name, rights }) => [name, rights]).map((same) => {
+      return { ...same[0], buckets: [...new Set(same.flatMap(({ buckets }) => buckets))].toSorted() };
+    });
+    return groups(withAllBuckets, ({ buckets, rights }) => [buckets, rights]).map((same) => {
+      const [{ buckets, rights }, names] = [same[0], same.map(({ name }) => name)];
+      return field === "keys" ? { buckets, keys: names, rights } : { buckets, prefixes: names, rights };
+    });
+  });
+}
+
+function groups<T>(items: readonly T[], by: (item: T) => unknown): [T, ...T[]][] {
+  const found = new Map<string, [T, ...T[]]>();
+  for (const item of items) {
+    const id = JSON.stringify(by(item));
+    if (found.get(id)?.push(item) === undefined) found.set(id, [item]);
+  }
+  return [...found.values()];
 }
 
 function optionsProblem(options: GrantOptions<GrantListEntry>): string | undefined {

@@ -77,7 +77,7 @@ export function isGrantRight(right: unknown): right is GrantRight {
 export function grantLengthProblem({ length }: string): string | undefined {
   const most = sharedLimits.grantCharsMax;
   if (length <= most) return undefined;
-  return `the grant has ${length} characters, and the limit is ${most}; list keys that have the same rights in one entry, or cover them with a prefix`;
+  return `the grant has ${length} characters, and the limit is ${most}; use lists of buckets and keys, or cover several keys with one prefix`;
 }
 
 /** `field`: what the caller calls the user's name. */

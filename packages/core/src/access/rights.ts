@@ -39,6 +39,8 @@ export interface Caller {
   readonly isGrant?: boolean;
   /** The `sub` of a grant. */
   readonly user?: string | undefined;
+  /** The writer of all that it writes, whatever name it gives: a grant's user. Undefined if it may name itself. */
+  readonly writer?: string | undefined;
   /** The limits of a grant that has some. */
   readonly limits?: GrantLimits | undefined;
   /** False once the credential was revoked or has expired, also on connections that are open. */
@@ -71,6 +73,14 @@ export interface Authorizer {
 
 /** Every caller of a cluster that asks for no credentials. */
 export const everyone: Caller = { name: "", isValid: true, buckets: undefined, may: () => true };
+
+/** Returns a write with the writer that its caller must have (I1283). */
+export function withWriterOf<T extends { readonly writer?: string | undefined }>(
+  caller: Caller | undefined,
+  write: T,
+): T {
+  return caller?.writer === undefined ? write : { ...write, writer: caller.writer };
+}
 
 export type Refusal = "unauthorized" | "forbidden";
 

@@ -50,8 +50,8 @@ export const sharedLimits = {
   expiresAtMsMin: 315_532_800_000,
   /** The latest moment at which a value can expire, in milliseconds since the epoch. */
   expiresAtMsMax: 4_000_000_000_000_000,
-  /** The maximum length of a grant, in characters. */
-  grantCharsMax: 3_000,
+  /** The maximum length of a grant, in characters. As a header, it fits the 8 KiB that proxies usually allow. */
+  grantCharsMax: 8_000,
   /** The maximum length of the user name in a grant, in characters. */
   grantUserCharsMax: 255,
   /** How far in the future a grant can expire, in seconds. */
@@ -74,8 +74,8 @@ export const sharedLimits = {
    * nothing else waits.
    */
   peerQueueBytesMax: 64 * 1024 * 1024,
-  /** Frames that arrive before the greeting was accepted. The low limit keeps them from filling a node's memory. */
-  helloBytesMax: 4 * 1024,
+  /** Frames that arrive before the greeting was accepted. The longest grant fits. The low limit keeps them from filling a node's memory. */
+  helloBytesMax: 9 * 1024,
   /** Frames between members that carry no list and no value, and those that carry a list of keys or partitions. */
   smallFrameBytesMax: 32 * 1024,
   listFrameBytesMax: 4 * 1024 * 1024,

@@ -7,6 +7,7 @@ import {
   refusalOfTransaction,
   refusalText,
   scopeOf,
+  withWriterOf,
   type Caller,
   type Needs,
 } from "../../access/rights.js";
@@ -86,9 +87,9 @@ export class ClientGate {
         message: message.kind,
         bucket,
       });
-    if (message.kind === "transact") return this.#names.transaction(caller.name, message);
-    if (message.kind === "put") return this.#names.put(caller.name, message);
-    if (message.kind === "client-puts") return this.#names.puts(caller.name, message);
+    if (message.kind === "transact") return this.#names.transaction(caller.name, withWriterOf(caller, message));
+    if (message.kind === "put") return this.#names.put(caller.name, withWriterOf(caller, message));
+    if (message.kind === "client-puts") return this.#names.puts(caller.name, withWriterOf(caller, message));
     return message;
   }
 

@@ -92,6 +92,7 @@ class GrantHolder implements Caller {
   readonly name: string;
   readonly isGrant = true;
   readonly user: string;
+  readonly writer: string;
   readonly limits: GrantLimits | undefined;
 
   constructor(token: Caller, claims: Claims, nowMs: () => number) {
@@ -101,6 +102,7 @@ class GrantHolder implements Caller {
     this.#nowMs = nowMs;
     this.name = `${token.name}/${claims.sub}`;
     this.user = claims.sub;
+    this.writer = writerFor(claims.sub);
     this.limits = claims.limits;
   }
 
@@ -119,6 +121,15 @@ class GrantHolder implements Caller {
     );
     return isGranted && this.#token.may(right, bucket);
   }
+}
+
+/** A user's name may be longer than a writer's. Long ids often begin alike, so both ends are kept. */
+function writerFor(user: string): string {
+  const most = limits.writerCharsMax;
+  if (user.length <= most) return user;
+  const letters = Array.from(user);
+  if (letters.length > most) letters.splice(most / 2 - 1, letters.length - most + 1, "…");
+  return letters.join("");
 }
 
 function covers({ keys, prefixes }: Coverage, asked: Keys): boolean {

@@ -2,9 +2,11 @@
 import { SignJWT, UnsecuredJWT } from "jose";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Access } from "../../../src/node/access/access.js";
+import { ClientGate } from "../../../src/node/access/client-gate.js";
 import { Releases } from "../../../src/node/membership/releases.js";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Message } from "../../../src/wire/messages.js";
+import { testPrimitives } from "../../primitives.js";
 import type { TestCluster } from "../cluster.js";
 import { guarded, stranger, tokenOf } from "./guarded.js";
 
@@ -72,7 +74,7 @@ it("I1020: a grant is refused with the cause, unless all of it is valid", async 
     [sign({ limits: { valueBytes: "1kb" } }), "valueBytes is a positive integer"],
     [sign({ limits: { valueBytes: 1, reads: 1 } }), 'unknown limit "reads"'],
     [sign({ allow: [{ ...ADA, key: undefined, keys: [] }], limits: { writes: 1 } }), 'unknown limit "writes"'],
-    [entry({ key: "k".repeat(2_500) }), "limit is 3000"],
+    [sign({ more: "k".repeat(6_000) }), "limit is 8000"],
   ];
   for (const [grant, cause] of refused) {
     const credential = { token: await grant };
@@ -130,12 +132,31 @@ it("I1281: the caller has the grant's limits, and an application's own claim of 
   for (const own of [{ seats: 5 }, "gold", null]) expect(await callerWith(own)).toMatchObject({ limits: undefined });
 });
 
+it("I1283: the writer of a put, a batch and a transaction is the grant's user, in at most 64 characters", async () => {
+  const cluster = guarded(1);
+  const [access, sign] = [accessOf(cluster), signerOf(cluster)];
+  const gate = new ClientGate({ access, primitives: testPrimitives, log: () => {} }, cluster.member("n1").names);
+  const writes = [
+    { kind: "put", id: cluster.id("b", "ada"), value: Uint8Array.of(1), context: new Uint8Array() },
+    { kind: "client-puts", bucket: "b", entries: [{ key: Buffer.from("ada"), operationId: new Uint8Array(16) }] },
+    { kind: "transact", operations: [{ op: "delete", bucket: "b", key: "ada" }] },
+  ];
+  const long = `${"😀".repeat(70)}-1`;
+  for (const [sub, writer] of [
+    ["ada", "ada"],
+    [long, `${"😀".repeat(31)}…${"😀".repeat(30)}-1`],
+  ]) {
+    const link = { hello: { name: "bob", credential: await sign({ sub }) } };
+    for (const write of writes) expect(gate.pass({ ...write, writer: "bob" }, link)).toMatchObject({ writer });
+  }
+});
+
 it("I1026: every member takes a grant of the greatest length, also after a restart, but no other cluster does", async () => {
   const cluster = guarded(3);
   const sign = signerOf(cluster);
-  const grants = await Promise.all(Array.from({ length: 20 }, (_, n) => sign({ more: "x".repeat(2_068 + n) })));
-  const credential = grants.findLast(({ length }) => length <= 3_000);
-  expect(credential?.length).toBeGreaterThan(2_997);
+  const grants = await Promise.all(Array.from({ length: 20 }, (_, n) => sign({ more: "x".repeat(5_818 + n) })));
+  const credential = grants.findLast(({ length }) => length <= 8_000);
+  expect(credential?.length).toBeGreaterThan(7_997);
   cluster.stop("n3");
   cluster.restart("n3");
   cluster.settle();

@@ -15,6 +15,7 @@ import {
   rightsToFind,
   rightsToWatch,
   scopeOf,
+  withWriterOf,
   type Authorizer,
   type GetCommand,
   type Keys,
@@ -57,6 +58,7 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
     guard(needs, bucket, { key }, reply, explain === true ? () => guard("token", bucket, ALL_KEYS, reply, run) : run);
   };
   const callerName = (): string => access.identify({ token })?.name ?? "";
+  const signed = <T extends Pick<PutCommand, "writer">>(write: T): T => withWriterOf(access.identify({ token }), write);
   return {
     cluster: () => api.cluster(),
     keyOf: (bucket, key, kind, sort) => api.keyOf(bucket, key, kind, sort),
@@ -66,11 +68,13 @@ export function guardedApi(api: EmbeddedApi, { access, names, primitives, token 
       guardKey("read", command, reply, () => api.get(request, command, reply));
     },
     put: (request, command, reply) => {
-      guardKey(rightsFor(command), command, reply, () => api.put(request, names.put(callerName(), command), reply));
+      guardKey(rightsFor(command), command, reply, () =>
+        api.put(request, names.put(callerName(), signed(command)), reply),
+      );
     },
     transact: (command, options, reply) => {
       const refused = refusalOfTransaction(access.identify({ token }), command.operations);
-      if (refused === undefined) api.transact(names.transaction(callerName(), command), options, reply);
+      if (refused === undefined) api.transact(names.transaction(callerName(), signed(command)), options, reply);
       else reply(fail(refused.code, refused.detail));
     },
     watches: {

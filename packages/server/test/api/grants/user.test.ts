@@ -162,7 +162,10 @@ test("I1029: signGrant makes a standard JWT, and names each mistake", async () =
     [entry({ key: undefined }), "key is a string, not undefined"],
     [entry({ key: undefined, prefix: "" }), "either key or prefix"],
     [entry({ prefix: "ada" }), "must end in / or :"],
-    [entry({ key: "k".repeat(3_000) }), "the limit is 3000"],
+    [entry({ keys: ["a", "b"].map((letter) => letter.repeat(3_000)) }), "the limit is 8000"],
+    [entry({ keys: "ada" }), "keys is a list"],
+    [{ limits: { writesPerSec: 5 } }, 'unknown limit "writesPerSec"'],
+    [{ limits: { valueBytes: 0.5 } }, "valueBytes is a positive integer"],
   ];
   for (const [wrong, cause] of mistakes) {
     const signing = signGrant(grantKey, { user: "ada", ttl: 900, allow, ...wrong } as GrantOptions);
@@ -190,4 +193,9 @@ test("I1021: a grant limits an embedded program too", async () => {
   for (const call of calls("ada")) await call();
   for (const call of [...calls(OTHER), () => plain.get("ada", { explain: true })])
     await expect(call()).rejects.toMatchObject(FORBIDDEN);
+  // I1283
+  const consistent = kv.consistentBucket("consistent", { codec: json() });
+  await plain.put("ada/embedded", { n: 1 });
+  await kv.transaction((tx) => tx.put(consistent, "ada/embedded", 1));
+  expect(await plain.bucket.getSiblings("ada/embedded")).toMatchObject({ siblings: [{ origin: { writer: "ada" } }] });
 });

@@ -23,7 +23,7 @@ function batch(exchange: Exchange, target: Target): void {
   const query = parseQuery(target.query, ["r", "w", "sloppy", "timeout", "siblings"]);
   const quorum = quorumsOf(exchange, query, "");
   refuseHeadersOfOneKey(request.headers);
-  const headers = writeHeadersOf(request.headers, api.limits);
+  const headers = writeHeadersOf(exchange);
   readInSteps(exchange, batchBytesMax, operationsIn, (operations) => {
     if (operations.length > batchOperationsMax) {
       const detail = `a batch has at most ${batchOperationsMax} operations, not ${operations.length}`;

@@ -25,7 +25,7 @@ export function order<S extends z.ZodType>(
   run: (keys: NodeKeys, asked: z.infer<S>, by: string | undefined) => Promise<object>,
 ): void {
   const timeoutMs = onlyTimeoutOf(exchange, target);
-  const by = writerOf(exchange.request.headers["kvorum-writer"]);
+  const by = writerOf(exchange);
   readInSteps(
     exchange,
     bytesMax,

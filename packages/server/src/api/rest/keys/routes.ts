@@ -122,7 +122,7 @@ function writeOf(exchange: Exchange, target: Target): NamedWrite {
   const names = namesOf(exchange, target);
   const { bucket, key, sort } = names;
   const quorum = quorumParametersOf(exchange, target, bucket, false);
-  const headers = writeHeadersOf(request.headers, api.limits);
+  const headers = writeHeadersOf(exchange);
   const { id } = api.node.keyOf(bucket, key, undefined, sort);
   return { names, id, headers, conditions: conditionsOf(request.headers), quorum };
 }

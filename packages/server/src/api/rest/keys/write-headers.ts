@@ -6,6 +6,7 @@ import type { PutCommand } from "@kvorum/core";
 import { parseLifetime } from "@kvorum/core/checks";
 import { DEFAULT_CONTENT_TYPE } from "../../../values/content-type.js";
 import type { HttpLimits } from "../../../network/http/context.js";
+import type { Exchange } from "../exchange.js";
 import { ProblemError } from "../problem.js";
 
 export interface WriteHeaders {
@@ -33,7 +34,8 @@ const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
   ["content-encoding", "a value is kept as it comes, with its Content-Type and nothing else: name the coding there"],
 ];
 
-export function writeHeadersOf(headers: IncomingHttpHeaders, limits: HttpLimits): WriteHeaders {
+export function writeHeadersOf(exchange: Exchange): WriteHeaders {
+  const [{ headers }, { limits }] = [exchange.request, exchange.api];
   for (const [name, advice] of REFUSED) {
     if (headers[name] !== undefined)
       throw new ProblemError("bad-parameter", `the header ${name} is not taken: ${advice}`);
@@ -42,7 +44,7 @@ export function writeHeadersOf(headers: IncomingHttpHeaders, limits: HttpLimits)
     context: contextOf(headers["kvorum-context"], limits),
     idempotencyKey: idempotencyKeyOf(headers["idempotency-key"], limits),
     attempt: attemptOf(headers["kvorum-attempt"]),
-    writer: writerOf(headers["kvorum-writer"]),
+    writer: writerOf(exchange),
   };
 }
 
@@ -132,9 +134,10 @@ export function idempotencyKeyOf(key: string | readonly string[] | undefined, li
   throw new ProblemError("bad-parameter", detail);
 }
 
-/** The writer's name, sent as UTF-8 or percent-encoded. Browsers can only send the second. */
-export function writerOf(header: string | readonly string[] | undefined): string | undefined {
-  if (header === undefined) return undefined;
+/** A grant's user (I1283), or else the name in the header, as UTF-8 or percent-encoded. Browsers can only send the second. */
+export function writerOf({ caller, request }: Exchange): string | undefined {
+  const header = request.headers["kvorum-writer"];
+  if (header === undefined || caller.writer !== undefined) return caller.writer;
   const name = typeof header === "string" ? percentDecoded(utf8Of(header)) : header.join(", ");
   const problem = writerProblem(name);
   if (problem !== undefined) throw new ProblemError("bad-parameter", `Kvorum-Writer: ${problem}`);

@@ -272,7 +272,7 @@ export const writeHeaders: readonly Parameter[] = [
     in: "header",
     description:
       "The name of the application or person that writes, percent-encoded or in UTF-8. It is stored with the " +
-      "version, and shown when versions are compared",
+      "version, and shown when versions are compared. With a grant it is ignored, and the writer is the grant's user",
     schema: { ...text, minLength: 1 },
   },
 ];

@@ -28,7 +28,7 @@ function transact(exchange: Exchange, target: Target): void {
   const timeoutMs = timeoutOf(exchange, parseQuery(target.query, ["timeout"]));
   const idempotencyKey = idempotencyKeyOf(request.headers["idempotency-key"], api.limits);
   const maybeRetry = attemptOf(request.headers["kvorum-attempt"]) !== 1;
-  const writer = writerOf(request.headers["kvorum-writer"]);
+  const writer = writerOf(exchange);
   refuseHeadersOfOneKey(request.headers);
   const read = (body: Uint8Array): Steps<SentOperation[]> => transactionIn(body, api.limits.transactionKeysMax);
   // Base64 and JSON's escapes make values longer.
