@@ -35,7 +35,7 @@ export { RawSibling } from "./results/read-result.js";
 export { RetryingTransport } from "./transports/retrying.js";
 export { NodeTransport, type EmbeddedApi, type NodeTransportOptions } from "./transports/node-transport.js";
 export { realTime, warn } from "#platform";
-export { wakeAfter } from "./waits/time.js";
+export { sleep, wakeAfter } from "./waits/time.js";
 export { contextText } from "./results/context-text.js";
 export { mergeText, textHunks, type TextHunk } from "./merging/text.js";
 export { NodeEndedError, untilAnswered } from "./base/retryable.js";

@@ -29,6 +29,7 @@ import type { ConsistentBucketOptions, ConsistentSchemaOptions } from "./consist
 import { Registers } from "./consistent/registers.js";
 import { Documents } from "./documents/documents.js";
 import { initialOf } from "./documents/initial.js";
+import { closeWithEditors } from "./documents/open-editors.js";
 import type { DocumentsOptions } from "./documents/options.js";
 import { DocumentSteps } from "./documents/steps.js";
 import { KvorumError, ValidationError } from "./errors.js";
@@ -323,9 +324,15 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     this.#declarations.forget(bucket, true);
   }
 
-  /** Closes all connections. Calls that still wait reject with a ClosedError, whose `effect` is "unknown" if their write was sent. */
+  /**
+   * Closes the open editors, which save their changes, and then all connections. Calls that still wait reject with a ClosedError, whose
+   * `effect` is "unknown" if their write was sent. If an editor cannot save in one more attempt, the client is closed and this rejects.
+   */
   close(): Promise<void> {
-    return this.#transport.close();
+    const transport = this.#transport;
+    // A session shares the connections and editors of its client.
+    if (transport instanceof SessionTransport) return transport.close();
+    return closeWithEditors(transport.closed, () => transport.close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,15 +1,15 @@
 /** Runs a program's read again after each change in a watch's scope, and tells the program while the cluster cannot be reached. */
 import { sharedLimits } from "@kvorum/core/client";
-import { KvorumError, ValidationError } from "../errors.js";
+import { ValidationError, type KvorumError } from "../errors.js";
 import { shownKey } from "../base/key.js";
-import { isPassing } from "../base/retryable.js";
+import { isOutlasted, retryPauseMs } from "../base/retryable.js";
 import type { Transport } from "../transports/transport.js";
-import { pause, type CallEnds } from "../waits/aborts.js";
+import { pause } from "../waits/aborts.js";
 import { errorAt } from "./error-at.js";
 import { fingerprintOf } from "./fingerprint.js";
 import { taken } from "./known-options.js";
 import { checkOptions } from "./option-check.js";
-import { watchProblem, type WatchOptions } from "./watch.js";
+import { nextPage, watchProblem, type WatchOptions } from "./watch.js";
 
 export type LiveOptions = Omit<WatchOptions, "cursor">;
 
@@ -18,7 +18,6 @@ export type Live<R> =
   | { readonly value: R; readonly error: undefined }
   | { readonly value: R | undefined; readonly error: KvorumError };
 
-const RETRY_MS = 1_000;
 /**
  * A watch reports a write once, perhaps before a quorum has it, and the read that follows can miss it. So one more read comes when
  * the changes have paused for this long.
@@ -46,42 +45,36 @@ export async function* liveOf<R>(
   let cursor = "";
   let isStale = true;
   let isUnconfirmed = false;
+  let hasWorked = false;
+  let failures = 0;
   while (!isAborted()) {
     try {
       if (cursor === "") await prepare?.();
       const waitMs = isStale ? 0 : isUnconfirmed ? CONFIRM_MS : sharedLimits.watchWaitMs;
-      const each = { signal, timeoutMs: waitMs + sharedLimits.requestTimeoutMs };
-      const page = await transport.watch({ ...scope, cursor, waitMs }, each);
+      const page = await nextPage(transport, { ...scope, cursor, waitMs }, signal);
       cursor = page.cursor;
       const hasChanges = page.isReset || page.changes.length > 0;
       isStale ||= hasChanges || isUnconfirmed;
       isUnconfirmed = hasChanges;
       if (!isStale) continue;
       value = await read();
-      isStale = false;
+      [isStale, hasWorked, failures] = [false, true, 0];
     } catch (error) {
       if (isAborted()) return;
-      if (!isTemporary(error)) throw errorAt(place, error);
+      if (!isOutlasted(error, transport.hasTokenFunction, hasWorked)) throw errorAt(place, error);
       // The loss of one member is no trouble for the program, unless the next attempt fails too.
       if (isStale) {
         shown = undefined;
         yield { value, error: errorAt(place, error) as KvorumError };
-        await beforeRetry({ signal, closed: transport.closed });
+        // If the loop is aborted or the client is closed meanwhile, the next request rejects.
+        await pause(retryPauseMs(error, ++failures), { signal, closed: transport.closed }).catch(() => {});
       }
-      isStale = true;
+      // Only a change can make a value valid again.
+      isStale = error.code !== "bad-value";
       continue;
     }
     const before = shown;
     shown = fingerprintOf(value);
     if (!isAborted() && (shown === undefined || shown !== before)) yield { value, error: undefined };
   }
-}
-
-export function isTemporary(error: unknown): error is KvorumError {
-  return error instanceof KvorumError && isPassing(error);
-}
-
-/** It ends early if the call does. The next request then rejects. */
-export function beforeRetry(ends: CallEnds): Promise<void> {
-  return pause(RETRY_MS * (0.5 + Math.random() / 2), ends).catch(() => {});
 }

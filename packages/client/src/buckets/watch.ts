@@ -1,10 +1,11 @@
 /** The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so memory holds one page. */
-import { sharedLimits, sortProblem, keyProblem } from "@kvorum/core/client";
-import { ValidationError } from "../errors.js";
+import { sharedLimits, sortProblem, keyProblem, type WatchQuery } from "@kvorum/core/client";
+import { ValidationError, type KvorumError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../base/key.js";
-import { untilAnswered } from "../base/retryable.js";
+import { isOutlasted, untilAnswered } from "../base/retryable.js";
 import type { ReadResult } from "../results/read-result.js";
-import type { ChangePage } from "../transports/transport.js";
+import type { ChangePage, Transport } from "../transports/transport.js";
+import { Age } from "../waits/time.js";
 import { errorAt } from "./error-at.js";
 import { refuseOtherKind, type ValueSource } from "./value-lists.js";
 
@@ -35,6 +36,15 @@ export type WatchEvent<Found> = { readonly cursor: string } & (
 /** A position of the largest cluster is shorter. A member would close the connection for a much longer text. */
 const CURSOR_LENGTH_MAX = 16 * 1024;
 
+/** A watch has no event for an error. So it reports a permission that stays away for this long, by ending. */
+const FORBIDDEN_MAX_MS = 60_000;
+
+/** One request. */
+export function nextPage(transport: Transport, query: WatchQuery, signal?: AbortSignal): Promise<ChangePage> {
+  const timeoutMs = query.waitMs + sharedLimits.requestTimeoutMs;
+  return transport.watch(query, { signal, timeoutMs });
+}
+
 /** `prepare` runs before the first request. Like that, it is repeated while the cluster cannot be reached. */
 export async function* watchOf<Found extends object>(
   source: ValueSource<Found>,
@@ -46,13 +56,17 @@ export async function* watchOf<Found extends object>(
   let cursor = options.cursor ?? "";
   const ends = { signal, closed: transport.closed };
   const next = (waitMs: number): Promise<ChangePage> => {
-    const each = { signal, timeoutMs: waitMs + sharedLimits.requestTimeoutMs };
-    return untilAnswered(() => transport.watch({ bucket, key, prefix, cursor, waitMs }, each), ends);
+    let forbidden: Age | undefined;
+    const goesOn = (error: KvorumError): boolean =>
+      isOutlasted(error, transport.hasTokenFunction, waitMs > 0) &&
+      (error.code !== "forbidden" || (forbidden ??= new Age()).ms < FORBIDDEN_MAX_MS);
+    return untilAnswered(() => nextPage(transport, { bucket, key, prefix, cursor, waitMs }, signal), ends, goesOn);
   };
   try {
     const problem = watchProblem(options);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
-    if (prepare !== undefined) await untilAnswered(prepare, ends);
+    if (prepare !== undefined)
+      await untilAnswered(prepare, ends, (error) => isOutlasted(error, transport.hasTokenFunction));
     let page = await next(0);
     yield { type: "ready", cursor: (cursor ||= page.cursor) };
     for (;;) {

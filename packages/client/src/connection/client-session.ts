@@ -28,7 +28,7 @@ import type { TlsOptions } from "../tls/tls-options.js";
 import { Tokens, type Token } from "./tokens.js";
 import { pause } from "../waits/aborts.js";
 import { KeepAlive } from "../waits/keep-alive.js";
-import { now } from "../waits/time.js";
+import { now, realNow } from "../waits/time.js";
 
 export interface ClientOptions {
   /** Sent to the members in the greeting, and stored with each version that is written. */
@@ -99,7 +99,7 @@ export class ClientSession implements Dispatcher {
     options: ClientOptions,
     clusterId: bigint = NO_CLUSTER,
   ) {
-    this.#clock = options.clock ?? systemClock;
+    this.#clock = options.clock ?? { ...systemClock, monotonicMs: realNow };
     this.writer = options.name;
     this.#timeoutMs = options.timeoutMs === undefined ? undefined : checkTimeout(options.timeoutMs);
     this.tokens = new Tokens(options.token, this.#clock);

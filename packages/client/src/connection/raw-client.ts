@@ -304,6 +304,10 @@ export class RawClient implements Transport {
     return this.session.defaultTimeoutMs;
   }
 
+  get hasTokenFunction(): boolean {
+    return this.session.tokens.isRenewable;
+  }
+
   get closed(): AbortSignal {
     return this.session.end;
   }

@@ -239,7 +239,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   /** Opens a document for a person: the editor saves as they type, and merges in the changes of others (docs/guide/live.md). */
   edit(key: Key, options: EditorOptions = {}): Editor<T> {
     checkOptions(taken("documents.edit", options));
-    return new Editor<T>(this as Documents<T>, this.#steps, copyOfKey(key), options);
+    return new Editor<T>(this.#steps, copyOfKey(key), options);
   }
 
   /** The documents of one key, by their sort keys. The bucket must be ordered: see the option `ordered`. */

@@ -1,21 +1,24 @@
-/** A document that a person is editing: it saves the person's changes, and merges in those of others (docs/guide/live.md). */
+/**
+ * A document that a person is editing (docs/guide/live.md, decision 92). It is one record, `{ base, pending, value }`, and one loop, which
+ * merges in the changes of others and saves those of the person. An error is a state of that loop, and only `close` ends it.
+ */
+import { equalBytes } from "@kvorum/core/client";
 import { randomUUID } from "#platform";
 import { msOf, type Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
-import type { Written } from "../buckets/found.js";
-import { beforeRetry, isTemporary, liveOf } from "../buckets/live.js";
-import type { PutOptions } from "../buckets/options.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
-import { schemaOf } from "../codecs/merge-aids.js";
-import { ValidationError } from "../errors.js";
-import { itemKeyOf, shownKey, type ItemKey, type Key } from "../base/key.js";
-import { NO_RULES } from "../merging/rules.js";
+import { ClosedError, KvorumError, ValidationError } from "../errors.js";
+import { shownKey, type Key } from "../base/key.js";
+import { isTemporary, REPEAT_MAX_MS, retryPauseMs } from "../base/retryable.js";
+import { contextText } from "../results/context-text.js";
 import type { ReadResult } from "../results/read-result.js";
-import { pause } from "../waits/aborts.js";
-import { rebased } from "./drafts.js";
+import { onAbort } from "../waits/aborts.js";
+import { Age, wakeAfter } from "../waits/time.js";
+import { baseAfter, EditorBases, type Base, type Latest, type Save } from "./editor-bases.js";
+import { Following } from "./following.js";
+import { noteOpen } from "./open-editors.js";
 import type { Document } from "./options.js";
 import type { DocumentSteps } from "./steps.js";
-import type { View } from "./view.js";
 
 export interface EditorOptions {
   /** Called when a property of the editor may have changed. Show a new `value` before the user's next input, which would otherwise undo it. */
@@ -24,51 +27,79 @@ export interface EditorOptions {
   readonly delay?: Duration | undefined;
 }
 
-/** What the person's unsaved changes start from: the last save, or the last read that the editor has shown. */
-interface Base<T> {
-  readonly value: T | undefined;
-  /** Null if the document is missing. */
-  readonly context: string | null;
-  /** The conflicts of that read, each named by its path and the times of its values. */
-  readonly conflicts: readonly string[];
+/** The one save that may have been stored. Each attempt sends the same bytes under the same idempotency key. */
+interface Pending {
+  readonly save: Save;
+  readonly idempotencyKey: string;
+  /** How many calls of `set` are saved with it. */
+  readonly changes: number;
+  /** Since the first attempt began. */
+  readonly age: Age;
 }
 
-/** The calls of `Documents` with which an editor saves. */
-interface Writes<T> {
-  put(key: Key, value: T, options: PutOptions): Promise<Written>;
-  update(key: Key, change: (current: T | undefined) => T): Promise<unknown>;
+/** A call of `flush` or `close`, which waits until so many calls of `set` are saved. */
+interface Waiter {
+  readonly changes: number;
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
 }
 
 const DELAY_MS = 300;
+/** After a longer silence of the watch, a save reads first: the document may have been deleted, and the cluster may forget that. */
+const SILENCE_MAX_MS = 60_000;
+
+const SAVE_FORGOTTEN = "a save got no response, and it is too late to find out whether it was stored";
+const DELETE_FORGOTTEN = "the document was deleted or has expired, and saving the changes would bring it back";
 
 /** Create it with `documents.edit(key)`, and close it when the person leaves. */
 export class Editor<T> {
-  readonly #calls: Writes<T>;
   readonly #steps: DocumentSteps<T>;
   readonly #key: Key;
   readonly #onChange: (() => void) | undefined;
   readonly #delayMs: number;
+  readonly #bases: EditorBases<T>;
+  readonly #following: Following;
   readonly #closing = new AbortController();
+
+  #base: Base | undefined;
+  #pending: Pending | undefined;
   #value: T | undefined;
-  #base: Base<T> | undefined;
-  #stored: Document<T> | undefined;
   /** The calls of `set` so far, and how many of them are saved. */
   #changes = 0;
   #saved = 0;
-  #readError: Error | undefined;
+  /** The newest state that could be read, and what the loop has made that from. */
+  #latest: Latest<T> | undefined;
+  #looked: { readonly read: ReadResult; readonly base: Base | undefined; readonly changes: number } | undefined;
+
+  #valueError: Error | undefined;
   #saveError: Error | undefined;
-  #saving: Promise<void> | undefined;
-  /** Reads and saves run one at a time, so that each read includes the last save. */
-  #queue: Promise<unknown> = Promise.resolve();
+  /** Set while the program must choose between `saveAgain` and `discard`. */
+  #question: KvorumError | undefined;
+  /** Set by `saveAgain`, until the next write is made. */
+  #mayRevive = false;
+  #failures = 0;
+  #isDue = false;
+  #cancelTimer: (() => void) | undefined;
+  #waiters: Waiter[] = [];
+  /** Set when the client is closing: an outage is not waited for. */
+  #isLastTry = false;
+  #closed: Promise<void> | undefined;
+  #hasEnded = false;
+  #wake: (() => void) | undefined;
 
   /** @internal */
-  constructor(calls: Writes<T>, steps: DocumentSteps<T>, key: Key, { onChange, delay = DELAY_MS }: EditorOptions) {
-    this.#calls = calls;
+  constructor(steps: DocumentSteps<T>, key: Key, { onChange, delay = DELAY_MS }: EditorOptions) {
     this.#steps = steps;
     this.#key = key;
     this.#onChange = onChange;
     this.#delayMs = msOf(delay, "delay");
-    void this.#follow(itemKeyOf(key));
+    this.#bases = new EditorBases(steps);
+    let reported: Error | undefined;
+    this.#following = new Following(steps as DocumentSteps<unknown>, key, () => {
+      this.#wake?.();
+      if (reported !== (reported = this.#following.error)) this.#tell();
+    });
+    void this.#run();
   }
 
   /** What to show: the document with this editor's changes. For a missing document it is `initial`. Undefined while loading. */
@@ -78,155 +109,252 @@ export class Editor<T> {
 
   /** The document as it was last read. Pass its `context` to `decide` to resolve its `questions`. */
   get stored(): Document<T> | undefined {
-    return this.#stored;
+    return this.#latest?.stored;
   }
 
   get status(): "loading" | "unsaved" | "saved" {
-    return this.#base === undefined ? "loading" : this.#saved < this.#changes ? "unsaved" : "saved";
+    return this.#base === undefined ? "loading" : this.#isUnsaved ? "unsaved" : "saved";
   }
 
-  /** Why saving or reading fails. Temporary errors are retried. After any other, the next `set` saves again, but reading has ended. */
-  get error(): Error | undefined {
-    return this.#saveError ?? this.#readError;
+  /**
+   * Why saving or reading fails. The editor tries again by itself, and an invalid value waits for the next `set`. Only the code
+   * `outcome-unknown` needs the program: it stays until `saveAgain` or `discard` is called.
+   */
+  get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
+    return this.#question ?? this.#saveError ?? this.#following.error ?? this.#valueError;
   }
 
   /** Replaces `value` at once, and saves it after the delay. @throws ValidationError while the editor is loading, or if it is closed. */
   set(value: T): void {
-    if (this.#base === undefined || this.#closing.signal.aborted)
-      throw new ValidationError("bad-parameter", `the editor is ${this.#base ? "closed" : "still loading"}`);
+    const isClosed = this.#closing.signal.aborted || this.#hasEnded;
+    if (this.#base === undefined || isClosed)
+      throw new ValidationError("bad-parameter", `the editor is ${isClosed ? "closed" : "still loading"}`);
     this.#value = value;
     this.#changes++;
-    this.#saving ??= this.#saveAll();
+    if (this.#cancelTimer === undefined && !this.#isDue) this.#saveIn(this.#delayMs);
     this.#tell();
   }
 
-  /** Stops reading, and saves what is left at once. During an outage it waits. It rejects if the changes cannot be saved. */
-  async close(): Promise<void> {
+  /** Saves at once, and resolves when the changes so far are stored. During an outage it waits. It rejects with any other error of a save. */
+  flush(): Promise<void> {
+    if (!this.#isUnsaved) return Promise.resolve();
+    if (this.#question !== undefined || this.#hasEnded) return Promise.reject(this.error);
+    this.#saveIn(0);
+    return new Promise((resolve, reject) => this.#waiters.push({ changes: this.#changes, resolve, reject }));
+  }
+
+  /** After `outcome-unknown`: saves all unsaved changes as new ones. If the earlier save was stored after all, its changes count twice. */
+  saveAgain(): void {
+    if (this.#question === undefined || this.#hasEnded) return;
+    this.#question = this.#pending = this.#looked = undefined;
+    this.#mayRevive = true;
+    this.#saveIn(0);
+    this.#tell();
+  }
+
+  /** Drops all unsaved changes, and goes on from the stored document. A save that was sent already may still appear there. */
+  discard(): void {
+    if (this.#latest === undefined || !this.#isUnsaved) return;
+    this.#question = this.#saveError = this.#pending = this.#looked = undefined;
+    this.#goOnFrom(this.#latest.base, copyWithOrigins(this.#latest.value));
+    this.#noteSaved(this.#changes);
+    this.#wake?.();
+    this.#tell();
+  }
+
+  /** Stops reading, and saves what is left as `flush` does. The editor has ended afterwards, also if this rejects. */
+  close(): Promise<void> {
     this.#closing.abort();
-    await (this.#saving ??= this.#saveAll());
-    if (this.#saveError !== undefined) throw this.#saveError;
+    this.#wake?.();
+    return (this.#closed ??= this.flush());
   }
 
-  async #follow({ key, sort }: ItemKey): Promise<void> {
-    const read = (): Promise<void> => this.#inTurn(() => this.#read(this.#closing.signal));
+  get #isUnsaved(): boolean {
+    return this.#saved < this.#changes;
+  }
+
+  async #run(): Promise<void> {
+    const { closed: client } = this.#steps.transport;
+    const forget = noteOpen({
+      client,
+      isUnsaved: () => this.#isUnsaved,
+      saveNow: () => this.#isUnsaved && this.#saveIn(0),
+      end: () => {
+        this.#isLastTry = true;
+        this.#saveIn(0);
+        return this.close();
+      },
+    });
+    const forgetClient = client.aborted ? undefined : onAbort(client, () => this.#wake?.());
+    // An editor that is closed at once, as under React's StrictMode, sends nothing.
+    await Promise.resolve();
+    void this.#following.run(this.#closing.signal);
+    while (!client.aborted && !(this.#closing.signal.aborted && this.#waiters.length === 0)) {
+      if (!this.#hasNews && !this.#isDue) await new Promise<void>((wake) => (this.#wake = wake));
+      if (this.#hasNews) await this.#look();
+      if (this.#isDue) await this.#save();
+    }
+    if (this.#isUnsaved && client.aborted) this.#fail(new ClosedError({ effect: this.#pending ? "unknown" : "none" }));
+    this.#hasEnded = true;
+    this.#cancelTimer?.();
+    forgetClient?.();
+    forget();
+  }
+
+  get #hasNews(): boolean {
+    const [{ newest }, looked] = [this.#following, this.#looked];
+    if (newest === undefined) return false;
+    const isBehind = this.#latest?.base !== this.#base;
+    return looked?.read !== newest || looked.base !== this.#base || (isBehind && looked.changes !== this.#changes);
+  }
+
+  /** Goes on from the newest state, unless that would take away or repeat something that the person has entered. */
+  async #look(): Promise<void> {
+    const [read, base] = [this.#following.newest as ReadResult, this.#base];
+    const looked = (this.#looked = { read, base, changes: this.#changes });
     try {
-      for await (const { error } of liveOf(this.#steps, read, { key, prefix: sort, signal: this.#closing.signal })) {
-        this.#readError = error;
-        this.#tell();
+      const latest = await this.#bases.latest(read, base);
+      [this.#latest, this.#valueError] = [latest, undefined];
+      const changes = this.#changes;
+      // A pending save may be part of that state or not.
+      const next = this.#pending ? undefined : await this.#valueAt(latest);
+      if (next !== undefined && changes === this.#changes && this.#looked === looked) {
+        this.#goOnFrom(latest.base, next.value);
+        this.#looked = { ...looked, base: latest.base };
       }
     } catch (error) {
-      this.#readError = error as Error;
-      this.#tell();
+      this.#valueError = this.#located(error);
     }
-  }
-
-  async #read(signal?: AbortSignal): Promise<void> {
-    const steps = this.#steps;
-    const deadline = steps.deadline({ signal });
-    try {
-      const read = await steps.read(this.#key, {}, deadline);
-      const initial = await steps.initial?.();
-      this.#stored = await steps.foundOf(read, deadline);
-      if (this.#stored !== undefined) return await this.#show(this.#stored, read);
-      const value = initial && (await steps.decoded(initial, deadline));
-      // Unsaved changes keep their context. If the document was deleted, their save makes that a conflict.
-      if (this.#saved === this.#changes) this.#start(value, { value, context: null, conflicts: [] });
-    } catch (error) {
-      throw errorAt(shownKey(steps.name, this.#key), error);
-    }
-  }
-
-  /** Goes on from `stored`, unless that would take away something that the person has entered. */
-  async #show({ value, context, questions }: Document<T>, read: ReadResult): Promise<void> {
-    const [base, changes] = [this.#base, this.#changes];
-    const conflicts = questions.map(
-      ({ path, candidates }) => `${path} ${candidates.map((each) => each.timestamp).join()}`,
-    );
-    // The merged value may have the other person's side of a conflict, and typing on in it would discard this one's.
-    if (changes > 0 && conflicts.some((each) => !base?.conflicts.includes(each))) return;
-    if (this.#saved === changes) return this.#start(copyWithOrigins(value), { value, context, conflicts });
-    // After a failure here, the next save meets the same conflict or invalid value, and reports it.
-    const merged = await this.#merged(read).catch(() => undefined);
-    if (merged !== undefined && changes === this.#changes) this.#start(merged, { value, context, conflicts });
-  }
-
-  /** The value of `read` with the unsaved changes. It rejects if they conflict. */
-  async #merged(read: ReadResult): Promise<T> {
-    const steps = this.#steps;
-    const deadline = steps.deadline({});
-    const view = (await steps.viewOf(read, deadline)) as View;
-    // All three in the form that the program sees, or a default or a migration would pass for a change.
-    const [seen, edited, written] = await Promise.all([
-      steps.encoded(this.#base?.value as T, undefined, deadline),
-      steps.encoded(this.#value as T, undefined, deadline),
-      schemaOf(steps.codec) ? steps.encoded(await steps.decoded(view, deadline), undefined, deadline) : view.bytes,
-    ]);
-    const bytes = rebased({ seen, written, rules: read.merging.merge ?? NO_RULES }, edited);
-    return steps.decoded({ ...view, bytes }, deadline);
-  }
-
-  /** The program may modify `value` in place, so the base has a copy. */
-  #start(value: T | undefined, base: Base<T>): void {
-    this.#value = value;
-    this.#base = { ...base, value: copyWithOrigins(base.value) };
     this.#tell();
   }
 
-  async #saveAll(): Promise<void> {
-    const ends = { signal: this.#closing.signal, closed: this.#steps.transport.closed };
-    let tried: number;
-    do {
-      await pause(this.#delayMs, ends).catch(() => {});
-      tried = await this.#inTurn(() => this.#save());
-      this.#tell();
-    } while (tried < this.#changes);
-    this.#saving = undefined;
+  /** Undefined if the unsaved changes must keep their base. Their save then makes the conflict, or reports the invalid value. */
+  async #valueAt({ base: next, value }: Latest<T>): Promise<{ readonly value: T | undefined } | undefined> {
+    const base = this.#base;
+    if (base === undefined || !this.#isUnsaved) return { value: copyWithOrigins(value) };
+    const own = { value: this.#value };
+    if (next.branch.bytes === undefined)
+      return this.#mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
+    if (isSame(base, next)) return own;
+    // Without `initial`, a first value is no change of anything.
+    if (base.shown === undefined) return undefined;
+    return this.#bases.merged(base, this.#value as T, next).then(
+      (merged) => ({ value: merged }),
+      () => undefined,
+    );
   }
 
-  /** Returns how many changes it has tried to save. */
-  async #save(): Promise<number> {
-    let send: (() => Promise<void>) | undefined;
-    let changes = this.#changes;
-    while (this.#saved < changes) {
-      try {
-        if (send === undefined) {
-          await this.#create();
-          changes = this.#changes;
-          send = this.#write();
-        }
-        await send();
-        [this.#saved, this.#saveError] = [changes, undefined];
-      } catch (error) {
-        this.#saveError = error as Error;
-        if (!isTemporary(error)) break;
-        this.#tell();
-        await beforeRetry({ closed: this.#steps.transport.closed });
-      }
+  #goOnFrom(base: Base, value: T | undefined): void {
+    this.#bases.moved(this.#base, base);
+    [this.#base, this.#value] = [base, value];
+  }
+
+  /** One attempt. */
+  async #save(): Promise<void> {
+    this.#isDue = false;
+    if (!this.#isUnsaved || this.#question !== undefined) return;
+    const [isLastTry, changes] = [this.#isLastTry, this.#changes];
+    try {
+      await (this.#pending === undefined ? this.#saveChanges() : this.#settle(this.#pending));
+      [this.#saveError, this.#failures] = [undefined, 0];
+      const isAwaited = this.#waiters.length > 0 || this.#cancelTimer === undefined;
+      if (this.#isUnsaved && isAwaited) this.#saveIn(0);
+    } catch (error) {
+      if (!this.#isUnsaved) return;
+      // The same value would be refused again. One that was set meanwhile has its turn.
+      const isOfValue = error instanceof ValidationError && this.#pending === undefined;
+      if (isTemporary(error) && !isLastTry) this.#saveError = this.#located(error);
+      else this.#fail(error, isOfValue ? changes : Infinity);
+      if (isOfValue ? changes < this.#changes : this.#question === undefined && this.#isLastTry === isLastTry)
+        this.#saveIn(isOfValue ? 0 : retryPauseMs(error, ++this.#failures));
     }
-    return changes;
+    this.#tell();
   }
 
-  /** Stores `initial` first, so that the changes of two people who begin at once are merged as edits of it. */
-  async #create(): Promise<void> {
-    if (this.#base?.context !== null || this.#steps.initial === undefined) return;
-    await this.#calls.update(this.#key, (value) => value as T);
-    await this.#read();
+  async #saveChanges(): Promise<void> {
+    const following = this.#following;
+    const isGone = (): boolean => this.#base?.branch.bytes !== undefined && following.newest?.siblings.length === 0;
+    if (isGone() || following.age.ms > SILENCE_MAX_MS) {
+      const read = await following.read();
+      if (this.#hasNews) await this.#look();
+      // While the cluster has the delete, the save makes a conflict with it.
+      const isRemembered = read.hasTombstone && read.vector.dominates((this.#base as Base).branch.read.vector);
+      if (isGone() && !isRemembered && this.#isUnsaved) throw this.#ask(DELETE_FORGOTTEN);
+    }
+    const [base, changes, saved] = [this.#base as Base, this.#changes, this.#saved];
+    const save = await this.#bases.saveOf(base, copyWithOrigins(this.#value as T));
+    if (!this.#isUnsaved || base !== this.#base || saved !== this.#saved) return;
+    this.#mayRevive = false;
+    const pending = { save, idempotencyKey: randomUUID(), changes: save.side ? saved : changes, age: new Age() };
+    try {
+      await this.#send((this.#pending = pending));
+    } catch (error) {
+      // A save that was never sent is not in doubt. The next one starts from the state of that time.
+      const isUnsent = error instanceof KvorumError && error.effect === "none" && error.code !== "protocol";
+      if (isUnsent) this.#pending = this.#looked = undefined;
+      throw error;
+    }
   }
 
-  /** A failed attempt may have been stored, so each retry sends the same value under the same idempotency key. */
-  #write(): () => Promise<void> {
-    const [base, value] = [this.#base as Base<T>, copyWithOrigins(this.#value as T)];
-    const options = { context: base.context, idempotencyKey: randomUUID() };
-    return async () => {
-      const { context } = await this.#calls.put(this.#key, value, options);
-      this.#base = { ...base, value, context };
+  /** Repeats a save that is in doubt, but only while the cluster would recognize it (SPEC, I1252). */
+  async #settle(pending: Pending): Promise<void> {
+    if (pending.age.ms < REPEAT_MAX_MS) return this.#send(pending);
+    const base = this.#base as Base;
+    const latest = await this.#bases.latest(await this.#following.read(), base);
+    this.#latest = latest;
+    const isNeedless = await this.#bases.contains(latest.base, base, pending.save);
+    if (this.#pending !== pending) return;
+    if (!isNeedless) throw this.#ask(SAVE_FORGOTTEN);
+    [this.#base, this.#pending] = [{ ...base, shown: pending.save.shown }, undefined];
+    this.#noteSaved(pending.changes);
+  }
+
+  async #send(pending: Pending): Promise<void> {
+    const { save, idempotencyKey, changes } = pending;
+    const { context, after } = await this.#steps.save(this.#key, save.edit, save.from.context, idempotencyKey);
+    this.#following.wrote(after);
+    if (this.#pending !== pending) return;
+    [this.#base, this.#pending] = [baseAfter(this.#base as Base, save, contextText(context), after.copy()), undefined];
+    this.#noteSaved(changes);
+  }
+
+  #ask(why: string): KvorumError {
+    const advice = "call saveAgain() or discard()";
+    return (this.#question = new KvorumError("outcome-unknown", `${why}: ${advice}`, { effect: "unknown" }));
+  }
+
+  #noteSaved(changes: number): void {
+    this.#saved = changes;
+    for (const { resolve } of this.#takeWaiters(changes)) resolve();
+  }
+
+  /** Rejects those who wait for at most so many changes. */
+  #fail(error: unknown, changes = Infinity): void {
+    const located = this.#located(error);
+    this.#saveError = error === this.#question ? undefined : located;
+    for (const { reject } of this.#takeWaiters(changes)) reject(located);
+  }
+
+  #takeWaiters(changes: number): Waiter[] {
+    const taken = this.#waiters.filter((each) => each.changes <= changes);
+    this.#waiters = this.#waiters.filter((each) => each.changes > changes);
+    return taken;
+  }
+
+  #located(error: unknown): Error {
+    return errorAt(shownKey(this.#steps.name, this.#key), error) as Error;
+  }
+
+  /** Replaces the time of the next save. */
+  #saveIn(ms: number): void {
+    const due = (): void => {
+      [this.#isDue, this.#cancelTimer] = [true, undefined];
+      this.#wake?.();
     };
-  }
-
-  #inTurn<R>(work: () => Promise<R>): Promise<R> {
-    const done = this.#queue.then(work);
-    this.#queue = done.catch(() => {});
-    return done;
+    this.#cancelTimer?.();
+    this.#isDue = false;
+    if (ms === 0) due();
+    else this.#cancelTimer = wakeAfter(ms, due);
   }
 
   #tell(): void {
@@ -240,4 +368,8 @@ export class Editor<T> {
       });
     }
   }
+}
+
+function isSame({ shown: a }: Base, { shown: b }: Base): boolean {
+  return a === undefined || b === undefined ? a === b : equalBytes(a, b);
 }

@@ -13,7 +13,7 @@ import { contextText } from "../results/context-text.js";
 import { ValidationError } from "../errors.js";
 import type { Key } from "../base/key.js";
 import { recall } from "../merging/memory.js";
-import { rememberRead, rememberState, rememberWritten } from "../merging/recent-reads.js";
+import { recordOfCreation, rememberRead, rememberState, rememberWritten } from "../merging/recent-reads.js";
 import { Saves } from "../merging/saves.js";
 import type { ReadResult } from "../results/read-result.js";
 import type { GetOptions, WriteResult } from "../connection/request-options.js";
@@ -95,6 +95,21 @@ export class DocumentSteps<T> implements Target<T> {
     if (action === "put" || action === "update")
       rememberWritten(context, bytes, schemaOf(this.codec) ? undefined : done.after);
     return done;
+  }
+
+  /** The write of an editor. An empty context means that it has found nothing, so the write replaces nothing. */
+  async save(key: Key, edit: Edit, context: string, idempotencyKey: string): Promise<Edited> {
+    const options = { context, idempotencyKey };
+    const deadline = this.deadline({});
+    if (context !== "" || edit.initial !== undefined) return this.write(key, edit, options, deadline);
+    const { bytes: value, contentType } = edit;
+    const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
+    writing.changes = recordOfCreation(await this.read(key, {}, deadline), { value, contentType }, idempotencyKey);
+    const done = await this.transport.put(this.name, key, value, writing);
+    const after = await this.read(key, {}, this.deadline({})).catch((error: unknown) => {
+      throw Object.defineProperty(error, "effect", { value: "unknown" });
+    });
+    return { ...done, after };
   }
 
   /** What `get` gives for a read. */

@@ -4,6 +4,7 @@ import { errorAt } from "../buckets/error-at.js";
 import { KvorumError, reasonOf } from "../errors.js";
 import { onEnd } from "../waits/aborts.js";
 import { unref, type Timer } from "../waits/keep-alive.js";
+import { Age } from "../waits/time.js";
 import type { LockKeys } from "./lock-keys.js";
 
 /** @internal The write that has taken or renewed a lock. */
@@ -13,8 +14,8 @@ export interface Lease {
   readonly holder: string;
   readonly ttl: number;
   readonly version: string;
-  /** When the write began, on the monotonic clock. The cluster counts the TTL from a later moment. */
-  readonly sinceMs: number;
+  /** Since the write began. The cluster counts the TTL from a later moment. */
+  readonly age: Age;
 }
 
 /** The parts of the TTL after which a lock is renewed, a failed renewal is repeated, and the holder stops relying on the lock. */
@@ -24,8 +25,8 @@ const LAPSE = 0.9;
 const RENEWAL_TIMEOUT_MAX_MS = 5_000;
 
 /** @internal How long the holder may still rely on a lease, in milliseconds. */
-export function leftOf({ ttl, sinceMs }: Lease): number {
-  return sinceMs + ttl * 1000 * LAPSE - performance.now();
+export function leftOf({ ttl, age }: Lease): number {
+  return ttl * 1000 * LAPSE - age.ms;
 }
 
 export class Lock implements AsyncDisposable {
@@ -83,7 +84,7 @@ export class Lock implements AsyncDisposable {
   #hold(lease: Lease): void {
     clearTimeout(this.#lapse);
     this.#lapse = unref(setTimeout(() => this.#lose(), leftOf(lease)));
-    this.#renewAfter(lease.sinceMs + lease.ttl * 1000 * RENEW - performance.now());
+    this.#renewAfter(lease.ttl * 1000 * RENEW - lease.age.ms);
   }
 
   #renewAfter(ms: number): void {
@@ -94,13 +95,13 @@ export class Lock implements AsyncDisposable {
 
   async #renew(): Promise<void> {
     const { locks, name, holder, ttl } = this.#lease;
-    const sinceMs = performance.now();
+    const age = new Age();
     const isOver = (): boolean => this.signal.aborted || this.#releasing !== undefined;
     try {
       const isOwn = await this.#whileOwn(async (ifVersion) => {
         const timeout = Math.min(ttl * 1000 * RENEW, RENEWAL_TIMEOUT_MAX_MS);
         const version = await locks.put(name, holder, { ifVersion, ttl, timeout });
-        if (version !== undefined) this.#lease = { ...this.#lease, version, sinceMs };
+        if (version !== undefined) this.#lease = { ...this.#lease, version, age };
         return version !== undefined;
       });
       if (isOver()) return;

@@ -4,7 +4,7 @@ import { randomUUID } from "#platform";
 import { msOf, secondsOf, type Duration } from "../buckets/durations.js";
 import { KvorumError, TimeoutError, ValidationError } from "../errors.js";
 import { onEnd, pause } from "../waits/aborts.js";
-import { timeOutAfter } from "../waits/time.js";
+import { Age, timeOutAfter } from "../waits/time.js";
 import type { LockKeys } from "./lock-keys.js";
 import { leftOf, Lock } from "./lock.js";
 import { Waiter } from "./waiter.js";
@@ -55,13 +55,13 @@ export async function tryLock(
     const found = await (waiter?.look(signal) ?? locks.get(name, signal));
     if (found === "promised" || (found !== undefined && !unanswered.has(found.holder))) return undefined;
     signal?.throwIfAborted();
-    const [holder, sinceMs] = [randomUUID(), performance.now()];
+    const [holder, age] = [randomUUID(), new Age()];
     unanswered.add(holder);
     // Not aborted by `signal`: a write that was given up would hold the lock for its whole TTL.
     const version = await locks.put(name, holder, { ifVersion: found?.version, ttl });
     unanswered.delete(holder);
     if (version === undefined) return undefined;
-    const lease = { locks, name, holder, ttl, version, sinceMs };
+    const lease = { locks, name, holder, ttl, version, age };
     if (leftOf(lease) > 0 && signal?.aborted !== true) return new Lock(lease);
     await locks.delete(name, version);
     signal?.throwIfAborted();

@@ -149,6 +149,12 @@ export class ReadResult {
     return this.#deletes;
   }
 
+  /** Whether the key was deleted, and the cluster still remembers that. */
+  get hasTombstone(): boolean {
+    const { body } = this.#answer;
+    return body.length > 0 && decodeState(new Reader(this.#text, body)).siblings.some(({ deleted }) => deleted);
+  }
+
   /** The versions, the bucket's settings and `contextText`, in memory of their own: a copy in a pool would keep its whole block. */
   copy(): ReadResult {
     const { needed, received, fallbacks, merging } = this.#answer;

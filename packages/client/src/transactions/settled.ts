@@ -3,21 +3,22 @@
  * The commit's idempotency key makes that safe (SPEC, I379).
  */
 import { KvorumError, TimeoutError } from "../errors.js";
-import { isPassing } from "../base/retryable.js";
+import { isPassing, REPEAT_MAX_MS } from "../base/retryable.js";
 import { pause } from "../waits/aborts.js";
 import type { Deadline } from "../waits/deadline.js";
 import { now } from "../waits/time.js";
 
-/** Half the time for which the cluster remembers a commit. After that time a repetition could write again. */
-const SETTLING_MAX_MS = 5 * 60_000;
 const PAUSE_MS = 20;
 
 export async function settled<T>(send: () => Promise<T>, deadline: Deadline, wait: "read" | "write"): Promise<T> {
-  const endMs = Math.min(deadline.endMs, now() + SETTLING_MAX_MS);
+  const begunMs = now();
+  const endMs = Math.min(deadline.endMs, begunMs + REPEAT_MAX_MS);
   let isInDoubt = false;
   for (let isFirst = true; ; isFirst = false) {
     try {
       if (!isFirst) await pause(PAUSE_MS, deadline.ends);
+      // The machine may have slept in the pause.
+      if (isInDoubt && now() - begunMs > REPEAT_MAX_MS) throw deadline.over("write");
       return await send();
     } catch (error) {
       if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;

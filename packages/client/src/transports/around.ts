@@ -46,6 +46,10 @@ export class TransportAround implements Transport {
     return this.inner.closed;
   }
 
+  get hasTokenFunction(): boolean | undefined {
+    return this.inner.hasTokenFunction;
+  }
+
   get defaultTimeoutMs(): number {
     return this.inner.defaultTimeoutMs;
   }

@@ -206,6 +206,8 @@ export class RetryingTransport extends TransportAround {
         // If no attempt can have arrived, this one counts as the first: coordinators need not look for an earlier one.
         const counted = mayHaveArrived ? attempt : options.attempt;
         const spentMs = Math.ceil(now() - (call.endMs - call.timeoutMs));
+        // The machine has slept in the pause, perhaps for longer than the cluster remembers the write.
+        if (spentMs > call.timeoutMs + PAUSE_MAX_MS) throw error;
         // The age of an idempotency key of the caller is not known.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;

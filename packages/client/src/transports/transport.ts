@@ -77,6 +77,8 @@ export interface Transport {
   readonly primitives: Primitives;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
+  /** Whether the client can get another token, so that a refusal may pass. */
+  readonly hasTokenFunction?: boolean | undefined;
   /** That of calls, if neither they nor the client have one. It grows on a slow line. */
   readonly defaultTimeoutMs: number;
   /** For a value that may never be sent, because a later update replaces it. @throws ValidationError if a put would be refused for its size. */

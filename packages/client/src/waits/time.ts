@@ -15,9 +15,45 @@ export function isTimeFaked(): boolean {
   return setTimeout !== realTime.setTimeout;
 }
 
-/** Milliseconds on a clock that never goes back. */
+/** A smaller lead of the date is no sleep, but the rounding or the correction of a clock. */
+const SLEEP_MIN_MS = 1_000;
+/** As it is before a test replaces it. */
+const RealDate = Date;
+
+/** The monotonic clock stands still while a laptop sleeps, and the date can be set back. So what counts is the larger of their steps (SPEC, I1256). */
+export const sleep = {
+  totalMs: 0,
+  /** By how much the date was ahead of the monotonic clock at the last look. */
+  leadMs: Infinity,
+  /** For how long the machine has slept in all. The simulator replaces this function. */
+  sleptMs(monotonicMs: number): number {
+    const leadMs = isTimeFaked() ? Infinity : RealDate.now() - monotonicMs;
+    if (leadMs !== Infinity && leadMs - this.leadMs >= SLEEP_MIN_MS) this.totalMs += leadMs - this.leadMs;
+    this.leadMs = leadMs;
+    return this.totalMs;
+  },
+};
+
+/** Milliseconds of real time, on a clock that never goes back and also runs during sleep. */
+export function realNow(): number {
+  const monotonicMs = realTime.now();
+  return monotonicMs + sleep.sleptMs(monotonicMs);
+}
+
+/** The same with what calls have waited in fake time. */
 export function now(): number {
-  return realTime.now() + skippedMs;
+  return realNow() + skippedMs;
+}
+
+/** The age of something that the cluster forgets in time, such as a lease or a write. It follows fake time, as a node in the same process does. */
+export class Age {
+  readonly #monotonicMs = performance.now();
+  readonly #dateMs = Date.now();
+
+  /** By the clock that has advanced more. The date has only whole milliseconds, and may be one ahead for that reason. */
+  get ms(): number {
+    return Math.max(performance.now() - this.#monotonicMs, Date.now() - this.#dateMs - 1);
+  }
 }
 
 /** Calls `run` after `ms` of real or of fake time. The returned function cancels this. */

@@ -172,7 +172,7 @@ describe("an editor", () => {
         expect(lines[line]!.slice(2)).toBe(typed.slice(0, at));
         editor.set({ text: lines.with(line, lines[line] + letter).join("\n") });
         if (at % 9 === line) kv.injectFailure({ operation: "put", how: "lost-answer", after: 5 });
-        if (at % 7 === line) kv.injectFailure({ operation: "get", how: "lost-answer" });
+        if (at % 7 === line) kv.injectFailure({ operation: "watch", how: "lost-answer" });
         await new Promise((resolve) => setTimeout(resolve, (at * 7) % 13));
       }
       return editor;

@@ -1,6 +1,6 @@
 /** The client library takes its time, its timers and the names of its writes from the system. During a run, they come from the world. */
 import { webcrypto } from "node:crypto";
-import { realTime } from "@kvorum/client/internal";
+import { realTime, sleep as machineSleep } from "@kvorum/client/internal";
 import { Rng } from "@kvorum/core";
 import { continuations } from "../retrying/retriers.js";
 import { seeded } from "../retrying/seeded.js";
@@ -30,6 +30,8 @@ export function inVirtualTime(
       ...[globalThis, realTime].flatMap((owner) => timers.map(([name, value]) => replace(owner, name, value))),
       replace(globalThis.performance, "now", () => timeline.nowMs),
       replace(globalThis.Date, "now", () => Math.floor(EPOCH_MS + timeline.nowMs)),
+      // Both clocks leap when a run begins, by an amount that would differ between its replays.
+      replace(machineSleep, "sleptMs", () => 0),
       // The client draws some names only once in a process. If pauses came from the same source, a thread's first run would differ.
       replace(Math, "random", () => pauses.float()),
       replace(webcrypto, "getRandomValues", (bytes: Uint8Array) => bytes.map(() => rng.below(256))),

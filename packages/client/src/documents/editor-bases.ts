@@ -1,0 +1,188 @@
+/** What an editor's unsaved changes start from, how they move on to a newer state, and which write saves them (decision 92). */
+import { applyAnswers, equalBytes, parseJson, printJson, sameJson, valueAt, type Json } from "@kvorum/core/client";
+import { utf8 } from "#platform";
+import { JSON_TYPE } from "../codecs/json-codec.js";
+import { schemaOf } from "../codecs/merge-aids.js";
+import { strictText } from "../codecs/utf8.js";
+import { ConditionFailedError } from "../errors.js";
+import { NO_RULES } from "../merging/rules.js";
+import type { ReadResult } from "../results/read-result.js";
+import { rebased } from "./drafts.js";
+import type { Document } from "./options.js";
+import { EnteredFields, ownValue, type Conflict } from "./own-sides.js";
+import { editedAlone } from "./refused-merge.js";
+import type { DocumentSteps, Edit } from "./steps.js";
+import { shownBy, type View } from "./view.js";
+
+/** A stored value that a write can edit: that of a read, or of an earlier write. */
+export interface Branch {
+  /** Undefined if the document is missing. */
+  readonly bytes: Uint8Array | undefined;
+  readonly context: string;
+  /** A state that has the versions of the context. */
+  readonly read: ReadResult;
+  /** If the schema refuses the merge of `read`: the version that is shown instead. */
+  readonly alone?: View | undefined;
+}
+
+/** A conflict in which the person has a value. Its branch has not seen the other values, so an edit of it discards none. */
+interface Side extends Pick<Conflict, "path" | "steps"> {
+  readonly branch: Branch;
+}
+
+export interface Base {
+  readonly branch: Branch;
+  /** The branch's value with the person's sides. For a missing document it is `initial`, or undefined. */
+  readonly shown: Uint8Array | undefined;
+  readonly sides: readonly Side[];
+  /** The conflicts that the person has been shown, each named by its path and the times of its values. */
+  readonly conflicts: readonly string[];
+}
+
+/** A state of the key, as the editor would go on from it. */
+export interface Latest<T> {
+  readonly base: Base;
+  readonly value: T | undefined;
+  readonly stored: Document<T> | undefined;
+}
+
+/** One write. */
+export interface Save {
+  readonly edit: Edit;
+  readonly from: Branch;
+  /** Set if it saves only the changes in this conflict. */
+  readonly side: Side | undefined;
+  /** What the person has, as far as this write saves it. */
+  readonly shown: Uint8Array;
+}
+
+export class EditorBases<T> {
+  readonly #entered = new EnteredFields();
+
+  constructor(readonly steps: DocumentSteps<T>) {}
+
+  /** `before`: the editor's base, if it has one. @throws ValidationError if the value cannot be read. */
+  async latest(read: ReadResult, before: Base | undefined): Promise<Latest<T>> {
+    const { steps } = this;
+    const deadline = steps.deadline({});
+    const [stored, view] = [await steps.foundOf(read, deadline), await steps.viewOf(read, deadline)];
+    const alone = view?.only === undefined ? undefined : view;
+    const branch = { bytes: view?.bytes, context: read.contextText, read, alone };
+    const conflicts = (view?.questions ?? []).map(
+      ({ path, candidates }) => `${path} ${candidates.map((each) => each.timestamp).join()}`,
+    );
+    const isNew = (path: string): boolean =>
+      before?.conflicts.includes(conflicts[view?.questions.findIndex((each) => each.path === path) ?? -1] ?? "") ===
+      false;
+    const own = before && view?.questions.length ? this.#sidesIn(conflictsOf(read, view), before, isNew) : [];
+    const shown = own.length > 0 ? changed(view?.bytes as Uint8Array, own) : (view ?? (await steps.initial?.()))?.bytes;
+    const base = { branch, shown, sides: own, conflicts };
+    return { base, value: shown && (await this.#decoded(shown, branch)), stored };
+  }
+
+  #sidesIn(all: readonly Conflict[], before: Base, isNew: (path: string) => boolean): (Side & Answered)[] {
+    const shown = jsonOf(before.shown);
+    return all.flatMap((conflict) => {
+      const { path, steps } = conflict;
+      const kept = before.sides.find((each) => each.path === path)?.branch;
+      const branch = kept ?? (isNew(path) && this.#entered.touches(conflict) ? before.branch : undefined);
+      const own = branch?.bytes && ownValue(conflict, shown);
+      return branch && own ? { path, steps, branch, value: own.value } : [];
+    });
+  }
+
+  /** Call it when the editor goes on from `next`. */
+  moved(before: Base | undefined, { shown }: Base): void {
+    if (before?.shown && shown && !equalBytes(before.shown, shown))
+      this.#entered.replace(jsonOf(before.shown), jsonOf(shown) as Json);
+  }
+
+  /** The value of `onto` with the changes from `base` to `value`. It rejects if they conflict, or the schema refuses a value. */
+  async merged(base: Base, value: T, onto: Base): Promise<T> {
+    const edited = await this.steps.encoded(value, base.branch.context, this.steps.deadline({}));
+    return this.#decoded(await this.#rebased(base, edited, onto), onto.branch);
+  }
+
+  /** Whether `onto` has all changes of `save`, so that it does not matter whether that was stored. A sum never passes. */
+  async contains(onto: Base, base: Base, { shown }: Save): Promise<boolean> {
+    if (onto.branch.bytes === undefined) return false;
+    try {
+      const merged = await this.#rebased(base, await this.#asSeen(shown, base.branch), onto);
+      return sameJson(jsonOf(merged), jsonOf(await this.#asSeen(onto.shown as Uint8Array, onto.branch)));
+    } catch (error) {
+      if (error instanceof ConditionFailedError) return false;
+      throw error;
+    }
+  }
+
+  /** The next write on the way from `base` to `value`. @throws ValidationError if the schema refuses the value. */
+  async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
+    const source = before && { bytes: before };
+    const edited = await this.steps.encoded(value, branch.context, this.steps.deadline({}), source);
+    const [old, json] = [jsonOf(before), jsonOf(edited) as Json];
+    this.#entered.add(old, json);
+    const side = sides.find(({ steps }) => !sameJson(valueAt(old, steps), valueAt(json, steps)));
+    const from = side?.branch ?? branch;
+    const partOf = (whole: Json | undefined, { steps }: Side): Answered => ({ steps, value: valueAt(whole, steps) });
+    let [shown, bytes] = [edited, edited];
+    if (sides.length > 0) {
+      const [seen, written] = [before as Uint8Array, from.bytes as Uint8Array];
+      if (side) shown = changed(seen, [partOf(json, side)]);
+      try {
+        bytes = rebased({ seen, written, rules: branch.read.merging.merge ?? NO_RULES }, shown);
+      } catch {
+        const stored = jsonOf(written);
+        bytes = side ? changed(written, [partOf(json, side)]) : changed(edited, sides.map(partOf.bind(null, stored)));
+      }
+    }
+    // As an update from `initial`, the beginnings of two people merge as edits of that value.
+    const initial = from.bytes === undefined ? before : undefined;
+    const only = from.alone && editedAlone(from.read, from.alone, bytes);
+    const action = initial ? "update" : "put";
+    return { edit: { action, bytes, contentType: JSON_TYPE, initial, only, read: from.read.body }, from, side, shown };
+  }
+
+  /** All three values are in the form that the program sees, or a default or a migration would pass for a change. */
+  async #rebased(base: Base, edited: Uint8Array, onto: Base): Promise<Uint8Array> {
+    const seen = base.shown === undefined ? utf8("{}") : await this.#asSeen(base.shown, base.branch);
+    const written = await this.#asSeen(onto.shown as Uint8Array, onto.branch);
+    return rebased({ seen, written, rules: onto.branch.read.merging.merge ?? NO_RULES }, edited);
+  }
+
+  async #asSeen(bytes: Uint8Array, branch: Branch): Promise<Uint8Array> {
+    if (schemaOf(this.steps.codec) === undefined) return bytes;
+    return this.steps.encoded(await this.#decoded(bytes, branch), branch.context, this.steps.deadline({}));
+  }
+
+  #decoded(bytes: Uint8Array, { context }: Branch): T | Promise<T> {
+    return this.steps.decoded({ bytes, contentType: JSON_TYPE, version: context }, this.steps.deadline({}));
+  }
+}
+
+/** The base after `save` was stored. `context`: that of the write. */
+export function baseAfter(base: Base, { edit, side, shown }: Save, context: string, read: ReadResult): Base {
+  const branch = { bytes: edit.bytes, context, read };
+  if (side === undefined) return { ...base, branch, shown };
+  return { ...base, shown, sides: base.sides.map((each) => (each === side ? { ...each, branch } : each)) };
+}
+
+/** Writes leave a delete that has raced them standing, and an order that they do not change. So neither needs a side. */
+function conflictsOf(read: ReadResult, view: View): Conflict[] {
+  if (view.only !== undefined)
+    return [{ path: "", steps: [], values: read.versions.map(({ value }) => jsonOf(value)) }];
+  return (shownBy(read)?.questions ?? []).flatMap(({ path, steps, order, candidates }) => {
+    const values = candidates.map(({ value }) => value).filter((value) => path !== "" || value !== undefined);
+    return order === undefined && values.length > 1 ? { path, steps, values } : [];
+  });
+}
+
+type Answered = Pick<Conflict, "steps"> & { readonly value: Json | undefined };
+
+function changed(bytes: Uint8Array, parts: readonly Answered[]): Uint8Array {
+  return utf8(printJson(applyAnswers(jsonOf(bytes), parts) as Json, strictText.decode(bytes)));
+}
+
+function jsonOf(bytes: Uint8Array | undefined): Json | undefined {
+  const parsed = bytes && parseJson(strictText.decode(bytes));
+  return parsed?.ok ? parsed.value : undefined;
+}
