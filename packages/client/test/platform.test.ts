@@ -17,6 +17,7 @@ test("the hashes are the same, so that a page finds the keys and the idempotency
     fc.property(anyBytes, fc.option(fc.bigInt(0n, 2n ** 64n - 1n), { nil: undefined }), (bytes, seed) => {
       expect(ofWeb(bytes, seed)).toBe(ofNode(bytes, seed));
       expect(web.sha256(bytes)).toEqual(node.sha256(bytes));
+      expect(web.hmacSha256(`é${seed}`, bytes.join())).toEqual(node.hmacSha256(`é${seed}`, bytes.join()));
       expect(web.sha256(bytes, 16)).toEqual(node.sha256(bytes, 16));
     }),
     { numRuns: 300 },

@@ -20,6 +20,7 @@ import {
   UnreachableError,
   ValidationError,
 } from "../errors.js";
+import type { GrantReview } from "./grant-review.js";
 import { mayWrite } from "./may-write.js";
 import { isPassing } from "../base/retryable.js";
 import type { Member } from "./member.js";
@@ -62,6 +63,7 @@ export interface Asked<T> {
 export interface Dispatcher {
   readonly closed: boolean;
   readonly tokens: Tokens;
+  readonly review: GrantReview;
   nowMs(): number;
   next(question: CallRequest<unknown>, tried: readonly Member[]): Member | undefined;
   /** The call begins, and has its result. */
@@ -92,6 +94,9 @@ export class Call<T> implements Waiter {
   /** The generation of the token when the request was last sent, and whether this call has had it renewed. */
   #generation = 0;
   #hasRenewed = false;
+  /** How often the token function had been asked when the call began, and whether the call has needed a grant with other rights. */
+  readonly #asks: number;
+  #isReviewed = false;
   #message: Message;
   #member: Member | undefined;
   #tried: readonly Member[];
@@ -119,6 +124,7 @@ export class Call<T> implements Waiter {
     nowMs: number,
   ) {
     this.#tried = tried;
+    this.#asks = dispatcher.tokens.asks;
     this.#message = asked.question.message;
     this.#begunMs = this.sentMs = nowMs;
     this.#deadlineMs = nowMs + asked.timeoutMs;
@@ -158,6 +164,7 @@ export class Call<T> implements Waiter {
       return this.fail(this.#error("protocol", `${message.kind} is not a valid response to this request`));
     if (this.#settled) return;
     this.#settled = true;
+    if (this.#isReviewed) this.dispatcher.review.helped();
     this.dispatcher.ended(this.asked.question);
     this.settle.resolve(value);
   }
@@ -176,7 +183,10 @@ export class Call<T> implements Waiter {
     if (this.#settled) return;
     const nowMs = this.dispatcher.nowMs();
     this.#deadlineMs = Math.min(nowMs + this.asked.timeoutMs, this.latestMs - GRACE_MS);
-    if (this.#deadlineMs <= nowMs) this.#note("no connection was ready in time");
+    if (this.#deadlineMs <= nowMs) {
+      this.#isForeign = false;
+      this.#note("no connection was ready in time");
+    }
     this.#askAgain(nowMs, () => this.#unreachable());
   }
 
@@ -272,7 +282,7 @@ export class Call<T> implements Waiter {
     if (!elsewhere) {
       this.#mayHaveArrived ||= sent;
       if (failure.code === "unauthorized" && this.#renew()) return;
-      return this.fail(error());
+      return failure.code === "forbidden" ? this.#review(error) : this.fail(error());
     }
     this.dispatcher.doubtRing();
     this.#askElsewhere(`${this.#member?.address}: ${failure.detail}`, sent, error);
@@ -303,6 +313,20 @@ export class Call<T> implements Waiter {
     [this.#hasRenewed, this.#disbelief, this.#reasons, this.#tried] = [true, undefined, "", []];
     this.resume();
     return true;
+  }
+
+  /** After `forbidden`: repeats the request if the program gives a grant with other rights. */
+  #review(error: () => KvorumError): void {
+    const { tokens, review } = this.dispatcher;
+    const done = (): void => {
+      const mayRepeat = !this.#mayHaveArrived || this.asked.question.isRepeatable;
+      if (tokens.generation === this.#generation || !mayRepeat) return this.fail(error());
+      [this.#isReviewed, this.#reasons, this.#tried] = [true, "", []];
+      this.resume();
+    };
+    if (!tokens.isRenewable || this.#settled || tokens.generation !== this.#generation) return done();
+    // A watch that fails has ended for good.
+    review.wait({ asks: this.#asks, isPatient: this.isWatch, untilMs: this.latestMs - GRACE_MS, done });
   }
 
   #askElsewhere(reason: string, sent: boolean, lastError: () => KvorumError): void {
@@ -353,10 +377,11 @@ export class Call<T> implements Waiter {
       return new KvorumError("cluster-changed", message, { effect: this.#effect() });
     }
     if ((this.#distrust ?? this.#disbelief) !== undefined) {
-      const { current = "", isRenewable } = this.dispatcher.tokens;
+      const { current = "", isRenewable, user, otherUser } = this.dispatcher.tokens;
       // Only of a grant do members tell what is wrong with it.
       const why = this.#distrust ?? (isGrant(current) ? this.#disbelief : undefined);
-      const usual = isRenewable && current === "" ? SIGNED_OUT : refusalTexts.unauthorized;
+      const signedOut = otherUser === undefined ? SIGNED_OUT : otherUserText(user, otherUser);
+      const usual = isRenewable && current === "" ? signedOut : refusalTexts.unauthorized;
       return new KvorumError("unauthorized", why ?? usual, { effect: this.#effect() });
     }
     const [effect, { failure }] = [this.#effect(), this.dispatcher.tokens];
@@ -373,6 +398,11 @@ export class Call<T> implements Waiter {
   #tooLarge(): ValidationError {
     return new ValidationError("too-large", "the request exceeds the maximum frame size", { effect: this.#effect() });
   }
+}
+
+function otherUserText(user: string | undefined, other: string): string {
+  const [own, given] = [JSON.stringify(user), JSON.stringify(other)];
+  return `the token function returned a grant for another user: its sub is ${given}, and this client belongs to ${own}; sign in as ${own} again, or close the client and connect anew`;
 }
 
 /** Marks a write as a possible repetition, so that the coordinator looks for an earlier attempt of the same operation. */

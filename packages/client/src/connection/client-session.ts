@@ -15,6 +15,7 @@ import {
 import { Call, type Asked, type Dispatcher, type CallRequest, type Settle } from "./call.js";
 import type { Dialer } from "./dialer.js";
 import { ClosedError, ValidationError } from "../errors.js";
+import { GrantReview } from "./grant-review.js";
 import type { ClientPeer } from "./member-connection.js";
 import { abortable, startHedged } from "./settle.js";
 import type { Member } from "./member.js";
@@ -24,6 +25,7 @@ import type { HedgeOptions } from "./request-options.js";
 import { SendTurn } from "./send-turn.js";
 import { SlabPool } from "./slab-pool.js";
 import { systemClock } from "../base/system-clock.js";
+import { onReturn } from "../platform/network-events.js";
 import type { TlsOptions } from "../tls/tls-options.js";
 import { Tokens, type Token } from "./tokens.js";
 import { pause } from "../waits/aborts.js";
@@ -80,6 +82,8 @@ export class ClientSession implements Dispatcher {
   /** Stored with each version that is written; undefined where the program gave no name. */
   readonly writer: string | undefined;
   readonly tokens: Tokens;
+  readonly review: GrantReview;
+  readonly #stopListening: (() => void) | undefined;
   readonly #timeoutMs: number | undefined;
   readonly #ringMaxAgeMs: number;
   readonly #keepAlive = new KeepAlive(() => this.#isAwaited());
@@ -103,6 +107,7 @@ export class ClientSession implements Dispatcher {
     this.writer = options.name;
     this.#timeoutMs = options.timeoutMs === undefined ? undefined : checkTimeout(options.timeoutMs);
     this.tokens = new Tokens(options.token, this.#clock);
+    this.review = new GrantReview(this.tokens, () => this.#retireAll());
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
     this.#router = new Router({
       hello: { kind: "hello", role: "client", name: options.name ?? "client", instance: 0, process: PROTOCOL_VERSION },
@@ -119,6 +124,7 @@ export class ClientSession implements Dispatcher {
       clusterId,
       roundTripMs: 0,
     });
+    this.#stopListening = dialer.hasUrls ? onReturn((what) => this.#wake(what === "network")) : undefined;
   }
 
   /** That of calls, if neither they nor the client have one. */
@@ -170,6 +176,8 @@ export class ClientSession implements Dispatcher {
   /** Resolves when all connections have ended. Calls that still wait reject with a {@link ClosedError}. */
   async close(): Promise<void> {
     this.#end.abort();
+    this.#stopListening?.();
+    this.review.close();
     for (const member of this.#router.members) member.close("the client is closed");
   }
 
@@ -239,7 +247,22 @@ export class ClientSession implements Dispatcher {
 
   renewToken(): void {
     this.tokens.drop();
+    this.#retireAll();
+  }
+
+  #retireAll(): void {
     for (const member of this.#router.members) member.retire();
+    // A sweep closes them, also if no call waits any more.
+    this.#sweepIn(SWEEP_INTERVAL_MS);
+  }
+
+  /** The network has returned, or the tab is shown: a client without a connection dials at once (I1288). */
+  #wake(isNewNetwork: boolean): void {
+    const { members } = this.#router;
+    if (members.some(({ ready }) => ready)) return;
+    this.tokens.hurry();
+    for (const member of members) member.wake(isNewNetwork);
+    this.#sweepIn(SWEEP_INTERVAL_MS);
   }
 
   /** Calls `run` after `delayMs`, unless the returned function cancels it. */
@@ -313,7 +336,7 @@ export class ClientSession implements Dispatcher {
   }
 
   #isAwaited(): boolean {
-    return this.#router.members.some((member) => member.pending > 0);
+    return this.review.isAwaited || this.#router.members.some((member) => member.pending > 0);
   }
 }
 

@@ -7,11 +7,15 @@
 import type { Address, Message } from "@kvorum/core/client";
 import type { SendResult } from "./frame-connection.js";
 import { MemberConnection, type ClientPeer, type Ending, type Waiter } from "./member-connection.js";
+import { isOffline } from "../platform/network-events.js";
 
 const BACKOFF_FIRST_MS = 50;
 const BACKOFF_MAX_MS = 1_000;
 /** Thousands of pages may wait for one URL. A call that begins when it is back must still succeed in its default time. */
 const URL_BACKOFF_MAX_MS = 3_000;
+/** While the browser is offline, pauses are so many times as long. Attempts go on, because a node on the same machine may answer. */
+const OFFLINE_FACTOR = 20;
+const OFFLINE_BACKOFF_MAX_MS = 30_000;
 /** If the trouble is the whole cluster's, new connections only add load. So each is kept twice as long as the one before, up to this. */
 const STAY_FIRST_MS = 50;
 const STAY_MAX_MS = 5_000;
@@ -124,6 +128,15 @@ export class Member {
     if (this.#connection?.open !== true && this.healthy) this.#connection = this.#dial();
   }
 
+  /** Ends the pause after a failure, and dials. An attempt that began on another network may hang, so it is given up. */
+  wake(isNewNetwork: boolean): void {
+    const isWanted = this.#failures > 0 || this.dialling;
+    if (isNewNetwork) this.#failures = 0;
+    if (isNewNetwork && this.dialling) this.retire();
+    this.#avoidUntilMs = 0;
+    if (isWanted) this.prepare();
+  }
+
   /** False for a while after a connection failed; the router then prefers other members. A request sent anyway connects immediately, except at a URL. */
   get healthy(): boolean {
     if (this.#avoidUntilMs === 0) return true;
@@ -189,7 +202,10 @@ export class Member {
     this.failure = reason;
     this.troubledMs = this.peer.clock.monotonicMs();
     // A request whose connection breaks must not wait to try another member behind the same URL.
-    const urlMs = wasGreeted ? 0 : (Math.min(URL_BACKOFF_MAX_MS, backoffMs) * (1 + Math.random())) / 2;
+    const longestMs = isOffline()
+      ? Math.min(OFFLINE_BACKOFF_MAX_MS, OFFLINE_FACTOR * backoffMs)
+      : Math.min(URL_BACKOFF_MAX_MS, backoffMs);
+    const urlMs = wasGreeted ? 0 : (longestMs * (1 + Math.random())) / 2;
     this.#avoidUntilMs = this.troubledMs + (hasUrls ? urlMs : Math.min(BACKOFF_MAX_MS, backoffMs));
   }
 }

@@ -1,5 +1,6 @@
 /** The token that a client greets with. If the program gave a function, that is asked for the first one, and again when members refuse it. */
-import type { Clock } from "@kvorum/core/client";
+import { fieldsOfPart, type Clock } from "@kvorum/core/client";
+import { nodeText } from "../base/primitives.js";
 import { tokenProblem } from "../buckets/option-check.js";
 import { reasonOf } from "../errors.js";
 
@@ -10,7 +11,7 @@ export type Token = string | (() => string | PromiseLike<string>);
 const PAUSE_FIRST_MS = 100;
 const PAUSE_MAX_MS = 2_000;
 /** A function that has not settled by then is asked again. Its result is still taken if it comes first. */
-const PATIENCE_MS = 10_000;
+export const PATIENCE_MS = 10_000;
 
 export class Tokens {
   /** Empty if the client has none. Undefined while the function has yet to give one. */
@@ -21,6 +22,13 @@ export class Tokens {
   isProven = false;
   /** Set if the function has failed since it gave the last token. */
   failure: Error | undefined;
+  /** Set while the function gives the grant of another user. The client then acts as if it were signed out (I1285). */
+  otherUser: string | undefined;
+  /** How often the function was asked, and the number of the latest ask that has given a token. */
+  asks = 0;
+  answered = 0;
+  /** The `sub` of the first grant. */
+  user: string | undefined;
   #asking: Promise<void> | undefined;
   #askAgainMs = 0;
   #failures = 0;
@@ -51,16 +59,45 @@ export class Tokens {
     return this.#asking;
   }
 
+  /** Ends the pause after a failure of the function. */
+  hurry(): void {
+    if (this.failure !== undefined) this.#askAgainMs = 0;
+  }
+
+  /** Calls the function. Rejects if it gives no token. */
+  async fetch(): Promise<string> {
+    const [number, { given }] = [++this.asks, this];
+    const token: unknown = await (given as () => unknown)();
+    if (typeof token !== "string") throw new TypeError(`it must return a string, not ${typeof token}`);
+    // The result is not quoted: it may be a secret with a small flaw.
+    const problem = token === "" ? undefined : tokenProblem(token);
+    if (problem !== undefined) throw new TypeError(`it returned something other than a token; ${problem}`);
+    this.answered = Math.max(this.answered, number);
+    return token.trim();
+  }
+
+  /** Takes a grant in place of the current one, if it is the same user's, and allows something else. */
+  replace(grant: string): boolean {
+    const [given, held] = [claimsOf(grant), claimsOf(this.current ?? "")];
+    if (given.user !== this.user || given.user === undefined || given.rights === held.rights) return false;
+    this.drop();
+    this.current = grant;
+    return true;
+  }
+
+  #take(token: string): void {
+    const { user } = claimsOf(token);
+    this.user ??= user;
+    this.otherUser = user === this.user ? undefined : user;
+    [this.current, this.failure, this.#failures] = [this.otherUser === undefined ? token : "", undefined, 0];
+  }
+
   async #call(): Promise<void> {
-    const { generation, given } = this;
+    const { generation } = this;
     const isAwaited = (): boolean => generation === this.generation && this.current === undefined;
     try {
-      const token: unknown = await (given as () => unknown)();
-      if (typeof token !== "string") throw new TypeError(`it must return a string, not ${typeof token}`);
-      // The result is not quoted: it may be a secret with a small flaw.
-      const problem = token === "" ? undefined : tokenProblem(token);
-      if (problem !== undefined) throw new TypeError(`it returned something other than a token; ${problem}`);
-      if (isAwaited()) [this.current, this.failure, this.#failures] = [token.trim(), undefined, 0];
+      const token = await this.fetch();
+      if (isAwaited()) this.#take(token);
     } catch (cause) {
       if (!isAwaited()) return;
       this.failure = new Error(`the token function has failed: ${reasonOf(cause)}`, { cause });
@@ -68,4 +105,11 @@ export class Tokens {
       throw this.failure;
     }
   }
+}
+
+/** `rights` differs if a grant may allow something else. A token that is no grant has no user. */
+function claimsOf(grant: string): { readonly user: string | undefined; readonly rights: string } {
+  const [head = "", body = ""] = grant.split(".");
+  const [{ kid }, { sub, allow, limits }] = [fieldsOfPart(nodeText, head), fieldsOfPart(nodeText, body)];
+  return { user: typeof sub === "string" ? sub : undefined, rights: JSON.stringify([kid, allow, limits]) };
 }

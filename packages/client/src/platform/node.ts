@@ -77,6 +77,10 @@ export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
   return hash;
 }
 
+export function hmacSha256(key: string, text: string): Uint8Array {
+  return plain(crypto.createHmac("sha256", key).update(text).digest());
+}
+
 /**
  * So much fits into the first page of the WebAssembly's memory, beside a hasher's state. A longer input would grow the memory, which
  * detaches its buffer. V8 then throws away all compiled code of the process that uses a typed array, and compiles it with further checks.

@@ -1,5 +1,6 @@
 /** `#platform` for pages and edge workers: the exports of node.ts, which says what they do, made of standard APIs. */
 import { encodeBase64url } from "@kvorum/core/client";
+import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 as wholeSha256 } from "@noble/hashes/sha2.js";
 import type { TlsOptions } from "../tls/tls-options.js";
 import { globalWebSockets } from "./global-web-sockets.js";
@@ -60,6 +61,10 @@ export function fromBase64url(text: string): Uint8Array {
 /** The browser's own SHA-256 is asynchronous, and merging is not. */
 export function sha256(bytes: Uint8Array, length = 32): Uint8Array {
   return wholeSha256(bytes).slice(0, length);
+}
+
+export function hmacSha256(key: string, text: string): Uint8Array {
+  return hmac(wholeSha256, utf8(key), utf8(text));
 }
 
 export function loadHash64(): Promise<Hash64> {

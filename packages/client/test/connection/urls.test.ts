@@ -1,4 +1,5 @@
 /** A client whose seeds are URLs, with fake members behind a load balancer: whom it dials, when it dials again, and how long it waits. */
+import { getEventListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "@kvorum/client";
@@ -211,6 +212,79 @@ describe("a URL that is down (I1047)", () => {
     expect([put.message.value, put.envelope.deadlineMs, front.dials.length]).toEqual([bytes(2), 4_000, 2]);
     put.reply(putDone());
     await late;
+  });
+
+  test("I1287: gives a temporary error if it opens just after a request's deadline", async () => {
+    const { clock, nodes, front, raw } = await behindOneUrl(1);
+    front.held = [];
+    nodes[0]?.cut();
+    await soon(() => raw.session.next({} as never, [])?.ready).toBe(false);
+    const called = rejection(raw.put("b", "k", bytes(1), { timeoutMs: 1_000 }));
+    await soon(() => front.held?.length).toBe(1);
+    clock.advance(1_010);
+    front.held[0]?.();
+    expect(await called).toMatchObject({ code: "unreachable", effect: "none" });
+  });
+});
+
+describe("in a browser (I1288)", () => {
+  /** A client whose connection has just broken. */
+  async function page() {
+    const [window, document] = [new EventTarget(), Object.assign(new EventTarget(), { visibilityState: "hidden" })];
+    const navigator = { onLine: false };
+    onTestFinished(() => void vi.unstubAllGlobals());
+    vi.stubGlobal("navigator", navigator).stubGlobal("document", document);
+    for (const name of ["addEventListener", "removeEventListener"]) vi.stubGlobal(name, window[name].bind(window));
+    const made = await behindOneUrl(1);
+    const member = made.raw.session.next({} as never, [])!;
+    made.front.isDown = true;
+    made.nodes[0]?.cut();
+    await soon(() => member.ready).toBe(false);
+    answerAll(made.nodes);
+    const failFor = async (seconds: number): Promise<void> => {
+      for (let step = 0; step < 2 * seconds; step++) {
+        made.clock.advance(500);
+        await rejection(made.raw.refreshRing());
+      }
+    };
+    return { ...made, window, document, navigator, member, failFor };
+  }
+
+  test("it hardly dials while offline, but still finds a node on its own machine", async () => {
+    const { clock, front, raw, failFor } = await page();
+    await failFor(120);
+    expect(front.dials.length).toBeLessThan(16);
+    front.isDown = false;
+    clock.advance(30_000);
+    await raw.get("b", "k");
+  });
+
+  test.each(["online", "visibilitychange"])("it dials at once after the event %s, until it is closed", async (type) => {
+    const { front, raw, window, document, member, failFor } = await page();
+    const target = type === "online" ? window : document;
+    await failFor(10);
+    front.isDown = false;
+    document.dispatchEvent(new Event("visibilitychange"));
+    expect([member.healthy, member.dialling]).toEqual([false, false]);
+    document.visibilityState = "visible";
+    target.dispatchEvent(new Event(type));
+    expect(member.dialling).toBe(true);
+    await raw.get("b", "k");
+    target.dispatchEvent(new Event(type));
+    expect(member.ready).toBe(true);
+    await raw.close();
+    expect(getEventListeners(target, type)).toEqual([]);
+  });
+
+  test("it gives up an attempt that hangs when the network returns, and the call takes the new one", async () => {
+    const { clock, front, raw, window } = await page();
+    [front.isDown, front.held] = [false, []];
+    const called = raw.get("b", "k");
+    await soon(() => front.held?.length).toBe(1);
+    front.held = undefined;
+    window.dispatchEvent(new Event("online"));
+    clock.advance(50);
+    await called;
   });
 });
 

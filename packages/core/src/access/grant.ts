@@ -2,6 +2,8 @@
  * A grant: a part of a token's rights, for some keys and a short time. It is a JWT that an application's server signs
  * with the token's grant key (decision 87). This file has what the signer and the members must agree on.
  */
+import { decodeBase64url } from "../base/base64url.js";
+import type { TextCodec } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import { bucketProblem, keyPrefixProblem, keyProblem, quote, SYSTEM_BUCKET } from "../base/names.js";
 import { hexOf } from "./token.js";
@@ -68,6 +70,16 @@ export function tokenIdOfGrantKey(text: string): string | undefined {
 /** Whether the text has the form of a JWT. Only a member can tell whether it is valid. */
 export function isGrant(text: string): boolean {
   return JWT.test(text);
+}
+
+/** Reads the header or the claims of a JWT, and verifies nothing. A part that is no JSON object has no fields. */
+export function fieldsOfPart(text: TextCodec, part: string): Readonly<Record<string, unknown>> {
+  const bytes = decodeBase64url(part) ?? new Uint8Array();
+  try {
+    return Object(JSON.parse(text.decode(bytes, 0, bytes.length))) as Record<string, unknown>;
+  } catch {
+    return {};
+  }
 }
 
 export function isGrantRight(right: unknown): right is GrantRight {

@@ -2,6 +2,7 @@
 import {
   allowProblem,
   coverageOf,
+  fieldsOfPart,
   grantLengthProblem,
   grantLimitsProblem,
   grantUserProblem,
@@ -40,13 +41,13 @@ export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | st
   const tooLong = grantLengthProblem(grant);
   if (tooLong !== undefined) return tooLong;
   const [head = "", body = "", signature = ""] = grant.split(".");
-  const { alg, kid, crit } = fieldsOf(text, head);
+  const { alg, kid, crit } = fieldsOfPart(text, head);
   if (alg !== "HS256" || typeof kid !== "string" || crit !== undefined)
     return 'its header must have "alg":"HS256", the id of its token as kid, and no crit';
   const { grantKey, caller } = verifier.signerOf(kid);
   const isSigned = isSameSecret(hmac(grantKey, `${head}.${body}`), decodeBase64url(signature) ?? new Uint8Array());
   if (!isSigned || caller === undefined) return UNKNOWN_SIGNER;
-  const { sub, exp, nbf, allow, limits: claim } = fieldsOf(text, body);
+  const { sub, exp, nbf, allow, limits: claim } = fieldsOfPart(text, body);
   const problem = grantUserProblem(sub, "sub") ?? timeProblem(exp, nbf, nowMs()) ?? allowProblem(allow);
   if (problem !== undefined) return problem;
   const entries = allow as GrantListEntry[];
@@ -56,16 +57,6 @@ export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | st
   if (wrongLimit !== undefined) return wrongLimit;
   const holder = new GrantHolder(caller, { sub, exp, allow, limits: own } as Claims, nowMs);
   return holder.isValid ? holder : GRANT_ENDED;
-}
-
-/** A part that is no JSON object has no fields. */
-function fieldsOf(text: TextCodec, part: string): Readonly<Record<string, unknown>> {
-  const bytes = decodeBase64url(part) ?? new Uint8Array();
-  try {
-    return Object(JSON.parse(text.decode(bytes, 0, bytes.length))) as Record<string, unknown>;
-  } catch {
-    return {};
-  }
 }
 
 function timeProblem(exp: unknown, nbf: unknown, nowMs: number): string | undefined {

@@ -135,10 +135,12 @@ it("I1281: the caller has the grant's limits, and an application's own claim of 
 it("I1283: the writer of a put, a batch and a transaction is the grant's user, in at most 64 characters", async () => {
   const cluster = guarded(1);
   const [access, sign] = [accessOf(cluster), signerOf(cluster)];
-  const gate = new ClientGate({ access, primitives: testPrimitives, log: () => {} }, cluster.member("n1").names);
+  const same = (_token: string, write: unknown) => write;
+  const names = { put: same, puts: same, transaction: same };
+  const gate = new ClientGate({ access, primitives: testPrimitives, log: () => {} }, names);
   const writes = [
     { kind: "put", id: cluster.id("b", "ada"), value: Uint8Array.of(1), context: new Uint8Array() },
-    { kind: "client-puts", bucket: "b", entries: [{ key: Buffer.from("ada"), operationId: new Uint8Array(16) }] },
+    { kind: "client-puts", bucket: "b", entries: [{ key: Buffer.from("ada") }] },
     { kind: "transact", operations: [{ op: "delete", bucket: "b", key: "ada" }] },
   ];
   const long = `${"😀".repeat(70)}-1`;
