@@ -38,6 +38,7 @@ import type { Lock } from "./locks/lock.js";
 import { tryLock, waitForLock, type LockOptions, type LockWaitOptions } from "./locks/take-lock.js";
 import { LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
+import type { ClientOptions } from "./connection/client-session.js";
 import { RawClient } from "./connection/raw-client.js";
 import type { TlsOptions } from "./tls/tls-options.js";
 import type { Token } from "./connection/tokens.js";
@@ -365,20 +366,25 @@ export async function connect(
   options: ConnectOptions = {},
 ): Promise<Kvorum<boolean>> {
   checkOptions(taken("connect", options));
-  const { name, timeout, token, tls, signal } = options;
-  warnOfUnknown("tls", tls ?? {}, ["ca", "cert", "key"]);
-  const raw = RawClient.connect(typeof seeds === "string" ? [seeds] : seeds, {
-    ...(name !== undefined && { name }),
-    ...(token !== undefined && { token: typeof token === "function" ? token : token.trim() }),
-    // A program for b8fd16d may pass its own `tls: false`.
-    ...(tls !== undefined && (tls as unknown) !== false && { tls }),
-    ...(timeout !== undefined && { timeoutMs: msOf(timeout) }),
-    ...(signal !== undefined && { signal }),
-  });
+  const raw = RawClient.connect(typeof seeds === "string" ? [seeds] : seeds, clientOptionsOf(options));
   try {
     return Kvorum.over(await at("connect", keptAlive(raw)), options);
   } catch (error) {
     if (error instanceof KvorumError) reconnects.set(error, () => connect(seeds, { ...options, signal: undefined }));
     throw error;
   }
+}
+
+/** @internal */
+export function clientOptionsOf(options: ConnectOptions): ClientOptions {
+  const { name, timeout, token, tls, signal } = options;
+  warnOfUnknown("tls", tls ?? {}, ["ca", "cert", "key"]);
+  return {
+    ...(name !== undefined && { name }),
+    ...(token !== undefined && { token: typeof token === "function" ? token : token.trim() }),
+    // A program for b8fd16d may pass its own `tls: false`.
+    ...(tls !== undefined && (tls as unknown) !== false && { tls }),
+    ...(timeout !== undefined && { timeoutMs: msOf(timeout) }),
+    ...(signal !== undefined && { signal }),
+  };
 }

@@ -10,7 +10,6 @@ import { open } from "kvorum";
 import type { ClientDefaults } from "../src/buckets/options.js";
 import { RawClient } from "../src/connection/raw-client.js";
 import { FakeKvorum, openFake as openInMemory } from "../src/testing.js";
-import { FaultyTransport } from "../src/testing/faults.js";
 import { startMemoryNode as startInMemory } from "../src/testing/memory-node.js";
 import type { Transport } from "../src/transports/transport.js";
 
@@ -38,5 +37,5 @@ export async function startMemoryNode(clock?: Clock): Promise<Transport> {
 export async function openFake(defaults?: ClientDefaults): Promise<FakeKvorum> {
   // It checks the options, and warns of unknown ones.
   if (defaults !== undefined) await (await openInMemory(defaults)).close();
-  return new FakeKvorum(new FaultyTransport(await startMemoryNode()), defaults ?? {});
+  return new FakeKvorum(await startMemoryNode(), defaults ?? {}, {} as never);
 }

@@ -7,21 +7,57 @@ import type { Resolved, Siblings } from "../buckets/found.js";
 import { taken } from "../buckets/known-options.js";
 import { checkOptions } from "../buckets/option-check.js";
 import type { ClientDefaults } from "../buckets/options.js";
+import { ClientSession } from "../connection/client-session.js";
+import { RawClient } from "../connection/raw-client.js";
 import { Documents } from "../documents/documents.js";
+import { ClosedError } from "../errors.js";
 import type { Key } from "../base/key.js";
-import { Kvorum, stackOver } from "../kvorum.js";
+import { clientOptionsOf, Kvorum, stackOver, type ConnectOptions } from "../kvorum.js";
 import type { AnyResolver } from "../resolvers/resolver.js";
+import type { Transport } from "../transports/transport.js";
+import { onAbort } from "../waits/aborts.js";
 import { keptAlive } from "../waits/keep-alive.js";
 import { FaultyTransport, type Fault } from "./faults.js";
+import type { FakeParts } from "./memory-node.js";
 
 /** Pass it to your program instead of the result of `connect`. */
 export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolving> {
   readonly #faults: FaultyTransport;
+  readonly #parts: FakeParts;
+  /** Give it to `signGrant`. It is the same for all fakes, and its token may read, list and write in all buckets. */
+  readonly grantKey: string;
 
   /** @internal */
-  constructor(faults: FaultyTransport, defaults: ClientDefaults) {
+  constructor(transport: Transport, defaults: ClientDefaults, parts: FakeParts) {
+    const faults = new FaultyTransport(transport);
     super(stackOver(faults, msOf(defaults.timeout)), defaults);
     this.#faults = faults;
+    this.#parts = parts;
+    this.grantKey = parts.grantKey;
+  }
+
+  /**
+   * Returns another client of this fake, which may do only what its grant allows. `token` is a grant that was signed with
+   * {@link grantKey}, or a function that gives one. The client has its own injected failures, and closes with the fake.
+   *
+   * @example
+   * ```ts
+   * const ada = await fake.connect({ token: await signGrant(fake.grantKey, { user: "ada", ttl: "15m", allow }) });
+   * ```
+   * @throws KvorumError `unauthorized` without a valid grant
+   */
+  connect(options: ConnectOptions & { readonly resolve: AnyResolver }): Promise<FakeKvorum<true>>;
+  connect(options: ConnectOptions): Promise<FakeKvorum>;
+  async connect(options: ConnectOptions = {}): Promise<FakeKvorum<boolean>> {
+    checkOptions(taken("connect", options));
+    const [{ transport, dialer }, asked] = [this.#parts, clientOptionsOf(options)];
+    if (transport.closed.aborted) throw new ClosedError();
+    const session = new ClientSession(transport.primitives, dialer, asked);
+    onAbort(
+      session.end,
+      onAbort(transport.closed, () => void session.close()),
+    );
+    return new FakeKvorum(await keptAlive(RawClient.over(session, asked)), options, this.#parts);
   }
 
   /**
@@ -62,6 +98,7 @@ export function openFake(defaults?: ClientDefaults): Promise<FakeKvorum>;
 export async function openFake(defaults: ClientDefaults = {}): Promise<FakeKvorum<boolean>> {
   checkOptions(taken("openFake", defaults));
   // The node is hundreds of modules, which tests that open no fake need not load.
-  const { startMemoryNode } = await import("./memory-node.js");
-  return new FakeKvorum(new FaultyTransport(await keptAlive(startMemoryNode())), defaults);
+  const { startFakeNode } = await import("./memory-node.js");
+  const parts = await keptAlive(startFakeNode());
+  return new FakeKvorum(parts.transport, defaults, parts);
 }

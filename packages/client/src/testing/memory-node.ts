@@ -6,16 +6,20 @@ import {
   noNetwork,
   Rng,
   Starter,
+  type Access,
   type Clock,
   type Node,
   type Primitives,
+  type StartOptions,
 } from "@kvorum/core";
 import { nextTurn } from "#platform";
+import type { Dialer } from "../connection/dialer.js";
 import { NodeTransport } from "../transports/node-transport.js";
 import { mergeText } from "../merging/text.js";
 import { createPrimitives } from "../base/primitives.js";
 import { systemClock } from "../base/system-clock.js";
 import { isTimeFaked } from "../waits/time.js";
+import { accessOptions, addSigner, dialerOf } from "./memory-grants.js";
 
 const PARTITIONS = 64;
 
@@ -42,29 +46,49 @@ export async function startMemoryNode(clock = clockForTests): Promise<NodeTransp
   return new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close });
 }
 
+/** What a fake is made of. The transport has all rights, and the dialer leads to the node's check of grants. */
+export interface FakeParts {
+  readonly transport: NodeTransport;
+  readonly dialer: Dialer;
+  readonly grantKey: string;
+}
+
+export async function startFakeNode(): Promise<FakeParts> {
+  const { node, starter, primitives, close } = await memoryNode(clockForTests, accessOptions);
+  return {
+    transport: new NodeTransport({ api: node, primitives, timeoutMs: limits.requestTimeoutMs, close }),
+    dialer: dialerOf(starter, primitives),
+    grantKey: await addSigner(starter.access as Access, primitives),
+  };
+}
+
 /** The node itself, for tests of the APIs. */
-export async function memoryNode(clock = clockForTests): Promise<{
+export async function memoryNode(
+  clock = clockForTests,
+  access?: StartOptions["access"],
+): Promise<{
+  readonly starter: Starter;
   readonly node: Node;
   readonly primitives: Primitives;
   readonly close: () => Promise<void>;
 }> {
   const primitives = { ...(await createPrimitives()), mergeText };
   const storage = new MemoryStorage(soon);
-  const node = await new Promise<Node>((resolve, reject) => {
-    const starter = new Starter({
+  const [node, starter] = await new Promise<[Node, Starter]>((resolve, reject) => {
+    const starting: Starter = new Starter({
       ...{ primitives, clock, storage, network: noNetwork, name: "memory", settings: defaultSettings },
-      ...{ partitions: PARTITIONS, replicas: undefined },
+      ...{ partitions: PARTITIONS, replicas: undefined, ...(access && { access }) },
       rng: new Rng(Math.floor(Math.random() * 2 ** 32)),
       entropy: (count) => crypto.getRandomValues(new Uint8Array(count)),
       log: () => {},
       onNode: (started, begin) => {
         begin({ address: "", http: "" });
-        resolve(started);
+        resolve([started, starting]);
       },
       onFatal: (_, reason) => reject(new Error(reason)),
     });
-    starter.start();
+    starting.start();
   });
   const close = (): Promise<void> => new Promise((resolve) => node.stop(() => storage.close(resolve)));
-  return { node, primitives, close };
+  return { node, starter, primitives, close };
 }
