@@ -137,10 +137,15 @@ export class Cluster {
     );
   }
 
-  async json<T>(name: string, path: string): Promise<T> {
+  /** With `posted`, the request is a POST. */
+  async json<T>(name: string, path: string, posted?: object): Promise<T> {
     const http = new HttpClient(this.url(name), { ...this.credentials(), connections: 1, silenceMs: DEADLINE_MS });
-    const { status, body } = await http.send({ method: "GET", path }).finally(() => http.close());
-    if (status !== 200) throw new Error(`${name} answered ${status} to ${path}`);
+    const request =
+      posted === undefined
+        ? ({ method: "GET", path } as const)
+        : ({ method: "POST", path, body: Buffer.from(JSON.stringify(posted)) } as const);
+    const { status, body } = await http.send(request).finally(() => http.close());
+    if (status >= 300) throw new Error(`${name} answered ${status} to ${path}`);
     return JSON.parse(body.toString()) as T;
   }
 

@@ -275,7 +275,7 @@ export function errorOf(failure: Failure): KvorumError {
     case "condition-failed":
       return new ConditionFailedError(detail, { trace });
     case "overloaded":
-      return new OverloadedError(detail, failure.retryAfterMs, { effect, trace });
+      return withReason(new OverloadedError(detail, failure.retryAfterMs, { effect, trace }), failure);
     case "bad-parameter":
     case "bad-context":
     case "too-large":

@@ -45,6 +45,8 @@ export * from "./node/requests/functions/write-siblings.js";
 export type * from "./node/api/jobs.js";
 export { Request, type RequestSource, type RequestObserver, type RequestOptions } from "./node/api/request.js";
 export { defaultSettings, type NodeSettings, type AdvertisedAddresses } from "./node/api/settings.js";
+export * from "./node/api/shares.js";
+export * from "./node/shares/demands.js";
 export type * from "./node/api/streams.js";
 export type * from "./node/api/table-buckets.js";
 export { adminPrefixes, factProblem } from "./node/membership/facts.js";

@@ -1,6 +1,6 @@
 /** The changes of a bucket as an async iterable. It asks for the next page when the program has consumed the last, so memory holds one page. */
 import { sharedLimits, sortProblem, keyProblem, type WatchQuery } from "@kvorum/core/client";
-import { ValidationError, type KvorumError } from "../errors.js";
+import { failureReasonOf, ValidationError, type KvorumError } from "../errors.js";
 import { itemKeyOf, shownKey, type ItemKey } from "../base/key.js";
 import { isOutlasted, untilAnswered } from "../base/retryable.js";
 import type { ReadResult } from "../results/read-result.js";
@@ -38,6 +38,8 @@ const CURSOR_LENGTH_MAX = 16 * 1024;
 
 /** A watch has no event for an error. So it reports a permission that stays away for this long, by ending. */
 const FORBIDDEN_MAX_MS = 60_000;
+/** The same for a new watch that is over its user's share. By then the node has freed the places of watches that ended between two pages. */
+const OVER_SHARE_MAX_MS = 2_500;
 
 /** One request. */
 export function nextPage(transport: Transport, query: WatchQuery, signal?: AbortSignal): Promise<ChangePage> {
@@ -57,8 +59,10 @@ export async function* watchOf<Found extends object>(
   const ends = { signal, closed: transport.closed };
   const next = (waitMs: number): Promise<ChangePage> => {
     let forbidden: Age | undefined;
+    let overShare: Age | undefined;
     const goesOn = (error: KvorumError): boolean =>
       isOutlasted(error, transport.hasTokenFunction, waitMs > 0) &&
+      (waitMs > 0 || failureReasonOf(error) !== "user-share" || (overShare ??= new Age()).ms < OVER_SHARE_MAX_MS) &&
       (error.code !== "forbidden" || (forbidden ??= new Age()).ms < FORBIDDEN_MAX_MS);
     return untilAnswered(() => nextPage(transport, { bucket, key, prefix, cursor, waitMs }, signal), ends, goesOn);
   };

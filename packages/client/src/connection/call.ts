@@ -204,6 +204,9 @@ export class Call<T> implements Waiter {
   abort(reason: unknown): void {
     const { kind } = this.#message;
     const isChange = !this.#settled && (kind === "client-set-bucket" || kind === "client-delete-bucket");
+    // Otherwise the watch would count towards its user's share until its wait is over (I1268).
+    if (!this.#settled && this.#message.kind === "client-watch" && isGrant(this.dispatcher.tokens.current ?? ""))
+      this.#member?.tell({ ...this.#message, waitMs: 0 });
     this.fail(reason);
     if (isChange) this.#member?.close("a change of a bucket was aborted");
   }
@@ -264,7 +267,8 @@ export class Call<T> implements Waiter {
     this.#isForeign = false;
     this.#metOwn = true;
     // A conflict says nothing against the member, and only there does the retry keep its place in line.
-    if (isPassing(failure) && failure.code !== "transaction-conflict") {
+    // A user who went from node to node would get the share of each (I1273).
+    if (isPassing(failure) && failure.code !== "transaction-conflict" && failure.reason !== "user-share") {
       this.#member?.refused();
       this.#member?.shun(failure.code === "overloaded" ? "slow" : "failed");
       this.#member?.leave(this.sentMs);

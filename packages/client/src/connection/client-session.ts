@@ -109,8 +109,10 @@ export class ClientSession implements Dispatcher {
     this.tokens = new Tokens(options.token, this.#clock);
     this.review = new GrantReview(this.tokens, () => this.#retireAll());
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
+    // By this number a node lets the client renew its grant although its user may open no further connection (I1267).
+    const instance = this.tokens.isRenewable ? 1 + Math.floor(Math.random() * 2 ** 47) : 0;
     this.#router = new Router({
-      hello: { kind: "hello", role: "client", name: options.name ?? "client", instance: 0, process: PROTOCOL_VERSION },
+      hello: { kind: "hello", role: "client", name: options.name ?? "client", instance, process: PROTOCOL_VERSION },
       tokens: this.tokens,
       clock: this.#clock,
       frames: {

@@ -168,6 +168,11 @@ export class MemberConnection {
     return result;
   }
 
+  /** Sends a message that gets no response, unless the greeting has yet to leave. */
+  tell(message: Message): void {
+    if (this.#held === undefined) this.#frames.send(this.peer.clusterId, { requestId: 0, deadlineMs: 0, message });
+  }
+
   /**
    * Ends requests whose deadline has passed, and closes the connection if it makes no progress: connecting anew is faster than waiting
    * for TCP's timeout. Call it a few times a second while a request or the greeting is awaited.
@@ -308,10 +313,7 @@ export class MemberConnection {
     const waiter = this.#waiters.take(requestId);
     if (waiter === undefined) return;
     const line = this.#line;
-    if (message.kind === "send-again") {
-      const confirmation: Message = { ...message, kind: "sending-again" };
-      this.#frames.send(this.peer.clusterId, { requestId: 0, deadlineMs: 0, message: confirmation });
-    }
+    if (message.kind === "send-again") this.tell({ ...message, kind: "sending-again" });
     line.answered(waiter.streamBytes, line.roundTripMs === 0 ? 0 : this.peer.clock.monotonicMs() - waiter.sentMs);
     this.peer.roundTripMs = line.roundTripMs;
     waiter.answered(message);

@@ -159,6 +159,11 @@ export class Member {
     return this.#connection.request(message, deadlineMs, waiter);
   }
 
+  /** Sends a message that gets no response, if the member is connected. */
+  tell(message: Message): void {
+    this.#connection?.tell(message);
+  }
+
   /** Lets the requests that wait for the connection to open choose a member again. */
   resumeHeld(): void {
     this.#connection?.resumeHeld();

@@ -47,8 +47,12 @@ export type Effect = "none" | "unknown";
  * `other-call`: two requests under one id have both claimed to be its first attempt.
  * `needs-versions`: the write has a condition that only a consistent bucket can honour.
  * `not-an-update`: the write starts from a remembered value, which only an update may do.
+ * `user-share`: the node is not overloaded, but the grant's user has had a full share of it. The client stays there.
  */
-export type FailureReason = "other-call" | "needs-versions" | "not-an-update";
+export type FailureReason = "other-call" | "needs-versions" | "not-an-update" | "user-share";
+
+/** On the wire, a text that begins like this stands for the reason `user-share`. It must not change. */
+export const USER_SHARE = "this user's share of the node is used up: ";
 
 /** The wire has no field for the reason, so these texts stand for it there, and must not change (wire/failure-codec.ts). */
 export const reasonTexts = {

@@ -517,6 +517,14 @@ export const limits = /* @__PURE__ */ (() =>
     /** When a read may be repeated that has failed because a collection was still being sorted, or an index built. */
     sortingRetryMs: 1_000,
 
+    /** The part of a node's connections and watches that the user of a grant can have. */
+    userShare: 1 / 4,
+    /** How many reads of one user run on a node at once, and how many writes. Further ones wait, within their timeout. */
+    userRequestsMax: 64,
+    /** How much work these may be, counted in small reads: beside other users, and if no other user is at the node. */
+    userWeightMax: 16,
+    loneUserWeightMax: 256,
+
     /** The maximum number of watchers per node, and of watched buckets. */
     watchersMax: 20_000,
     watchedBucketsMax: 1_024,

@@ -1,8 +1,10 @@
 /** Gives each message from the network to the part that handles it. Client requests are authorized, and member messages validated, first. */
 import { MalformedError } from "../base/bytes.js";
-import { fail, type Outcome } from "../base/failure.js";
+import type { Caller } from "../access/rights.js";
+import { fail, ok, type Outcome } from "../base/failure.js";
 import { firstItemOf, isItem, SLASH } from "../base/key-id.js";
 import type { Link } from "../ports/network.js";
+import type { Certified, Remote } from "../wire/handshake.js";
 import {
   descriptors,
   type Envelope,
@@ -56,6 +58,8 @@ import { fencingStrays } from "./requests/stray-fence.js";
 import type { Calls } from "./rpc/calls.js";
 import { MessageCheck } from "./rpc/message-check.js";
 import type { SharedService } from "./fast-path/shared-service.js";
+import { workOf } from "./shares/demands.js";
+import type { UserShares } from "./shares/user-shares.js";
 import type { Streams } from "./streams/streams.js";
 import type { Notes } from "./tombstones/notes.js";
 import type { ReapService } from "./tombstones/reap-service.js";
@@ -67,6 +71,7 @@ type Answer = (message: Message) => void;
 export interface DispatcherOptions {
   readonly environment: Environment;
   readonly api: NodeApi;
+  readonly shares: UserShares;
   readonly functions: FunctionCalls;
   readonly coordinator: Pick<Coordinator, "permits">;
   readonly storage: Pick<WatchedStorage, "isBacklogged">;
@@ -131,11 +136,48 @@ export class Dispatcher {
     });
   }
 
+  /** Why the user of a grant gets no further connection. Ask this last: unless it is refused, the connection counts until it closes. */
+  refusalOfUser(hello: Hello, certified: Certified | undefined, remote: Remote = {}): string | undefined {
+    const user = hello.role === "client" ? this.#clientGate.userOf({ hello, certified }) : undefined;
+    return user && this.#options.shares.refusalOfConnection(user, hello.instance, remote);
+  }
+
   receive(envelope: Envelope, link: Link): void {
-    const { requestId, message: sent } = envelope;
+    const { requestId } = envelope;
     const answer: Answer = (reply) => {
       if (requestId !== 0) link.reply(requestId, link.protocol > 1 ? reply : forProtocol1(reply, this.#options.states));
     };
+    const user = link.hello.role === "client" ? this.#clientGate.userOf(link) : undefined;
+    if (user === undefined) this.#take(envelope, link, answer);
+    else this.#takeInTurn(user, envelope, link, answer);
+  }
+
+  /** A request that has waited is checked again, because its grant may have expired, or its bucket been deleted (I1272). */
+  #takeInTurn(user: Caller, envelope: Envelope, link: Link, answer: Answer): void {
+    const { shares, lateFrames } = this.#options;
+    const { requestId, deadlineMs, message } = envelope;
+    // A watch that wants no response says that it has ended (I1268).
+    if (message.kind === "client-watch" && requestId === 0) return shares.unwatch(user, message.cursor);
+    const work = descriptors[message.kind].needs === undefined ? undefined : workOf(message);
+    if (work === undefined) return this.#take(envelope, link, answer);
+    const passed = this.#clientGate.pass(message, link);
+    if ("ok" in passed) return answer(messageOf(passed));
+    // A batch would run all its writes at once. The client sends those that are `alone` again, and each waits for its own turn.
+    if (message.kind === "client-puts")
+      return answer({ kind: "client-puts-said", results: message.entries.map(() => "alone"), receipts: [] });
+    const late = lateFrames.answerAtArrival(message, link) ?? lateFrames.answerAfterDeletion(message, link);
+    if (late !== undefined) return answer(late);
+    shares.inTurn<Message>(
+      user,
+      { ...work, isInFrame: true, timeoutMs: deadlineMs, hangup: link.hangup },
+      (outcome) => answer(messageOf(outcome)),
+      (reply, waitedMs) =>
+        this.#take({ requestId, deadlineMs: deadlineMs - waitedMs, message }, link, (said) => reply(ok(said))),
+    );
+  }
+
+  #take(envelope: Envelope, link: Link, answer: Answer): void {
+    const { requestId, message: sent } = envelope;
     let message = sent;
     const late = this.#options.lateFrames.answerAtArrival(sent, link);
     if (late !== undefined) return answer(late);
@@ -366,7 +408,10 @@ export class Dispatcher {
       const passed = link.hello.role === "client" ? this.#clientGate.pass(query, link) : query;
       answer(messageOf("ok" in passed ? passed : outcome));
     };
-    this.#options.api.watches.watch(query, reply, link.hangup);
+    const { api, shares } = this.#options;
+    const user = link.hello.role === "client" ? this.#clientGate.userOf(link) : undefined;
+    if (user === undefined) api.watches.watch(query, reply, link.hangup);
+    else shares.watch(user, api.watches, query, reply, link.hangup);
   }
 
   #join(join: Join, link: Link, answer: Answer): void {

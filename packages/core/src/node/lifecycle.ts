@@ -17,6 +17,7 @@ import { settleOwnZone } from "./membership/own-zone.js";
 import { encodeBoot } from "./replica/actors.js";
 import type { Intake } from "./requests/intake.js";
 import { STOPPING } from "./rpc/serve.js";
+import type { UserShares } from "./shares/user-shares.js";
 import type { Transactions } from "./transactions/transactions.js";
 
 /** How often a stop checks whether all requests have ended. */
@@ -27,6 +28,7 @@ const SEED_CHECK_MS = 10_000;
 /** What node.ts builds on top of the {@link NodeParts}. */
 interface Services {
   readonly intake: Intake;
+  readonly shares: UserShares;
   readonly transactions: Transactions;
   readonly watch: WatchParts;
   readonly ranges: RangeParts;
@@ -90,9 +92,10 @@ export class Lifecycle {
   *stop(): Task {
     const parts = this.#parts;
     const { clock, storage, environment } = parts;
-    const { intake, transactions, watch, linking } = this.#services;
+    const { intake, shares, transactions, watch, linking } = this.#services;
     this.#stopping = true;
     linking.disconnect();
+    shares.stop(STOPPING);
     watch.watches.stop(STOPPING);
     transactions.stop(STOPPING);
     for (let busyAtMs = clock.monotonicMs(); ; yield* sleep(clock, STOP_LOOK_MS, "the running requests")) {

@@ -54,6 +54,7 @@ import type { States } from "./replica/states.js";
 import type { Coordinator } from "./requests/coordinator.js";
 import { bounded, type Intake } from "./requests/intake.js";
 import type { KeyQuery } from "./lists/key-lister.js";
+import { UserShares } from "./shares/user-shares.js";
 import type { Transactions } from "./transactions/transactions.js";
 
 export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
@@ -62,6 +63,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   readonly apiReports: ApiReports;
   readonly valueHistory: MembersHistory;
   readonly names: WriteNames;
+  readonly shares: UserShares;
   readonly ranges: RangeReads;
   readonly indexes: IndexReads;
   readonly tableBuckets: TableAdmin;
@@ -91,6 +93,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.attempts = parts.attempts;
     this.streams = parts.streams;
     this.names = new WriteNames(parts.environment.primitives, parts.releases);
+    this.shares = new UserShares(parts.environment);
     this.cuts = parts.backups.cuts;
     this.backupPauses = parts.backups.pauses;
     this.#parts = parts;
@@ -124,13 +127,14 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     [this.links, this.linkAdmin] = [this.#linking.links, linkAdmin];
     this.#lifecycle = new Lifecycle(parts, {
       intake: requests.intake,
+      shares: this.shares,
       transactions: this.#transactions,
       watch: this.#watch,
       ranges: this.#rangeParts,
       admin: this.#admin,
       linking: this.#linking,
     });
-    this.dispatcher = composeDispatcher(parts, { ...served, ...this.#linking }, this);
+    this.dispatcher = composeDispatcher(parts, { ...served, ...this.#linking, shares: this.shares }, this);
   }
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */
@@ -458,6 +462,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       retiredActors,
       transactions: { ...this.#transactions.stats },
       watch: this.#watch.stats(),
+      shares: this.shares.stats,
     });
   }
 

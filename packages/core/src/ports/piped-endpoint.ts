@@ -2,7 +2,7 @@
  * What network ports in memory and in the simulator have in common. There is one outbound connection for each address;
  * a reply returns on the connection of its request.
  */
-import type { Certified } from "../wire/handshake.js";
+import type { Certified, Remote } from "../wire/handshake.js";
 import type { Envelope, Hello, Message, Proof } from "../wire/messages.js";
 import type { Address, Network, NetworkHandler, SendResult } from "./network.js";
 import type { Pipe, Session, SessionOwner } from "./session.js";
@@ -82,8 +82,8 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
     return this.#identity.clusterId();
   }
 
-  admit(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
-    return this.#identity.handler.admit(hello, certified, own);
+  admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined {
+    return this.#identity.handler.admit(hello, certified, own, remote);
   }
 
   doubt(hello: Hello, _certified?: Certified, own?: Hello): string | undefined {

@@ -1,6 +1,6 @@
 /** Encodes a failure: its code, text, effect, and the numbers that explain it. */
 import type { Reader, Writer } from "../base/bytes.js";
-import { failureCodes, reasonTexts, type Failure, type FailureReason } from "../base/failure.js";
+import { failureCodes, reasonTexts, USER_SHARE, type Failure, type FailureReason } from "../base/failure.js";
 import { readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
 import { readTrace, writeTrace } from "./trace-codec.js";
 
@@ -27,7 +27,8 @@ export function writeFailure(writer: Writer, failure: Failure): void {
 
 /** Released members send only the text. This is the one place where a failure's text becomes its `reason`. */
 function reasonOf(detail: string): FailureReason | undefined {
-  return (Object.keys(reasonTexts) as FailureReason[]).find((reason) => reasonTexts[reason] === detail);
+  if (detail.startsWith(USER_SHARE)) return "user-share";
+  return (Object.keys(reasonTexts) as (keyof typeof reasonTexts)[]).find((reason) => reasonTexts[reason] === detail);
 }
 
 export function readFailure(reader: Reader): Failure {

@@ -12,7 +12,10 @@ export interface Challenge {
   readonly dialled: string;
 }
 
-/** The first frame of each side of a connection. Clients send 0 as instance, and any name. */
+/**
+ * The first frame of each side of a connection. Clients send any name. As instance they send 0, or a random number by which a
+ * node recognises them when they come with a new grant (I1267).
+ */
 export interface Hello {
   readonly kind: "hello";
   readonly role: "member" | "joiner" | "client";

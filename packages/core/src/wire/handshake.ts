@@ -30,6 +30,10 @@ export interface Remote {
   readonly address?: string | undefined;
   /** Whether it came through the HTTP port. */
   readonly isWebSocket?: boolean | undefined;
+  /** Happens when it closes. */
+  readonly hangup?: { watch(listener: () => void): unknown } | undefined;
+  /** How many such connections the port has room for. */
+  readonly connectionsMax?: number | undefined;
 }
 
 export interface Host {

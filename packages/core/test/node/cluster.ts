@@ -237,7 +237,7 @@ export class TestCluster {
       hello: (to) => starter.hello(to),
       clusterId: () => starter.clusterId(),
       handler: {
-        admit: (hello, certified, own) => starter.admit(hello, certified, own),
+        admit: (...greeting) => starter.admit(...greeting),
         doubt: (hello, own) => starter.doubt(hello, own),
         challenge: (hello) => starter.challenge(hello),
         prove: (own, answer) => starter.prove(own, answer),

@@ -8,6 +8,7 @@ import { declareLinks } from "../api/embedded/declare-links.js";
 import { EmbeddedKvorum } from "../api/embedded/embedded.js";
 import { guardedApi } from "../api/embedded/guarded-api.js";
 import { wordedApi } from "../api/embedded/link-access.js";
+import { sharedApi } from "../api/embedded/shared-api.js";
 import { runNode } from "./run-node.js";
 import type { NodeInProcess } from "./running-node.js";
 
@@ -47,7 +48,7 @@ export async function openNode({
   let onLinkEvent = (): void => {};
   const quiet: Log = (_level, _event, about) => about?.["link"] !== undefined && queueMicrotask(onLinkEvent);
   const node = { ...(await keptAlive(runPatiently(config, log ?? quiet))), token: token?.trim() };
-  const api = wordedApi(guardedApi(node.api, node));
+  const api = wordedApi(guardedApi(sharedApi(node.api, node), node));
   const kv = new EmbeddedKvorum({ ...node, api, valueBytesMax: config.valueBytesMax }, { timeout, hedge, resolve });
   const access = EmbeddedKvorum.linkAccessOf(kv);
   try {

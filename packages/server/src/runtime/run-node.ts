@@ -385,7 +385,7 @@ async function startOn(
     log("info", "started", { version, ...whereabouts, data: folder.path, memory: formatSize(memory.budgetBytes) });
     return {
       ...{ httpAddress: addressText(http), peerAddress: addressText(peer), api: meter.api(node), access, primitives },
-      ...{ names: node.names, links: node.links, linkAdmin: node.linkAdmin },
+      ...{ names: node.names, shares: node.shares, links: node.links, linkAdmin: node.linkAdmin },
       dynamodbAddress: dynamodb && formatAddress(dynamodb),
       memoryBytes: memory.budgetBytes,
       isSecure: certificates !== undefined,

@@ -45,7 +45,7 @@ export interface RunningNode {
 }
 
 /** A node for the program that it runs in, which calls it through `api`. */
-export interface NodeInProcess extends RunningNode, Pick<NodeApi, "links" | "linkAdmin"> {
+export interface NodeInProcess extends RunningNode, Pick<NodeApi, "links" | "linkAdmin" | "shares"> {
   readonly api: EmbeddedApi;
   readonly names: NodeApi["names"];
   /** Its budget of memory. */

@@ -23,6 +23,7 @@ import { keysToFind, rightsToFind } from "../../wire/range-messages.js";
 import { keysToWatch, rightsToWatch } from "../../wire/watch-messages.js";
 import type { Names } from "../api/names.js";
 import type { Environment } from "../environment.js";
+import { refusalOfValue, refusalOfValues } from "../shares/demands.js";
 import { whereFrom, credentialOf } from "./access.js";
 
 const WHOLE_BUCKET: readonly Keys[] = [{ prefix: "" }];
@@ -44,6 +45,12 @@ export class ClientGate {
     this.#names = names;
   }
 
+  /** The client's caller if it has come with a grant, which may have expired since. */
+  userOf(link: Pick<Link, "hello" | "certified">): Caller | undefined {
+    const caller = this.#access.isRequired ? this.#callerOf(link) : undefined;
+    return caller?.isGrant === true ? caller : undefined;
+  }
+
   /**
    * Returns the message, or why it is refused. A request for the conflicts of all buckets is limited to one bucket if
    * the client has rights on that one only.
@@ -53,14 +60,12 @@ export class ClientGate {
     const { hello: from, certified } = link;
     const { needs } = descriptors[message.kind];
     if (needs === undefined) return message;
-    const known = this.#callers.get(from);
-    const caller = known ?? this.#access.identify(credentialOf(from, certified));
+    const caller = this.#callerOf(link);
     if (caller === everyone) return message;
     if (caller === undefined) {
       const detail = this.#access.grantProblem(credentialOf(from, certified)) ?? refusalText("unauthorized", needs);
       return this.#refuse("unauthorized", message, link, caller, detail);
     }
-    if (caller !== known) this.#callers.set(from, caller);
     const isOverAll = message.kind === "client-conflicts" && message.bucket === "";
     if (isOverAll && caller.isValid) {
       const scope = scopeOf(caller, ["list"], undefined);
@@ -79,6 +84,8 @@ export class ClientGate {
     }
     if ("explain" in message && message.explain === true && refusalOf(caller, "token") !== undefined)
       return this.#refuse("forbidden", message, link, caller, refusalText("forbidden", "token"));
+    const tooLarge = caller.limits === undefined ? undefined : refusalOfSize(caller, message);
+    if (tooLarge !== undefined) return tooLarge;
     if (message.kind === "client-set-bucket" || message.kind === "client-delete-bucket")
       this.#log("info", "audit", {
         ...whereFrom(link),
@@ -91,6 +98,14 @@ export class ClientGate {
     if (message.kind === "put") return this.#names.put(caller.name, withWriterOf(caller, message));
     if (message.kind === "client-puts") return this.#names.puts(caller.name, withWriterOf(caller, message));
     return message;
+  }
+
+  #callerOf({ hello, certified }: Pick<Link, "hello" | "certified">): Caller | undefined {
+    const known = this.#callers.get(hello);
+    if (known !== undefined) return known;
+    const caller = this.#access.identify(credentialOf(hello, certified));
+    if (caller !== undefined && caller !== everyone) this.#callers.set(hello, caller);
+    return caller;
   }
 
   #refuse(
@@ -137,6 +152,11 @@ function keysOf(primitives: Primitives, message: Message): readonly Keys[] {
     default:
       return WHOLE_BUCKET;
   }
+}
+
+function refusalOfSize(user: Caller, message: Message): Outcome<never> | undefined {
+  if (message.kind === "put") return refusalOfValue(user, message);
+  return message.kind === "transact" ? refusalOfValues(user, message.operations) : undefined;
 }
 
 /** For messages whose fields decide which rights they need. */

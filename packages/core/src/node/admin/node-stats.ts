@@ -47,6 +47,7 @@ export type RequestStats = Pick<
   | "retiredActors"
   | "transactions"
   | "watch"
+  | "shares"
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {

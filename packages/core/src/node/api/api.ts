@@ -25,6 +25,7 @@ import type { LinkAdminApi, LinkApi } from "./links.js";
 import type { IndexReads, OrderProgress, RangeReads } from "./ranges.js";
 import type { Names } from "./names.js";
 import type { Request, RequestOptions } from "./request.js";
+import type { Shares } from "./shares.js";
 import type { WatchApi } from "./watch.js";
 import type {
   ClusterView,
@@ -128,6 +129,7 @@ export interface NodeApi {
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
   readonly watches: WatchApi;
+  readonly shares: Shares;
   readonly links: LinkApi;
   readonly linkAdmin: LinkAdminApi;
   readonly cuts: CutApi;

@@ -2,6 +2,7 @@
 import type { FaultKind } from "../../base/failure.js";
 import type { MemberStatus } from "./cluster-views.js";
 import type { ConsensusStats } from "./consensus-stats.js";
+import type { ShareStats } from "./shares.js";
 import type { TransactionStats } from "./transaction-stats.js";
 import type { WatchStats } from "./watch.js";
 
@@ -18,6 +19,7 @@ export interface NodeStats {
   readonly consensus: Readonly<ConsensusStats>;
   readonly transactions: Readonly<TransactionStats>;
   readonly watch: Readonly<WatchStats>;
+  readonly shares: ShareStats;
   /** The share of the order and its indexes that is built, from 0 to 1. */
   readonly orderBuilt: number;
   /** How often this node has stored the entries of a list that has more distinct elements than an index takes. */

@@ -121,7 +121,8 @@ export class Starter implements NetworkHandler {
         this.#node.oldMemberRefusal(hello) ??
         this.#node.whyAside() ??
         this.#access?.refusalOf(hello, certified, own, remote) ??
-        this.#node.admit(hello)
+        this.#node.admit(hello) ??
+        this.#node.dispatcher.refusalOfUser(hello, certified, remote)
       );
     // This node is waiting for its seeds. Another waiting node may connect, so that they can elect a founder.
     const isWaiting = this.#joining?.answer !== undefined && hello.role === "joiner";

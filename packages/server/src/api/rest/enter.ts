@@ -15,6 +15,7 @@ import { bucketOf, keyOf } from "./parameters.js";
 import { ProblemError, UnconfirmedRefusal } from "./problem.js";
 import type { Reach, Route } from "./routes.js";
 import { parseTarget } from "./target.js";
+import { inShare } from "./user-share.js";
 
 /** What is known of a request before it is carried out. */
 export type RouteFacts = Pick<Route, "operation" | "needs" | "path" | "reach">;
@@ -53,13 +54,13 @@ export function enter(
 function admit(exchange: Exchange, entry: RouteFacts, isOfKey: boolean, step: (exchange: Exchange) => void): void {
   try {
     check(exchange, entry, isOfKey, false);
-    step(exchange);
+    inShare(exchange, entry, step);
   } catch (error) {
     if (!(error instanceof UnconfirmedRefusal)) throw error;
     whenHeard(exchange, (heard) => {
       if (!heard.ok) return exchange.fail(heard.failure);
       check(exchange, entry, isOfKey, true);
-      step(exchange);
+      inShare(exchange, entry, step);
     });
   }
 }

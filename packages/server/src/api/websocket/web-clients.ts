@@ -107,6 +107,7 @@ export class WebClients {
 
   #openNetwork(): TcpNetwork {
     const { handler, limits: given } = this.#options;
+    const connectionsMax = this.#http.connections.roomFor("websocket");
     return new TcpNetwork({
       ...this.#options,
       tls: undefined,
@@ -120,7 +121,8 @@ export class WebClients {
       },
       // Without `challenge` and `markers`, nothing that is meant for members leaves here.
       handler: {
-        admit: (hello, ...rest) => (hello.role === "client" ? handler.admit(hello, ...rest) : ONLY_CLIENTS),
+        admit: (hello, certified, own, remote) =>
+          hello.role === "client" ? handler.admit(hello, certified, own, { ...remote, connectionsMax }) : ONLY_CLIENTS,
         receive: (envelope, link) => handler.receive(envelope, link),
         refused: () => {},
         lost: () => {},

@@ -100,6 +100,13 @@ export class Connections {
     return this.#open.get(socket);
   }
 
+  /** How many connections of one kind fit, if there are no others. */
+  roomFor(kind: "request" | "stream" | "websocket"): number {
+    const { httpConnectionsMax, httpBytesMax, httpHeaderBytesMax } = this.#limits;
+    const bytes = CONNECTION_BYTES + (kind === "websocket" ? 0 : httpHeaderBytesMax);
+    return Math.floor(Math.min(httpConnectionsMax, httpBytesMax / bytes) * (kind === "request" ? 1 : LASTING_SHARE));
+  }
+
   /** Lets a connection stay for long, until it closes or {@link endLasting} is called. False if too many do. */
   beginLasting(connection: Connection): boolean {
     this.endLasting(connection);

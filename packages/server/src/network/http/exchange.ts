@@ -87,6 +87,7 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
   #awaitsContinue: boolean;
   #reading: RequestReads | undefined;
   #turn: Reservation | undefined;
+  #whenAnswered: (() => void)[] | undefined;
 
   constructor(
     readonly api: Api,
@@ -212,6 +213,12 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
 
   refuseIfStopping(): void {
     if (this.api.connections.isStopping) throw new Refusal("stopping", "this node is stopping; ask another one");
+  }
+
+  /** Calls `run` when the request is answered or abandoned, or its stream has ended. */
+  whenAnswered(run: () => void): void {
+    if (this.#open) (this.#whenAnswered ??= []).push(run);
+    else run();
   }
 
   /** Call this before the node is asked: from then on the request may have an effect. */
@@ -347,6 +354,7 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
     const ms = clock.monotonicMs() - this.#startedMs;
     if (this.operation !== undefined) metrics.observe(this.operation, result, ms / 1000);
     if (this.api.logsRequests) this.#log(result, ms);
+    if (this.#whenAnswered !== undefined) for (const run of this.#whenAnswered.splice(0)) run();
   }
 
   #log(result: string, ms: number): void {

@@ -13,6 +13,8 @@ const ADDRESS_SHARE = 3 / 4;
 const OVERDRAWN_MAX = 16;
 
 export class PeerMemory {
+  /** How many connections of one address fit, if nothing waits on them. */
+  readonly connectionsMax: number;
   readonly #budget: MemoryBudget;
   readonly #clock: Clock;
 
@@ -20,6 +22,7 @@ export class PeerMemory {
     const overdraft = { connections: OVERDRAWN_MAX, bytesMax: overdraftBytesMax };
     this.#budget = new MemoryBudget(bytesMax, bytesMax * ADDRESS_SHARE, overdraft);
     this.#clock = clock;
+    this.connectionsMax = Math.floor((bytesMax * ADDRESS_SHARE) / CONNECTION_BYTES);
   }
 
   get bytes(): number {

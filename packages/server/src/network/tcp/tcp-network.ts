@@ -237,7 +237,9 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
   }
 
   admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined {
-    return this.#nameProblem(hello, certified) ?? this.#options.handler.admit(hello, certified, own, remote);
+    const connectionsMax = Math.min(this.#limits.peerConnectionsMax, this.#memory.connectionsMax);
+    const from = { address: remote?.address, isWebSocket: remote?.isWebSocket, hangup: remote?.hangup, connectionsMax };
+    return this.#nameProblem(hello, certified) ?? this.#options.handler.admit(hello, certified, own, from);
   }
 
   doubt(hello: Hello, certified?: Certified, own?: Hello): string | undefined {

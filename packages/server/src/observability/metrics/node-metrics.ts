@@ -155,6 +155,16 @@ export class NodeMetrics {
       ],
       ["kvorum_watchers", "Watchers that are waiting for changes on this node", (now) => now.watch.watchers],
       [
+        "kvorum_users",
+        "Users with grants who are connected to this node, or have just used it",
+        (now) => now.shares.users,
+      ],
+      [
+        "kvorum_user_requests_waiting",
+        "Requests that wait because their user is over their share",
+        (now) => now.shares.waiting,
+      ],
+      [
         "kvorum_watch_buffer_bytes",
         "Memory used to track changed keys in watched buckets",
         (now) => now.watch.bufferBytes,
@@ -294,6 +304,11 @@ export class NodeMetrics {
         "Times a watcher was reset and had to list the keys again",
         (now) => now.watch.resets,
       ],
+      [
+        "kvorum_user_requests_delayed_total",
+        "Requests that had to wait because their user was over their share",
+        (now) => now.shares.delayed,
+      ],
       ...consensusTotals,
     ];
     new Counter({
@@ -304,6 +319,16 @@ export class NodeMetrics {
       collect() {
         this.reset();
         for (const [kind, count] of Object.entries(stats().faults)) this.inc({ kind }, count);
+      },
+    });
+    new Counter({
+      name: "kvorum_user_refusals_total",
+      help: "Connections, watches and requests that were refused because their user's share was used up; the log names the user",
+      labelNames: ["share"],
+      registers: [this.registry],
+      collect() {
+        this.reset();
+        for (const [share, count] of Object.entries(stats().shares.refused)) this.inc({ share }, count);
       },
     });
     addCounters(this.registry, stats, totals);

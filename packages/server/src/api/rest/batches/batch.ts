@@ -1,6 +1,6 @@
 /** Carries out the operations of one batch. A problem of an operation is its result, and concerns no other. */
-import { entityTag, operationProblem, refusalOf, refusalText } from "@kvorum/core";
-import type { Failure, Got, Outcome, PutDone } from "@kvorum/core";
+import { entityTag, operationProblem, READ_WORK, refusalOf, refusalText, workOfPut } from "@kvorum/core";
+import type { Failure, Got, Outcome, PutDone, Work } from "@kvorum/core";
 import type { z } from "zod";
 import { NO_ROOM_TO_READ, type RequestReads } from "../../../network/http/reading.js";
 import { NodeFailure } from "../../../base/node-failure.js";
@@ -18,6 +18,7 @@ import { secondsOf } from "../lifetimes.js";
 import { checkedNames, checkSloppy, mergedFormOf, type QuorumParameters } from "../parameters.js";
 import { UnconfirmedRefusal, problemDocument, ProblemError } from "../problem.js";
 import type { Query } from "../target.js";
+import { inTurn } from "../user-share.js";
 import { batchOperation } from "./schemas.js";
 
 export const BATCH_PATH = "/v1/batch";
@@ -144,7 +145,7 @@ export class Batch {
     return async () => {
       const turn = await this.#reads.turn();
       if (turn !== "go") return turn === "full" ? full() : problemDocument(NO_ROOM_TO_READ, "POST");
-      const outcome = await this.#ask((quorum) => reading(this.exchange, id, quorum));
+      const outcome = await this.#ask(READ_WORK, (quorum) => reading(this.exchange, id, quorum));
       if (outcome.ok) return resultOf(outcome.value);
       this.#reads.failed();
       return problemDocument(outcome.failure, "POST");
@@ -173,7 +174,9 @@ export class Batch {
     const type = document === undefined ? (contentType ?? "") : documentTypeOf(contentType);
     const what: Written = { value, contentType: type, document, ttlSeconds, expiresAtMs };
     return async () => {
-      const outcome = await this.#ask((quorum) => writing(this.exchange, { id, headers, conditions, quorum }, what));
+      const outcome = await this.#ask(workOfPut(what), (quorum) =>
+        writing(this.exchange, { id, headers, conditions, quorum }, what),
+      );
       if (!outcome.ok) return problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
       return written(
         outcome.value,
@@ -182,10 +185,14 @@ export class Batch {
     };
   }
 
-  async #ask<T>(question: (quorum: QuorumParameters) => NodeCall<T>): Promise<Outcome<T>> {
+  async #ask<T>(work: Work, question: (quorum: QuorumParameters) => NodeCall<T>): Promise<Outcome<T>> {
     const timeoutMs = this.#deadlineAtMs - this.exchange.api.clock.monotonicMs();
     if (timeoutMs < 1) return { ok: false, failure: NOT_BEGUN };
-    return new Promise<Outcome<T>>(question({ ...this.quorum, timeoutMs }));
+    return new Promise<Outcome<T>>((resolve) =>
+      inTurn(this.exchange, work, timeoutMs, resolve, (leftMs, reply) =>
+        question({ ...this.quorum, timeoutMs: leftMs })(reply),
+      ),
+    );
   }
 }
 

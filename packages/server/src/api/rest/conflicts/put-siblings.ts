@@ -9,6 +9,7 @@ import { attemptOf, idempotencyKeyOf } from "../keys/write-headers.js";
 import { keyNamesOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Target } from "../target.js";
+import { checkValueBytes } from "../user-share.js";
 import { siblingsOrder } from "./schemas.js";
 
 const NOT_TAKEN = ["kvorum-context", "kvorum-ttl", "kvorum-expires", "if-match", "if-none-match"];
@@ -33,6 +34,7 @@ export function putSiblings(exchange: Exchange, target: Target): void {
     const versions = siblings.map(({ contentType, expires, history: text, ...encoded }) => {
       // An export has each type as it was stored, also one that no header could carry.
       const { value = new Uint8Array(), contentType: guessed = "" } = valueIn(encoded);
+      checkValueBytes(exchange, value);
       const history = text === undefined ? undefined : Buffer.from(text, "base64");
       return { value, contentType: contentType ?? guessed, history, ...expiring(expires), writer };
     });

@@ -33,6 +33,7 @@ import { exportSiblings } from "./export-siblings.js";
 import { putSiblings } from "./put-siblings.js";
 import type { Reach, Route } from "../routes.js";
 import { decodeSegment, parameterOf, parseQuery, type Query, type Target } from "../target.js";
+import { checkValueBytes } from "../user-share.js";
 
 const KEY = "/v1/conflicts/:bucket/:key";
 
@@ -143,6 +144,7 @@ function decide(exchange: Exchange, target: Target): void {
   const bytesMax = SMALL + 6 * limits.valueBytesMax + STATE_CHARS_MAX;
   order(exchange, target, resolveOrder, bytesMax, async (keys, asked, by) => {
     const { context, how = "", document: isDocument } = asked;
+    if (asked.value !== undefined) checkValueBytes(exchange, Buffer.from(asked.value, asked.encoding));
     const state = asked.state === undefined ? undefined : Buffer.from(asked.state, "base64");
     const decision = { context: Buffer.from(context ?? "", "base64url"), result: resultOf(asked), how, by };
     return documents.resolvedDocument(await resolve(keys, name, { ...decision, state, isDocument }));

@@ -1,5 +1,5 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import { isRegister, ok } from "@kvorum/core";
+import { isRegister, ok, refusalOfValue } from "@kvorum/core";
 import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
@@ -49,6 +49,8 @@ export function writing(
   what: Written,
 ): NodeCall<PutDone> {
   const { value, contentType, ttlSeconds, expiresAtMs } = what;
+  const tooLarge = exchange.caller.limits && refusalOfValue(exchange.caller, what);
+  if (tooLarge !== undefined) return (reply) => reply(tooLarge);
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);

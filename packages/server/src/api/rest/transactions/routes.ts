@@ -1,5 +1,12 @@
 /** `POST /v1/transactions`: operations on keys of consistent buckets, all or nothing. */
-import { entityTag, fail, findBucketMeant, refusalOfTransaction } from "@kvorum/core";
+import {
+  entityTag,
+  fail,
+  findBucketMeant,
+  refusalOfTransaction,
+  refusalOfValues,
+  workOfTransaction,
+} from "@kvorum/core";
 import type { Steps, Operation, OperationResult, Reply, Transacted } from "@kvorum/core";
 import type { z } from "zod";
 import { NO_ROOM_TO_READ, type Turn } from "../../../network/http/reading.js";
@@ -13,6 +20,7 @@ import { timeoutOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Route } from "../routes.js";
 import { parseQuery, type Target } from "../target.js";
+import { inTurn } from "../user-share.js";
 import { transactionOperation } from "./schemas.js";
 import { attemptOf, idempotencyKeyOf, writerOf } from "../keys/write-headers.js";
 
@@ -34,6 +42,8 @@ function transact(exchange: Exchange, target: Target): void {
   // Base64 and JSON's escapes make values longer.
   readInSteps(exchange, 2 * api.limits.clientFrameBytesMax, read, (operations) => {
     authorize(exchange, operations);
+    const tooLarge = refusalOfValues(caller, operations);
+    if (tooLarge?.ok === false) return exchange.fail(tooLarge.failure);
     const command = api.node.names.transaction(caller.name, { kind: "transact", operations, idempotencyKey, writer });
     const run = (leftMs: number, reply: Reply<Transacted>): void =>
       api.node.transact(command, { via: "http", timeoutMs: leftMs, maybeRetry }, (outcome) => {
@@ -41,14 +51,17 @@ function transact(exchange: Exchange, target: Target): void {
         else refuseKind(exchange, operations, outcome.failure.detail, leftMs, reply);
       });
     exchange.ask<Transacted>(
-      (reply) => inTurn(exchange, operations, timeoutMs, run, reply),
+      (reply) =>
+        inTurn(exchange, workOfTransaction(operations), timeoutMs, reply, (leftMs, done) =>
+          withMemory(exchange, operations, leftMs, run, done),
+        ),
       (transacted) => answer(exchange, operations, transacted),
     );
   });
 }
 
 /** Runs a transaction when there is memory for the values that it reads. */
-function inTurn(
+function withMemory(
   exchange: Exchange,
   operations: readonly Operation[],
   timeoutMs: number,

@@ -7,6 +7,7 @@ import { bucketOf, mergedFormOf } from "../parameters.js";
 import { ProblemError } from "../problem.js";
 import type { Reach, Route } from "../routes.js";
 import { parameterOf, parseQuery, type Target } from "../target.js";
+import { holdPlace } from "../user-share.js";
 import { isPassing, WatchStream } from "./stream.js";
 
 const PATH = "/v1/watch/:bucket";
@@ -37,8 +38,13 @@ function watch(exchange: Exchange, target: Target): void {
           keysToWatch(scope),
         ) === undefined;
   if (request.method === "HEAD") return exchange.send(200, { ...EVENT_HEADERS }, undefined);
-  const { connections, watching } = api;
-  if (watching.size >= api.limits.httpWatchersMax || !connections.beginLasting(exchange.connection))
+  const { connections, watching, limits } = api;
+  if (caller.isGrant === true) {
+    holdPlace(exchange, "watches", limits.watchersMax);
+    holdPlace(exchange, "http-watches", limits.httpWatchersMax);
+    holdPlace(exchange, "web-connections", connections.roomFor("stream"));
+  }
+  if (watching.size >= limits.httpWatchersMax || !connections.beginLasting(exchange.connection))
     throw new ProblemError(
       "overloaded",
       "too many watchers are connected to this node already; ask another one, or raise a small --memory",

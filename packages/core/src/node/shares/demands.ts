@@ -1,0 +1,61 @@
+/** What requests ask of a user's share, and the size that a grant allows their values. All APIs count alike. */
+import type { Caller } from "../../access/rights.js";
+import { fail, type Outcome } from "../../base/failure.js";
+import { isWrite, operationFailure, valueBytesOf, type Operation } from "../../base/transaction.js";
+import type { Message, PutCommand } from "../../wire/messages.js";
+import { PAGE_WEIGHT, type Demand } from "../api/shares.js";
+
+export type Work = Pick<Demand, "writes" | "weight" | "bytes">;
+type Written = Pick<PutCommand, "value" | "changes" | "document">;
+
+export const READ_WORK: Work = { writes: 0, weight: 1, bytes: 0 };
+export const PAGE_WORK: Work = { writes: 0, weight: PAGE_WEIGHT, bytes: 0 };
+
+export function workOfPut({ value, changes, document }: Written): Work {
+  const parts = [value, changes, document?.read, document?.initial, document?.start];
+  return { writes: 1, weight: 1, bytes: parts.reduce((sum, part) => sum + (part?.length ?? 0), 0) };
+}
+
+export function workOfTransaction(operations: readonly Operation[]): Work {
+  return { writes: operations.filter(isWrite).length, weight: operations.length, bytes: valueBytesOf(operations) };
+}
+
+/** Undefined for the messages that never wait for a turn, because they cost nearly nothing or have a share of their own. */
+export function workOf(message: Message): Work | undefined {
+  switch (message.kind) {
+    case "ping":
+    case "ring":
+    case "sending-again":
+    case "client-bucket":
+    case "client-watch":
+      return undefined;
+    case "get":
+      return READ_WORK;
+    case "put":
+      return workOfPut(message);
+    case "transact":
+      return workOfTransaction(message.operations);
+    default:
+      return PAGE_WORK;
+  }
+}
+
+/** Why a grant's `valueBytes` does not allow a value; undefined if it does. */
+export function valueBytesProblem({ limits }: Caller, value: Uint8Array | undefined): string | undefined {
+  const most = limits?.valueBytes ?? Infinity;
+  if (value === undefined || value.length <= most) return undefined;
+  return `the value is ${value.length} bytes, and the grant's limit is ${most} (valueBytes)`;
+}
+
+export function refusalOfValue(user: Caller, { value, document }: Written): Outcome<never> | undefined {
+  const problem = valueBytesProblem(user, value) ?? valueBytesProblem(user, document?.initial);
+  return problem === undefined ? undefined : fail("too-large", problem);
+}
+
+export function refusalOfValues(user: Caller, operations: readonly Operation[]): Outcome<never> | undefined {
+  for (const [index, { value }] of operations.entries()) {
+    const problem = valueBytesProblem(user, value);
+    if (problem !== undefined) return operationFailure(index, problem, "too-large");
+  }
+  return undefined;
+}

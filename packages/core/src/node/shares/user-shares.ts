@@ -1,0 +1,240 @@
+/** The accounts of the users who come with grants, by which all APIs of a node share it between them (decision 93). Nothing is stored or gossiped. */
+import { refusalText, type Caller } from "../../access/rights.js";
+import { CLIENT_GONE, fail, ok, USER_SHARE, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
+import { Hangup } from "../../ports/hangup.js";
+import { ThrottledLog } from "../../ports/log.js";
+import type { Remote } from "../../wire/handshake.js";
+import type { ClientWatched } from "../../wire/watch-messages.js";
+import type { Reply } from "../api/api.js";
+import { pools, type Demand, type Pool, type Share, type Shares, type ShareStats } from "../api/shares.js";
+import type { WatchApi, WatchQuery } from "../api/watch.js";
+import type { Environment } from "../environment.js";
+import { Account, type HeldWatch } from "./account.js";
+import type { Turn } from "./lane.js";
+
+const SWEEP_MS = 1_000;
+const RETRY_AFTER_MS = 100;
+/** A write that began at the end of its time would fail with an unknown effect. So it waits only until this much is left. */
+const LEFT = { share: 1 / 4, msMax: 1_000 };
+/** A write is the work of so many reads, and so are these bytes of one read. */
+const WRITE_WEIGHT = 4;
+const BYTES_PER_WEIGHT = 4 * 1024;
+/** What a waiting frame takes beside its values. */
+const FRAME_BYTES = 2 * 1024;
+/** By how many connections the known clients of a user may exceed the share, because a renewal opens one before it closes the other. */
+const RENEWALS_MAX = 8;
+
+interface Waiting extends Turn {
+  refuse(why: Outcome<never>): void;
+}
+
+export class UserShares implements Shares {
+  readonly #environment: Pick<Environment, "clock" | "faults" | "settings">;
+  readonly #log: ThrottledLog;
+  /** By `Caller.name`, which stays when a grant is renewed. */
+  readonly #accounts = new Map<string, Account>();
+  readonly #waiting = new Set<Waiting>();
+  readonly #refused = Object.fromEntries(
+    [...Object.keys(pools), "requests", "writes"].map((share) => [share, 0]),
+  ) as Record<Share, number>;
+  #delayed = 0;
+  #waitingBytes = 0;
+  #cancelSweep: (() => void) | undefined;
+  #stopped: Outcome<never> | undefined;
+
+  constructor(environment: Pick<Environment, "clock" | "faults" | "settings" | "log">) {
+    this.#environment = environment;
+    this.#log = new ThrottledLog(environment.log, () => environment.clock.monotonicMs());
+  }
+
+  get stats(): ShareStats {
+    return {
+      users: this.#accounts.size,
+      waiting: this.#waiting.size,
+      delayed: this.#delayed,
+      refused: { ...this.#refused },
+    };
+  }
+
+  hold(user: Caller, pool: Pool, placesMax: number, spare = 0): Outcome<() => void> {
+    const release = this.#accountOf(user).hold(pool, placesMax, spare);
+    if (release !== undefined) return ok(release);
+    return this.#refusal(
+      user,
+      pool,
+      `one user gets a quarter of its ${placesMax} ${pools[pool]}; end those that are not needed`,
+    );
+  }
+
+  /** Why a client's connection is refused. Otherwise it has a place until it closes. `client`: the number in its greeting, or 0. */
+  refusalOfConnection(user: Caller, client: number, remote: Remote): string | undefined {
+    const { hangup, isWebSocket, connectionsMax = limits.peerConnectionsMax } = remote;
+    if (hangup === undefined) return undefined;
+    const { clients } = this.#accountOf(user);
+    const pool = isWebSocket === true ? "web-connections" : "peer-connections";
+    const place = this.hold(user, pool, connectionsMax, clients.has(client) ? RENEWALS_MAX : 0);
+    if (!place.ok) return place.failure.detail;
+    const known = clients.get(client) ?? { open: 0, closedAtMs: 0 };
+    known.open++;
+    if (client !== 0) clients.set(client, known);
+    hangup.watch(() => {
+      place.value();
+      known.open--;
+      known.closedAtMs = this.#environment.clock.monotonicMs();
+    });
+    return undefined;
+  }
+
+  watch(user: Caller, watches: WatchApi, query: WatchQuery, reply: Reply<ClientWatched>, hangup?: Hangup): void {
+    if (hangup?.hasHappened === true) return reply(CLIENT_GONE);
+    const { cursor } = query;
+    const held = this.#accountOf(user).watches;
+    const before = held.get(cursor);
+    const place =
+      before?.answeredAtMs === undefined ? this.hold(user, "watches", limits.watchersMax) : ok(before.release);
+    if (!place.ok) return reply(place);
+    const release = place.value;
+    const over = new Hangup();
+    const watch: HeldWatch = { release, end: () => over.happen() };
+    const forget = hangup?.watch(() => over.happen());
+    if (cursor !== "") held.set(cursor, watch);
+    const answered: Reply<ClientWatched> = (outcome) => {
+      forget?.();
+      if (held.get(cursor) === watch) held.delete(cursor);
+      if (outcome.ok && !over.hasHappened && !held.has(outcome.value.cursor))
+        held.set(outcome.value.cursor, { release, answeredAtMs: this.#environment.clock.monotonicMs() });
+      else release();
+      // A client that has ended its watch would take a failure for a reason to leave this node.
+      const isEnded = over.hasHappened && hangup?.hasHappened !== true;
+      reply(isEnded ? ok({ kind: "client-watched", isReset: false, changes: [], cursor }) : outcome);
+    };
+    watches.watch(query, answered, over);
+  }
+
+  /** The client has ended the watch that has this cursor. */
+  unwatch(user: Caller, cursor: string): void {
+    const held = this.#accounts.get(user.name)?.watches;
+    const watch = held?.get(cursor);
+    held?.delete(cursor);
+    (watch?.end ?? watch?.release)?.();
+  }
+
+  inTurn<T>(user: Caller, demand: Demand, reply: Reply<T>, run: (reply: Reply<T>, waitedMs: number) => void): void {
+    if (this.#stopped !== undefined) return reply(this.#stopped);
+    const { clock, faults, settings } = this.#environment;
+    const { writes, hangup } = demand;
+    const account = this.#accountOf(user);
+    const lane = writes > 0 ? account.writes : account.reads;
+    const rate = user.limits?.writesPerSecond ?? Infinity;
+    const timeoutMs = Math.min(demand.timeoutMs, limits.requestTimeoutMaxMs);
+    const sinceMs = clock.monotonicMs();
+    let isAnswered = false;
+    const answer: Reply<T> = (outcome) => {
+      if (isAnswered) return;
+      isAnswered = true;
+      try {
+        reply(outcome);
+      } finally {
+        lane.leave(turn);
+      }
+    };
+    const turn: Waiting = {
+      weight: demand.weight + (WRITE_WEIGHT - 1) * writes + Math.floor(demand.bytes / BYTES_PER_WEIGHT),
+      costMs: (1_000 * writes) / rate,
+      begin: () => {
+        endWait();
+        const waitedMs = Math.floor(clock.monotonicMs() - sinceMs);
+        if (!user.isValid) return answer(fail("unauthorized", refusalText("unauthorized", "credential", user)));
+        // The process may have stood still, so that the timer has not fired yet.
+        if (waitedMs >= timeoutMs) return answer(tooLate());
+        try {
+          run(answer, waitedMs);
+        } catch (error) {
+          // The caller is a timer, or the response to another request.
+          const id = faults.report("request-failed", "request failed", {
+            why: error instanceof Error ? error.stack : error,
+          });
+          answer(fail("bad-parameter", `the request could not be handled; search the node's log for ${id}`, "unknown"));
+        }
+      },
+      refuse: (why) => {
+        endWait();
+        lane.remove(turn);
+        reply(why);
+      },
+    };
+    if (lane.tryEnter(turn)) {
+      try {
+        return run(answer, 0);
+      } catch (error) {
+        if (!isAnswered) lane.leave(turn);
+        isAnswered = true;
+        throw error;
+      }
+    }
+    if (hangup?.hasHappened === true) return reply(CLIENT_GONE);
+
+    const bytes = demand.isInFrame === true ? FRAME_BYTES + demand.bytes : 0;
+    const isFull =
+      account.waitingBytes + bytes > settings.peerWritesBytesMax * limits.userShare ||
+      this.#waitingBytes + bytes > settings.peerWritesBytesMax;
+    const tooLate = (): Outcome<never> =>
+      lane.isOverRate(turn)
+        ? this.#refusal(
+            user,
+            "writes",
+            `the grant allows ${rate} writes per second; slow down, or give a longer timeout`,
+          )
+        : this.#refusal(
+            user,
+            "requests",
+            "too many of the user's own requests wait before this one; send fewer at once",
+          );
+    if (isFull && bytes > 0 && account.waitingBytes > 0) return reply(tooLate());
+    const cancel = clock.after(timeoutMs - Math.min(timeoutMs * LEFT.share, LEFT.msMax), () => turn.refuse(tooLate()));
+    const forget = hangup?.watch(() => turn.refuse(CLIENT_GONE));
+    const endWait = (): void => {
+      cancel();
+      forget?.();
+      this.#waiting.delete(turn);
+      account.waitingBytes -= bytes;
+      this.#waitingBytes -= bytes;
+    };
+    this.#delayed++;
+    this.#waiting.add(turn);
+    account.waitingBytes += bytes;
+    this.#waitingBytes += bytes;
+    lane.add(turn);
+  }
+
+  /** Sends the waiting requests to other nodes. */
+  stop(why: Outcome<never>): void {
+    this.#stopped = why;
+    this.#cancelSweep?.();
+    for (const turn of this.#waiting) turn.refuse(why);
+  }
+
+  #accountOf({ name }: Caller): Account {
+    const { clock } = this.#environment;
+    let account = this.#accounts.get(name);
+    if (account === undefined)
+      this.#accounts.set(name, (account = new Account(clock, () => this.#accounts.size === 1)));
+    account.usedAtMs = clock.monotonicMs();
+    if (this.#stopped === undefined) this.#cancelSweep ??= clock.after(SWEEP_MS, () => this.#sweep());
+    return account;
+  }
+
+  #sweep(): void {
+    const { clock } = this.#environment;
+    const nowMs = clock.monotonicMs();
+    for (const [name, account] of this.#accounts) if (!account.sweep(nowMs)) this.#accounts.delete(name);
+    this.#cancelSweep = this.#accounts.size === 0 ? undefined : clock.after(SWEEP_MS, () => this.#sweep());
+  }
+
+  #refusal(user: Caller, share: Share, why: string): Outcome<never> {
+    this.#refused[share]++;
+    this.#log.write("warn", "a user's share is used up", { by: user.name, share });
+    return fail("overloaded", USER_SHARE + why, "none", { reason: "user-share", retryAfterMs: RETRY_AFTER_MS });
+  }
+}

@@ -1,0 +1,58 @@
+/** Keeps the HTTP requests of a grant's user within that user's share of the node (decision 93). */
+import { ok, PAGE_WORK, READ_WORK, valueBytesProblem, type Pool, type Reply, type Work } from "@kvorum/core";
+import type { Exchange } from "./exchange.js";
+import { ProblemError } from "./problem.js";
+import type { Route } from "./routes.js";
+
+/** Runs `step` in the request's turn, which lasts until it is answered. A watch has places instead, and each operation in a body a turn of its own. */
+export function inShare(exchange: Exchange, { needs }: Pick<Route, "needs">, step: (exchange: Exchange) => void): void {
+  const { api, caller, operation, request } = exchange;
+  if (caller.isGrant !== true || operation === undefined) return step(exchange);
+  holdPlace(exchange, "http-requests", api.connections.roomFor("request"));
+  if (operation === "batch" || operation === "transaction") return step(exchange);
+  const bytes = Number(request.headers["content-length"] ?? 0);
+  const reading = operation === "get" || operation === "get-bucket" ? READ_WORK : PAGE_WORK;
+  const work = [needs].flat().includes("write") ? { writes: 1, weight: 1, bytes } : reading;
+  inTurn<void>(
+    exchange,
+    work,
+    exchange.timeoutMs - exchange.waitedMs,
+    (outcome) => (outcome.ok ? undefined : exchange.fail(outcome.failure)),
+    (_, reply, waitedMs) => {
+      exchange.whenAnswered(() => reply(ok(undefined)));
+      exchange.waitedMs += waitedMs;
+      exchange.run(() => step(exchange));
+    },
+  );
+}
+
+/** Calls `run` with the time that is left: at once, unless the caller has a grant. */
+export function inTurn<T>(
+  exchange: Exchange,
+  work: Work,
+  timeoutMs: number,
+  reply: Reply<T>,
+  run: (leftMs: number, reply: Reply<T>, waitedMs: number) => void,
+): void {
+  const { api, caller, connection } = exchange;
+  if (caller.isGrant !== true) return run(timeoutMs, reply, 0);
+  api.node.shares.inTurn(caller, { ...work, timeoutMs, hangup: connection.hangup }, reply, (answer, waitedMs) => {
+    const go = (): void => run(timeoutMs - waitedMs, answer, waitedMs);
+    if (work.writes === 0 || waitedMs === 0) return go();
+    // The process may have been paused during the wait (I1142).
+    api.node.attempts.screenWrite(exchange.requester, (refusal) => (refusal === undefined ? go() : answer(refusal)));
+  });
+}
+
+/** Takes a place of a user's share until the request is answered. @throws ProblemError */
+export function holdPlace(exchange: Exchange, pool: Pool, placesMax: number): void {
+  const place = exchange.api.node.shares.hold(exchange.caller, pool, placesMax);
+  if (!place.ok) throw new ProblemError("overloaded", place.failure.detail);
+  exchange.whenAnswered(place.value);
+}
+
+/** For a value that is not written by `writing`. @throws ProblemError if the caller's grant allows none of this size */
+export function checkValueBytes({ caller }: Exchange, value: Uint8Array): void {
+  const problem = valueBytesProblem(caller, value);
+  if (problem !== undefined) throw new ProblemError("too-large", problem);
+}
