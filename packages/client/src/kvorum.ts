@@ -55,11 +55,11 @@ import { UpdateLines } from "./updating/update-line.js";
 import { keptAlive } from "./waits/keep-alive.js";
 
 export interface ConnectOptions extends ClientDefaults {
-  /** Names this program: 1-64 characters, stored with each version that it writes (`origin.writer`) and shown where versions are compared. */
+  /** Names this program: 1-64 characters, stored with each version that it writes (`origin.writer`) and shown where versions are compared. With a grant, its user is stored instead. */
   readonly name?: string | undefined;
   /**
    * A token or a grant, if the cluster asks for one: `kvorum token create` gives it. A function is asked at the start, and again when its
-   * token has expired; calls and watches then go on with the new one, which must be of the same user.
+   * token has expired, or its grant lacks a right; calls and watches then go on with the new one. A grant of another user is refused.
    */
   readonly token?: Token | undefined;
   /** For a cluster that uses TLS. */

@@ -329,8 +329,9 @@ export class Call<T> implements Waiter {
       this.resume();
     };
     if (!tokens.isRenewable || this.#settled || tokens.generation !== this.#generation) return done();
-    // A watch that fails has ended for good.
-    review.wait({ asks: this.#asks, isPatient: this.isWatch, untilMs: this.latestMs - GRACE_MS, done });
+    // Some writes begin with a read that they can do without. If the function hangs, they still need time after that.
+    const untilMs = this.latestMs - (this.latestMs - this.dispatcher.nowMs()) / 4;
+    review.wait({ asks: this.#asks, isPatient: this.isWatch, untilMs, done });
   }
 
   #askElsewhere(reason: string, sent: boolean, lastError: () => KvorumError): void {

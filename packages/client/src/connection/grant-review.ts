@@ -13,7 +13,7 @@ const INTERVAL_MS = 1_000;
 export interface Refused {
   /** {@link Tokens.asks} when the call began. A grant that was asked for later has the rights that the call can expect. */
   readonly asks: number;
-  /** Whether it waits for the end of a pause. Other calls fail at once then. */
+  /** Whether it waits for the end of a pause, as a watch does, which an error would end. Other calls fail at once then. */
   readonly isPatient: boolean;
   readonly untilMs: number;
   /** Called once. {@link Tokens.generation} tells whether there is another grant. */

@@ -1,4 +1,4 @@
-/** The token that a client greets with. If the program gave a function, that is asked for the first one, and again when members refuse it. */
+/** The token that a client greets with. If the program gave a function, that is asked for the first one, and again when members refuse it. All grants must be of one user. */
 import { fieldsOfPart, type Clock } from "@kvorum/core/client";
 import { nodeText } from "../base/primitives.js";
 import { tokenProblem } from "../buckets/option-check.js";

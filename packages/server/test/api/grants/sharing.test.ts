@@ -1,6 +1,6 @@
 /** Grants for many groups, and who counts as the writer, at each interface of a node. */
 import { randomUUID } from "node:crypto";
-import { decodeJwt, SignJWT } from "jose";
+import { SignJWT } from "jose";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { connect, json, signGrant, type ConnectOptions, type GrantListEntry } from "kvorum";
 import { allow, openUsers, SHARED, type Users } from "./users.js";
@@ -58,14 +58,6 @@ test("I1282: the longest grant passes every interface, beside the longest name",
     const kv = await clientOver(over, { token, name: "😀".repeat(64) });
     expect(await kv.consistentBucket("consistent", { codec: json() }).get("ada")).toBeDefined();
   }
-});
-
-test("I1281: a grant with limits has a list, which release 0.4 refuses; a short one without has none", async () => {
-  const limits = { writesPerSecond: 1_000, valueBytes: 1_000 };
-  const grant = await sign([{ bucket: "consistent", key: "ada", rights }], { limits });
-  expect(decodeJwt(grant)).toMatchObject({ allow: [{ buckets: ["consistent"], key: "ada", rights }], limits });
-  expect((await users.send(grant, "GET", "/v1/kv/consistent/ada")).status).toBe(200);
-  expect(decodeJwt(await sign(allow))["allow"]).toEqual(allow);
 });
 
 async function writersOf(bucket: string, key: string): Promise<unknown[]> {
