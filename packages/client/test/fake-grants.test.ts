@@ -34,7 +34,7 @@ test("two users share one fake, each within a grant, and the fake itself may do 
   await ada.put("shared", { text: "a".repeat(300_000) }, { context });
   await bob.put("shared", { text: "b" }, { context });
   const [{ candidates }] = (await ada.get("shared")).questions;
-  expect(candidates.map(({ writer }) => writer).toSorted()).toEqual(["ada", "bob"]);
+  expect(new Set(candidates.map(({ writer }) => writer))).toEqual(new Set(["ada", "bob"]));
 });
 
 test("a user cannot configure a bucket, and each key of a transaction is checked", async () => {

@@ -20,7 +20,7 @@ async function connected() {
     const allow = [{ bucket: "b", keys: server.keys, rights: ["read", "write"] }] as const;
     return signGrant(grantKey, { user: server.user, ttl: server.ttl++, allow });
   });
-  const dial = vi.fn(dialer.dial);
+  const dial = vi.fn((address: string) => dialer.dial(address));
   const session = new ClientSession(transport.primitives, { ...dialer, dial }, { token, clock, timeoutMs: 60_000 });
   const raw = await RawClient.over(session);
   onTestFinished(() => raw.close());
