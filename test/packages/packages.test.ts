@@ -216,6 +216,10 @@ describe("from a tarball", { timeout }, () => {
     expect(await run(project, process.execPath, "--input-type=module", "--eval", adapters)).toContain(
       "Cannot find package 'express-session'",
     );
+    const hooks = 'await import("@kvorum/client/react").catch(({ message }) => console.log(message));';
+    expect(await run(project, process.execPath, "--input-type=module", "--eval", hooks)).toContain(
+      "Cannot find package 'react'",
+    );
   });
 
   it("both have their readme and licence, and no leftovers of the build", async () => {

@@ -14,6 +14,7 @@ export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "kubernetes.md": "test/guide-kubernetes.test.ts",
   "containers.md": "test/manifests.test.ts",
   "runtimes.md": "test/packages/runtimes/runtimes.ts",
+  "react.md": "test/react/react.test.ts",
   "proxies.md": "test/link-proxy.test.ts",
 };
 

@@ -18,6 +18,12 @@ export interface UseEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
 export interface EditorState<T> extends Pick<Editor<T>, "value" | "status" | "error" | "stored"> {
   /** Takes a value, or a function of the current one. @throws ValidationError while `status` is `loading`, and after the editor has closed. */
   readonly set: (value: T | ((current: T) => T)) => void;
+  /** Saves at once, and resolves when the changes so far are stored. */
+  readonly flush: () => Promise<void>;
+  /** After the error `outcome-unknown`: saves the changes as new ones, which may count twice. */
+  readonly saveAgain: () => void;
+  /** Drops the unsaved changes. */
+  readonly discard: () => void;
 }
 
 /** Edits a document while the component is mounted, and saves what is left when it unmounts. Without `documents` or `key`, it stays loading. */
@@ -52,6 +58,9 @@ function editorStore<T>(
       const isChange = typeof next === "function" && editor.status !== "loading";
       editor.set(isChange ? (next as (current: T) => T)(editor.value as T) : (next as T));
     },
+    flush: async () => current?.flush(),
+    saveAgain: () => current?.saveAgain(),
+    discard: () => current?.discard(),
   };
   return {
     loading,
