@@ -52,7 +52,7 @@ const fillBucket = (node: KvorumNode, bucket: string, value = kilobytes): Promis
 
 async function spaceIsBack(node: KvorumNode, ...disks: SmallDisk[]): Promise<void> {
   for (const disk of disks)
-    await until("a third of the disk is free", () => disk.freeBytes() > MEGABYTES * 350_000, 300_000);
+    await until("a third of the disk is free", () => disk.freeBytes() > MEGABYTES * 350_000, 240_000);
   await until("a write is taken", async () => (await put(node, "other", randomUUID())) === 204);
 }
 
@@ -129,6 +129,11 @@ test("I941: deleting a table with indexes and a stream frees a full disk", async
   );
   expect(refusal).toContain(ADVICE);
   await db.deleteTable({ TableName });
+  // The stream must go too. How much of the disk it has taken differs from run to run, so the free bytes may not tell.
+  await until("only the table's name is left", async () => {
+    const metrics = (await node.http.get("/metrics")).body.toString();
+    return Number(/^kvorum_store_live_bytes{kind="records"} (\d+)$/m.exec(metrics)?.[1]) < 10_000;
+  });
   await spaceIsBack(node, disk!);
 });
 

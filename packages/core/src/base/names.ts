@@ -26,6 +26,14 @@ export function isItemsBucket(bucket: string): boolean {
   return TABLE_BUCKET.exec(bucket)?.[0] === bucket;
 }
 
+/** The key of the system's bucket under which a shard of a stream has its pages. A shard's name begins with its table's id. */
+export const streamKey = (shard: string): string => `stream/${shard}`;
+
+/** The `unique` of {@link tableBucket}, given the bucket of the table's items, or a key of its streams. */
+export function uniqueOfTable(name: string): string | undefined {
+  return isItemsBucket(name) ? name.slice(-12) : /^stream\/[^/]*([0-9a-f]{12})\//.exec(name)?.[1];
+}
+
 const bucketPattern = /^[A-Za-z0-9._-]{1,64}$/;
 const memberPattern = /^[A-Za-z0-9._-]{1,64}$/;
 /** Without controls, lone surrogates, and marks that change the direction of the text around them. */

@@ -1,9 +1,17 @@
 /** The settings and deletions of buckets that are in force on this node, and the changes that it makes to them. */
 import { fail, ok, type Outcome, WAYS_OUT } from "../../base/failure.js";
 import { NO_STAMP, stampMs, type Stamp } from "../../base/hlc.js";
-import { BucketNames, isConsistentKind, isItem, isOrderedKind, isRegister, type KeyKind } from "../../base/key-id.js";
+import {
+  BucketNames,
+  isConsistentKind,
+  isItem,
+  isOrderedKind,
+  isRegister,
+  namesOf,
+  type KeyKind,
+} from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { isTableBucket, SYSTEM_BUCKET } from "../../base/names.js";
+import { isTableBucket, SYSTEM_BUCKET, uniqueOfTable } from "../../base/names.js";
 import type { StorageError } from "../../ports/storage.js";
 import type { ConflictMode } from "../../versions/key-state.js";
 import type { BucketChange, BucketConfig, BucketEdit, Reply } from "../api/api.js";
@@ -54,6 +62,8 @@ export class Buckets {
   readonly #indexed = new Map<string, BucketConfig>();
   readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
+  /** Those of them that held the items of a table, by {@link uniqueOfTable}. */
+  readonly #deletedTables = new Map<string, string>();
   /** The same stamps, which stay after a deletion was carried out, for as long as an earlier write may be retried. */
   readonly #lastDeletedAt = new Map<string, Stamp>();
   /** For each deleted bucket, {@link deletionsHeard} just after its deletion. */
@@ -121,11 +131,20 @@ export class Buckets {
     return (isConsistentKind(kind) && !isRegister(id)) || (isOrderedKind(kind) && !isItem(id));
   }
 
-  /** Whether the id is of a table that was dropped. Its bucket is never used again, unlike others that are deleted. */
+  /** Whether the id is of a table that was dropped, or of its stream. Its bucket is never used again, unlike others that are deleted. */
   isDropped(id: Uint8Array): boolean {
     if (this.#deletedAt.size === 0) return false;
-    const bucket = this.#names.of(id);
-    return this.#deletedAt.has(bucket) && isTableBucket(bucket) && !this.definitions.has(bucket);
+    const named = this.#names.of(id);
+    const bucket = named === SYSTEM_BUCKET ? this.#deletedTableOfStream(id) : named;
+    return (
+      bucket !== undefined && this.#deletedAt.has(bucket) && isTableBucket(bucket) && !this.definitions.has(bucket)
+    );
+  }
+
+  #deletedTableOfStream(id: Uint8Array): string | undefined {
+    if (this.#deletedTables.size === 0 || !isItem(id) || !isRegister(id)) return undefined;
+    const unique = uniqueOfTable(namesOf(this.#options.environment.primitives, id).key);
+    return unique && this.#deletedTables.get(unique);
   }
 
   /** Whether this node has heard of a deletion of the key's bucket since {@link deletionsHeard} was `heard`. For tables see {@link isDropped}. */
@@ -338,6 +357,9 @@ export class Buckets {
     const before = this.deletedAt(bucket);
     if (merged.deletedAt === NO_STAMP) this.#deletedAt.delete(bucket);
     else this.#deletedAt.set(bucket, merged.deletedAt);
+    const unique = uniqueOfTable(bucket);
+    if (unique !== undefined && merged.deletedAt === NO_STAMP) this.#deletedTables.delete(unique);
+    else if (unique !== undefined) this.#deletedTables.set(unique, bucket);
     if (merged.resetAt === NO_STAMP) this.#lastDeletedAt.delete(bucket);
     else this.#lastDeletedAt.set(bucket, merged.deletedAt || merged.resetAt);
     if (merged.deletedAt === NO_STAMP) this.#heardAs.delete(bucket);

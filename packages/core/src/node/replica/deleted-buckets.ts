@@ -43,7 +43,7 @@ export class DeletedBuckets {
   /** Whether a register with this stamp went with its bucket. A transaction's record never does: it may also decide about keys of other buckets. */
   covers(id: Uint8Array, stamp: Stamp): boolean {
     const floor = this.deletions.floorOf(id);
-    if (stamp <= floor) return this.#names.of(id) !== SYSTEM_BUCKET;
+    if (stamp <= floor && this.#names.of(id) !== SYSTEM_BUCKET) return true;
     return floor !== NO_STAMP && this.deletions.isDropped(id);
   }
 

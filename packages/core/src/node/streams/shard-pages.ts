@@ -2,7 +2,7 @@
 import { ok, type Outcome } from "../../base/failure.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
+import { streamKey, SYSTEM_BUCKET } from "../../base/names.js";
 import type { TextCodec } from "../../base/bytes.js";
 import type { RegisterFunction, Seen } from "../../consensus/operation.js";
 import { CREATE_PAGE, decodeAnchor, decodePage, RENEW_ANCHOR } from "../../consensus/streams/shard.js";
@@ -111,6 +111,6 @@ export class ShardPages {
 
   #idOf(page: number | ""): Uint8Array {
     const { primitives } = this.parts.environment;
-    return idOf(primitives, SYSTEM_BUCKET, `stream/${this.shard}`, "ordered-consistent", String(page));
+    return idOf(primitives, SYSTEM_BUCKET, streamKey(this.shard), "ordered-consistent", String(page));
   }
 }

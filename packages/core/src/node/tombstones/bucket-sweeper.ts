@@ -5,7 +5,7 @@
 import { stampMs } from "../../base/hlc.js";
 import { allCountedAs, isRegister, keyIdOfBytes, keyKinds, type KeyId, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
-import { SYSTEM_BUCKET } from "../../base/names.js";
+import { isItemsBucket, SYSTEM_BUCKET } from "../../base/names.js";
 import { all, noteFailure, Signal, wait, waitFor, type Task } from "../../base/task.js";
 import type { Storage } from "../../ports/storage.js";
 import { valued } from "../../versions/key-state.js";
@@ -88,6 +88,9 @@ export class BucketSweeper {
     const { retryReasons } = replica.writer;
     for (const bucket of buckets) for (const kind of keyKinds) yield* this.#sweep(bucket, kind);
     yield* this.#sweep(SYSTEM_BUCKET, "plain");
+    // The streams of other tables are there too, and may be large, so their pages are not read.
+    if (buckets.some(isItemsBucket))
+      yield* this.#sweep(SYSTEM_BUCKET, "ordered-consistent", (id) => deleted.deletions.isDropped(id));
     const isHistoryGone = yield* wait<boolean>((done) => overwritten.removeDeleted(done));
     const error = yield* wait((done) => storage.apply({}, done));
     // A write that was undone may have put an old record back behind the walk.
@@ -107,8 +110,8 @@ export class BucketSweeper {
     for (const name of allCountedAs(bucket)) this.#releaseTag(name);
   }
 
-  *#sweep(bucket: string, kind: KeyKind): Task {
-    const take = (ids: readonly Uint8Array[]): Task => this.#removePatiently(bucket, ids);
+  *#sweep(bucket: string, kind: KeyKind, only?: (id: Uint8Array) => boolean): Task {
+    const take = (ids: readonly Uint8Array[]): Task => this.#removePatiently(bucket, only ? ids.filter(only) : ids);
     if (yield* walkKeys(this.#options, { pacing: this.#pacing, bucket, kind, take })) this.#hasDoubts = true;
   }
 

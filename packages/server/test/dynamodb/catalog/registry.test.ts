@@ -402,6 +402,28 @@ test("I448: tables that were deleted leave no records, and further ones need no 
   }
 });
 
+test("I448: the streams of a deleted table go with it, also at a member that was away, and those of others stay", async () => {
+  const world = new VirtualTables();
+  const { change } = apiOf(world, "n2");
+  const streams = [{ label: "2023-11-14T22:13:20.000", viewType: "NEW_IMAGE", createdAtMs: 0 }] as const;
+  const [gone, kept] = [tableOf("gone"), tableOf("kept")];
+  for (const table of [gone, kept]) {
+    await change(table.name, () => ({ table: { ...table, streams }, tags: [] }));
+    await world.pass(2_000);
+    for (const pk of "abc") await world.call("PutItem", { TableName: table.name, Item: { ...ITEM, pk: S(pk) } });
+  }
+  const pagesOf = ({ id }: Table) => MEMBERS.map((at) => keysAt(world, at).filter((key) => key.includes(id)).length);
+  await world.pass(1_000);
+  expect([pagesOf(gone), pagesOf(kept)].flat()).toEqual(Array(6).fill(4));
+  for (const other of ["n1", "n2"]) world.cluster.cut("n3", other);
+  await change("gone", dropping);
+  await world.pass(5_000);
+  expect(pagesOf(gone)).toEqual([0, 0, 4]);
+  for (const other of ["n1", "n2"]) world.cluster.heal("n3", other);
+  world.cluster.timeline.run(60_000);
+  expect([pagesOf(gone), pagesOf(kept)].flat()).toEqual([0, 0, 0, 4, 4, 4]);
+});
+
 test("a change through a member whose disk is full names that disk, and changes nothing", async () => {
   const world = new VirtualTables();
   world.cluster.member("n1").storage.full = true;
