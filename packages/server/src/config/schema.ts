@@ -5,6 +5,7 @@
 import { existsSync } from "node:fs";
 import { limits, memberProblem, MEMORY_BYTES_MIN, parseDuration, tokenIdOf } from "@kvorum/core/checks";
 import { z } from "zod";
+import { normalizedOrigin, ORIGIN_FORMS } from "../network/http/allowed-origins.js";
 import { formatAddress, parseAddress, type Address } from "./address.js";
 import { formatDuration } from "./duration.js";
 import { engines } from "./engine.js";
@@ -120,12 +121,6 @@ const token = text("a Kvorum token, which begins with kvorum_", (written) =>
   tokenIdOf(written) === undefined ? undefined : written,
 );
 
-/** The form in which browsers send origins: without a path and without a slash at the end. */
-const origin = text("an origin such as https://app.example or http://127.0.0.1:3000, without a path", (written) => {
-  if (!/^https?:\/\/[^/?#@]+\/?$/i.test(written) || !URL.canParse(written)) return undefined;
-  return new URL(written).origin;
-});
-
 export const schema = z.strictObject({
   name: member,
   data: path,
@@ -142,7 +137,7 @@ export const schema = z.strictObject({
   ).optional(),
   seeds: seeds.optional(),
   "http-hosts": list("names", hostName).optional(),
-  "cors-origin": list("origins", origin).optional(),
+  "cors-origin": list("origins", text(ORIGIN_FORMS, normalizedOrigin)).optional(),
   zone: member,
   "change-zone": flag.optional(),
   processes: text(`auto, or a whole number from 1 to ${PROCESSES_MAX}`, (written) =>

@@ -74,7 +74,7 @@ describe("the configuration of a node", () => {
       dynamodb: "h.example:5",
       seeds: "a:1,[::1]:2",
       "http-hosts": "db.example,db2.example",
-      "cors-origin": "HTTPS://App.example:443,http://127.0.0.1:3000",
+      "cors-origin": "HTTPS://App.example:443,http://127.0.0.1:3000,https://*.App.example/,Tauri://Localhost",
       zone: "z",
       processes: "auto",
       partitions: "64",
@@ -130,7 +130,7 @@ describe("the configuration of a node", () => {
         { host: "::1", port: 2 },
       ],
       httpHosts: ["db.example", "db2.example"],
-      corsOrigins: ["https://app.example", "http://127.0.0.1:3000"],
+      corsOrigins: ["https://app.example", "http://127.0.0.1:3000", "https://*.app.example", "tauri://localhost"],
       partitions: 64,
       replicas: 5,
       gossipIntervalMs: 20,
@@ -186,6 +186,10 @@ describe("an invalid configuration is refused with one line", () => {
       {},
       /^--cors-origin is "https:\/\/a\.b\/c": an origin/,
     ],
+    ...["*", "https://*", "https://*.com", "https://pr-*.a.b", "https://a.*.b.c", "null", "file://x", "wss://a.b"].map(
+      (origin) =>
+        [`the origin ${origin}`, { "cors-origin": origin }, {}, /: an origin .* https:\/\/\*\.app\.example/] as const,
+    ),
     ["a port in a name", { "http-hosts": "a.b:80" }, {}, /^--http-hosts is "a\.b:80": a host name without a port/],
     ["a port too high", { http: "h:65536" }, {}, /^--http is "h:65536": HOST:PORT .* 65535$/],
     ["a seed at port 0", {}, { KVORUM_SEEDS: "a:1,b:0" }, /^KVORUM_SEEDS is "a:1,b:0": HOST:PORT .* from 1 to 65535$/],

@@ -6,6 +6,7 @@
 import { quoted } from "@kvorum/core/checks";
 import { isIP } from "node:net";
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
+import { AllowedOrigins, normalizedOrigin } from "./allowed-origins.js";
 
 export interface OriginOptions {
   /**
@@ -15,7 +16,7 @@ export interface OriginOptions {
   readonly hosts: readonly string[];
   /** Whether the node's certificate lists this name, which makes it one of `hosts`. */
   readonly isCertified?: (host: string) => boolean;
-  /** The origins of web pages that may use this node, such as `https://app.example`. */
+  /** The origins of web pages that may use this node, such as `https://app.example` or `https://*.app.example`. */
   readonly corsOrigins: readonly string[];
 }
 
@@ -39,14 +40,14 @@ const JUDGED_MAX = 64;
 
 export class Origins {
   readonly #hosts: ReadonlySet<string>;
-  readonly #corsOrigins: ReadonlySet<string>;
+  readonly #corsOrigins: AllowedOrigins;
   readonly #isCertified: OriginOptions["isCertified"];
   readonly #judged = new Set<string>();
 
   constructor({ hosts, corsOrigins, isCertified }: OriginOptions) {
     this.#isCertified = isCertified;
     this.#hosts = new Set(hosts.map(comparable));
-    this.#corsOrigins = new Set(corsOrigins.map((origin) => origin.toLowerCase()));
+    this.#corsOrigins = new AllowedOrigins(corsOrigins);
   }
 
   /** Why a request with these headers is refused; undefined if it is allowed. `route`: the path of its route. */
@@ -59,7 +60,7 @@ export class Origins {
     // A link or a redirect from anywhere may open the console. Opening it changes nothing, and the other site can't read it.
     if (route === "/" && headers["sec-fetch-mode"] === "navigate") return undefined;
     if (origin === undefined) return this.#refusalOfSite(headers);
-    if (this.#corsOrigins.has(origin.toLowerCase())) return undefined;
+    if (this.#corsOrigins.has(origin)) return undefined;
     const site = headers["sec-fetch-site"];
     if (site === undefined || site === "same-origin") {
       // The console's scripts are no secret, and browsers load them with an `Origin`.
@@ -72,7 +73,11 @@ export class Origins {
         return page.protocol === "https:" || this.#isKnown(page.host) ? undefined : unknownHost(page.host);
       }
     }
-    return `a web page of ${shown(origin)} sent this request; to allow that page, start the node with --cors-origin ${quoted(shown(origin))}`;
+    const advice =
+      normalizedOrigin(origin) === undefined
+        ? "a local file or a sandboxed frame cannot be allowed, so serve the page over HTTP or under a scheme of its own"
+        : `to allow that page, start the node with --cors-origin ${quoted(shown(origin))}`;
+    return `a web page of ${shown(origin)} sent this request; ${advice}`;
   }
 
   /**
@@ -80,7 +85,7 @@ export class Origins {
    * allowed one.
    */
   answerHeadersFor(origin: string | undefined, cors: CorsRules): OutgoingHttpHeaders | undefined {
-    if (origin === undefined || !this.#corsOrigins.has(origin.toLowerCase())) return undefined;
+    if (origin === undefined || !this.#corsOrigins.has(origin)) return undefined;
     return {
       "Access-Control-Allow-Origin": origin,
       "Access-Control-Expose-Headers": cors.answerHeaders,

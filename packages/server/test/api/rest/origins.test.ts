@@ -7,10 +7,11 @@ import { routes } from "../../../src/api/rest/rest-api.js";
 import { serveRest, type Harness } from "./harness.js";
 
 const PAGE = "https://console.example";
+const FURTHER = ["https://*.app.test", "http://*.localhost:5173", "capacitor://localhost", "chrome-extension://abc"];
 let api: Harness;
 
 beforeAll(async () => {
-  api = await serveRest({}, 0, { origins: { hosts: ["Node1.example"], corsOrigins: [PAGE] } });
+  api = await serveRest({}, 0, { origins: { hosts: ["Node1.example"], corsOrigins: [PAGE, ...FURTHER] } });
 });
 afterAll(() => api.api.close());
 
@@ -104,6 +105,32 @@ test("the refusal names the setting that would allow the request", async () => {
     (await api.ask("GET", "/v1/cluster", { headers })).json()["detail"];
   expect(await detailOf({ host: "db.internal:7400" })).toContain("--http-hosts db.internal");
   expect(await detailOf({ origin: "https://app.example" })).toContain("--cors-origin https://app.example");
+  expect(await detailOf({ origin: "null" })).toContain("a local file or a sandboxed frame cannot be allowed");
+});
+
+test.each([
+  ["https://a.app.test", true],
+  ["https://PR-7.preview.app.test", true],
+  ["http://ada.localhost:5173", true],
+  ["capacitor://localhost", true],
+  ["chrome-extension://abc", true],
+  ["https://app.test", false],
+  ["https://.app.test", false],
+  ["https://*.app.test", false],
+  ["https://evilapp.test", false],
+  ["https://a.app.test.evil.test", false],
+  ["https://evil.test/.app.test", false],
+  ["http://a.app.test", false],
+  ["https://a.app.test:8443", false],
+  ["http://ada.localhost", false],
+  ["tauri://localhost", false],
+  ["chrome-extension://abd", false],
+])("beside wildcards and the schemes of apps, a page of %s is allowed: %s", async (origin, isAllowed) => {
+  const headers = { origin, "sec-fetch-site": "cross-site" };
+  const put = await api.ask("PUT", "/v1/kv/b/of-a-page", { headers, body: "v" });
+  expect([put.status, put.headers["access-control-allow-origin"]]).toEqual(
+    isAllowed ? [204, origin] : [403, undefined],
+  );
 });
 
 test("a page that the operator has allowed may send all requests, and read answers and errors", async () => {
