@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The client of a cluster. Connect once and share it in the whole program. */
 import { contentTypeProblem, type BucketConfig } from "@kvorum/core/client";
+import { markRaw } from "./base/reactivity.js";
 import { Bucket } from "./buckets/bucket.js";
 import { Declarations } from "./buckets/declaration.js";
 import { msOf, secondsOf } from "./buckets/durations.js";
@@ -72,6 +73,10 @@ export interface ConnectOptions extends ClientDefaults {
 type Default<T, Resolving extends boolean> = Resolving extends true ? Resolved<T> : Siblings<T>;
 
 export class Kvorum<Resolving extends boolean = false> implements AsyncDisposable {
+  static {
+    markRaw(this);
+  }
+
   readonly #transport: Transport;
   /** For available buckets with the option `ordered`. */
   readonly #orders: OrderedKinds;

@@ -1,4 +1,5 @@
 /** A typed bucket: its codec converts values to bytes, and its resolver merges conflicting versions in the client (Dynamo §4.4). */
+import { markRaw } from "../base/reactivity.js";
 import { contextText } from "../results/context-text.js";
 import { ConflictError } from "../errors.js";
 import { copyOfKey, nameOf, shownKey, type ItemKey, type Key } from "../base/key.js";
@@ -60,6 +61,10 @@ const GROUP_MIN = 16;
  * resolver, otherwise {@link Siblings}. `In` is what writes take besides `T`: the input type of a schema.
  */
 export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In = never> {
+  static {
+    markRaw(this);
+  }
+
   readonly #transport: Transport;
   readonly #options: BucketOptions<T>;
   readonly #closed: AbortSignal;

@@ -1,4 +1,5 @@
 /** A typed bucket whose keys are registers: reads and writes are linearizable, and a write can have a condition. */
+import { markRaw } from "../base/reactivity.js";
 import { NO_OPTIONS } from "../buckets/asked.js";
 import { fitsUpdate, patchAsUpdate } from "../buckets/checked-patch.js";
 import type { WithCursor } from "../buckets/cursors.js";
@@ -51,6 +52,10 @@ const NO_BYTES = new Uint8Array();
  * If a write rejects with the `effect` "unknown", it takes effect once or never. `In` is what writes take besides `T`: the input type of a schema.
  */
 export class ConsistentBucket<T, In = never, Index extends string = string> {
+  static {
+    markRaw(this);
+  }
+
   readonly name: string;
   /** @internal */
   readonly registers: Registers<T>;

@@ -1,4 +1,5 @@
 /** The JSON values of an available bucket, read through the merge (decision 84). */
+import { markRaw } from "../base/reactivity.js";
 import { NO_OPTIONS } from "../buckets/asked.js";
 import type { Bucket } from "../buckets/bucket.js";
 import { putEach, runBatch } from "../buckets/bulk-calls.js";
@@ -53,6 +54,10 @@ import { DocumentRequests } from "./update-requests.js";
 
 /** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. `Missing` is what `update` may get instead of a value: `never` with `initial`. `In` is what writes take besides `T`: the input type of a schema. `Index`: the names that `find` takes. */
 export class Documents<T, out Missing extends undefined = undefined, In = never, Index extends string = string> {
+  static {
+    markRaw(this);
+  }
+
   readonly name: string;
   /** @internal The same keys, with their siblings. */
   readonly bucket: Bucket<T>;

@@ -4,6 +4,7 @@
  */
 import { equalBytes } from "@kvorum/core/client";
 import { randomUUID } from "#platform";
+import { markRaw } from "../base/reactivity.js";
 import { msOf, type Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
@@ -53,6 +54,10 @@ const DELETE_FORGOTTEN = "the document was deleted or has expired, and saving th
 
 /** Create it with `documents.edit(key)`, and close it when the person leaves. */
 export class Editor<T> {
+  static {
+    markRaw(this);
+  }
+
   readonly #steps: DocumentSteps<T>;
   readonly #key: Key;
   readonly #onChange: (() => void) | undefined;

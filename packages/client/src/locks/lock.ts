@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** A lock that this program holds: a key of a consistent bucket, which expires unless its holder renews it (decision 70). */
+import { markRaw } from "../base/reactivity.js";
 import { errorAt } from "../buckets/error-at.js";
 import { KvorumError, reasonOf } from "../errors.js";
 import { onEnd } from "../waits/aborts.js";
@@ -30,6 +31,10 @@ export function leftOf({ ttl, age }: Lease): number {
 }
 
 export class Lock implements AsyncDisposable {
+  static {
+    markRaw(this);
+  }
+
   readonly name: string;
   /**
    * The fencing token. It is greater than that of each earlier holder, when they are compared as strings. Send it with every change that the lock

@@ -1,5 +1,6 @@
 /** Notes where each object of a decoded value came from, so that a write recognises it after the program has modified or moved it. */
 import { isBytes } from "../../base/is-bytes.js";
+import { toRaw } from "../../base/reactivity.js";
 import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./trees.js";
 
 /** One call of `decode`. */
@@ -19,7 +20,7 @@ export interface Origin {
 const origins = new WeakMap<object, Origin>();
 
 export function originOf(value: unknown): Origin | undefined {
-  return isObject(value) ? origins.get(value) : undefined;
+  return isObject(value) ? origins.get(toRaw(value)) : undefined;
 }
 
 export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): void {
