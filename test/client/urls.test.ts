@@ -93,6 +93,30 @@ describe.concurrent("a program", () => {
     expect(Buffer.compare((await files.getSiblings("large"))?.siblings[0]?.value as Uint8Array, value)).toBe(0);
   });
 
+  it("I1253: a keystroke moves at most three times the document, and 200 kB save at 256 kbit/s", async (context) => {
+    using line = await balanced();
+    const kv = await connected(context, line.url, { token: () => grant("typist", 600) });
+    const pages = admin.documents<{ text: string }>("files", { merge: { "/text": "text" } });
+    const short = Array.from({ length: 1_000 }, (_, at) => `${at}`.padEnd(49, " word")).join("\n");
+    await pages.put("page", { text: short });
+    const editor = kv.documents<{ text: string }>("files").edit("page");
+    await until("the editor has loaded", () => editor.status === "saved");
+    const before = line.bytes;
+    editor.set({ text: `${short}!` });
+    await editor.flush();
+    // The watch brings this change after all that it brings for the keystroke.
+    await pages.delete("page");
+    await until("the editor has followed", () => editor.value === undefined);
+    expect(line.bytes - before).toBeLessThanOrEqual(3 * short.length);
+
+    await pages.put("page", { text: "" });
+    await until("the editor has followed", () => editor.value?.text === "");
+    line.bytesPerMs = 32;
+    editor.set({ text: short.repeat(4) });
+    await until("the editor has saved or failed", () => editor.status === "saved" || editor.error !== undefined);
+    expect(editor.error).toBeUndefined();
+  });
+
   it("counts once if the response is lost, and the grant expires before the retry", async (context) => {
     using line = await balanced();
     const grants: string[] = [];

@@ -74,7 +74,7 @@ export { isJsonOrText, racedAmong } from "./versions/reading/conflict.js";
 export { SessionMemory, type Knowledge, type ReadVerdict } from "./versions/reading/session-memory.js";
 export { compareAge, valueStamp } from "./versions/sibling.js";
 export type { Origin, Sibling } from "./versions/sibling.js";
-export { decodeState, peekLive } from "./versions/state-codec.js";
+export { decodeState, encodeState, peekLive } from "./versions/state-codec.js";
 export { touchOf } from "./versions/touch.js";
 export { clockJson, VersionVector } from "./versions/version-vector.js";
 export type * from "./wire/client-messages.js";
@@ -85,7 +85,7 @@ export { messagesOfClients } from "./wire/messages-of-clients.js";
 export * from "./wire/refusal.js";
 export type * from "./wire/messages.js";
 export * from "./wire/operation-tag.js";
-export type { DocumentWrite } from "./wire/put-messages.js";
+export { READ_ON_REQUEST, type DocumentWrite } from "./wire/put-messages.js";
 export {
   keysToWatch,
   rightsToWatch,

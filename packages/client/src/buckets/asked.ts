@@ -40,6 +40,7 @@ export function readingOf(
     onRetry: undefined,
     isImpatient: undefined,
     limitMs: undefined,
+    mayGrow: undefined,
   };
 }
 
@@ -81,5 +82,6 @@ export function writingOf(
     group: undefined,
     isImpatient: undefined,
     limitMs: undefined,
+    mayGrow: undefined,
   };
 }

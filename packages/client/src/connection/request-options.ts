@@ -12,6 +12,8 @@ export interface CallOptions extends Pick<buckets.CallOptions, "signal"> {
   readonly timeoutMs?: number | undefined;
   /** If `timeoutMs` is only that of one attempt: up to how many milliseconds it may grow by the time that the network takes. */
   readonly limitMs?: number | undefined;
+  /** Whether `timeoutMs` is what is left of the default timeout, which grows by the time that the network takes. */
+  readonly mayGrow?: boolean | undefined;
   /** Where the call records what it did, if a program subscribed to traces. */
   readonly trace?: { target: string | undefined; retries: number; hedged: boolean } | undefined;
   /** Whether the answer must contain the path of the request. */

@@ -292,7 +292,7 @@ export class Editor<T> {
     this.#mayRevive = false;
     const pending = { save, idempotencyKey: randomUUID(), changes: save.side ? saved : changes, age: new Age() };
     try {
-      await this.#send((this.#pending = pending));
+      await this.#send((this.#pending = pending), save.from.read === following.newest);
     } catch (error) {
       // A save that was never sent is not in doubt. The next one starts from the state of that time.
       const isUnsent = error instanceof KvorumError && error.effect === "none" && error.code !== "protocol";
@@ -314,9 +314,10 @@ export class Editor<T> {
     this.#noteSaved(pending.changes);
   }
 
-  async #send(pending: Pending): Promise<void> {
+  async #send(pending: Pending, isRecent = false): Promise<void> {
     const { save, idempotencyKey, changes } = pending;
-    const { context, after } = await this.#steps.save(this.#key, save.edit, save.from.context, idempotencyKey);
+    const options = { context: save.from.context, idempotencyKey };
+    const { context, after } = await this.#steps.save(this.#key, save.edit, options, isRecent);
     this.#following.wrote(after);
     if (this.#pending !== pending) return;
     [this.#base, this.#pending] = [baseAfter(this.#base as Base, save, contextText(context), after.copy()), undefined];

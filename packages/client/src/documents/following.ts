@@ -11,7 +11,7 @@ import type { DocumentSteps } from "./steps.js";
 
 export class Following {
   newest: ReadResult | undefined;
-  /** Why changes do not arrive. */
+  /** Why changes do not arrive. A read or a save that succeeds removes it, until the watch fails again. */
   error: Error | undefined;
   /** Since the cluster last confirmed `newest`. */
   age = new Age();
@@ -33,7 +33,7 @@ export class Following {
     let [cursor, failures] = ["", 0];
     while (!signal.aborted) {
       try {
-        const waitMs = this.#isStale || failures > 0 ? 0 : sharedLimits.watchWaitMs;
+        const waitMs = this.newest === undefined || failures > 0 ? 0 : sharedLimits.watchWaitMs;
         const age = new Age();
         const page = await nextPage(transport, { bucket, key, prefix: sort, cursor, waitMs }, signal);
         cursor = page.cursor;
@@ -43,7 +43,6 @@ export class Following {
         this.age = age;
         if (failures > 0) this.#report(undefined);
         failures = 0;
-        if (this.#isStale) await wait(retryPauseMs());
       } catch (error) {
         if (signal.aborted) return;
         // The loss of one member is no trouble for the person, unless the next attempt fails too.
@@ -58,15 +57,16 @@ export class Following {
   async read(signal?: AbortSignal): Promise<ReadResult> {
     const [before, age] = [this.newest, new Age()];
     const read = await this.steps.read(this.key, {}, this.steps.deadline({ signal }));
-    // Fallbacks may lack writes that are older than the watch.
-    this.#isStale = read.quorum.fallbacks > 0;
+    // An owner that lacks a write will get it, and the watch then tells. Fallbacks alone prove nothing.
+    this.#isStale = read.quorum.fallbacks >= read.quorum.received;
     this.#offer(read, this.newest === before);
-    this.age = age;
+    [this.age, this.error] = [age, undefined];
     return this.newest as ReadResult;
   }
 
   /** `after`: the key after a save. */
   wrote(after: ReadResult): void {
+    this.error = undefined;
     this.#offer(after, true);
   }
 
@@ -81,8 +81,7 @@ export class Following {
       // Values expire without a write.
       if (isLater && isEarlier && read.siblings.length >= known.siblings.length) return;
       if (!isLater && isEarlier && !read.vector.isEmpty) return;
-      this.#isStale ||= !isLater;
-      if (!isLater && !isLatest) return;
+      if (!isLater && !isLatest) return void (this.#isStale = true);
     }
     this.newest = read.copy();
     this.changed();

@@ -1,5 +1,5 @@
 /** The steps of which the calls on documents consist: requests, and values through the codec. */
-import { sharedLimits, type DocumentWrite, type Trace } from "@kvorum/core/client";
+import { READ_ON_REQUEST, sharedLimits, type DocumentWrite, type Trace } from "@kvorum/core/client";
 import { readingOf, writingOf } from "../buckets/asked.js";
 import { msOf } from "../buckets/durations.js";
 import type { BucketOptions, CallOptions, PatchOptions, PutOptions, ReadOptions } from "../buckets/options.js";
@@ -10,7 +10,7 @@ import type { Source } from "../codecs/edits/source.js";
 import { startOf } from "../codecs/edits/start.js";
 import { schemaOf } from "../codecs/merge-aids.js";
 import { contextText } from "../results/context-text.js";
-import { ValidationError } from "../errors.js";
+import { KvorumError, ValidationError } from "../errors.js";
 import type { Key } from "../base/key.js";
 import { recall } from "../merging/memory.js";
 import { recordOfCreation, rememberRead, rememberState, rememberWritten } from "../merging/recent-reads.js";
@@ -30,6 +30,8 @@ const FRAME_SPARE_BYTES = 256 * 1024;
 export type Edit = Pick<Held, "bytes" | "contentType"> & Omit<DocumentWrite, "r">;
 export type Edited = WriteResult & { readonly after: ReadResult };
 
+type Saving = Readonly<Record<"context" | "idempotencyKey", string>>;
+
 export class DocumentSteps<T> implements Target<T> {
   readonly codec: Codec<T>;
   readonly saves: Saves;
@@ -45,8 +47,13 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   deadline({ timeout, signal }: CallOptions): Deadline {
-    const timeoutMs = msOf(timeout ?? this.options.timeout) ?? this.transport.defaultTimeoutMs;
-    return new Deadline(timeoutMs, { signal, closed: this.transport.closed });
+    const givenMs = msOf(timeout ?? this.options.timeout);
+    const deadline = new Deadline(givenMs ?? this.transport.defaultTimeoutMs, {
+      signal,
+      closed: this.transport.closed,
+    });
+    deadline.mayGrow = givenMs === undefined;
+    return deadline;
   }
 
   /** `turn`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
@@ -59,6 +66,7 @@ export class DocumentSteps<T> implements Target<T> {
     const reading = readingOf(options, this.options);
     reading.signal = deadline.ends.signal;
     reading.timeoutMs = deadline.left("read");
+    reading.mayGrow = deadline.mayGrow;
     reading.isOfDocument = true;
     if (turn !== undefined) Object.assign(reading, turn, { hedgeMs: undefined, isNextStep: turn.lostForMs !== 0 });
     return this.transport.get(this.name, key, reading);
@@ -88,7 +96,9 @@ export class DocumentSteps<T> implements Target<T> {
     if (options.ifExists === true) writing.ifVersion = "*";
     writing.isNextStep = action === "update";
     writing.document = { action, hasLost, only, isImmediate, initial, start, r: options.r ?? this.options.r, read };
-    const done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
+    writing.mayGrow = deadline.mayGrow;
+    let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
+    if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
     const context = contextText(done.context);
     // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
     rememberState(context, done.after);
@@ -97,19 +107,29 @@ export class DocumentSteps<T> implements Target<T> {
     return done;
   }
 
-  /** The write of an editor. An empty context means that it has found nothing, so the write replaces nothing. */
-  async save(key: Key, edit: Edit, context: string, idempotencyKey: string): Promise<Edited> {
-    const options = { context, idempotencyKey };
-    const deadline = this.deadline({});
-    if (context !== "" || edit.initial !== undefined) return this.write(key, edit, options, deadline);
-    const { bytes: value, contentType } = edit;
+  /**
+   * The write of an editor. `isRecent`: the state of `context` was the newest a moment ago, so the owner is likely to have it, and asks
+   * for it otherwise (SPEC, I1253).
+   */
+  async save(key: Key, edit: Edit, options: Saving, isRecent: boolean): Promise<Edited> {
+    if (options.context === "" && edit.initial === undefined) return this.#create(key, edit, options);
+    const send = (read = edit.read): Promise<Edited> => this.write(key, { ...edit, read }, options, this.deadline({}));
+    if (!isRecent || edit.initial !== undefined) return send();
+    try {
+      return await send(READ_ON_REQUEST);
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+      return error.effect === "none" ? send() : send().catch(inDoubt);
+    }
+  }
+
+  /** The writer has found nothing, so it replaces nothing. The first read tells the bucket's rules. */
+  async #create(key: Key, { bytes: value, contentType }: Edit, { idempotencyKey }: Saving): Promise<Edited> {
+    const read = (): Promise<ReadResult> => this.read(key, {}, this.deadline({}));
     const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
-    writing.changes = recordOfCreation(await this.read(key, {}, deadline), { value, contentType }, idempotencyKey);
+    writing.changes = recordOfCreation(await read(), { value, contentType }, idempotencyKey);
     const done = await this.transport.put(this.name, key, value, writing);
-    const after = await this.read(key, {}, this.deadline({})).catch((error: unknown) => {
-      throw Object.defineProperty(error, "effect", { value: "unknown" });
-    });
-    return { ...done, after };
+    return { ...done, after: await read().catch(inDoubt) };
   }
 
   /** What `get` gives for a read. */
@@ -145,4 +165,9 @@ export class DocumentSteps<T> implements Target<T> {
   ): Uint8Array | Promise<Uint8Array> {
     return encodedEdit(this, value, context, deadline, source);
   }
+}
+
+/** A later request that has had no effect says nothing about an earlier one. */
+function inDoubt(error: unknown): never {
+  throw Object.defineProperty(error, "effect", { value: "unknown" });
 }

@@ -5,6 +5,7 @@
 import {
   clockJson,
   decodeState,
+  encodeState,
   formatDot,
   mergeSettingsOf,
   racedAmong,
@@ -14,6 +15,7 @@ import {
   valued,
   versionsOf,
   withWriters,
+  Writer,
   type Got,
   type MergeSettings,
   type Stamp,
@@ -163,6 +165,16 @@ export class ReadResult {
     const copy = new ReadResult(this.#text, answer);
     copy.#contextText = this.contextText;
     return copy;
+  }
+
+  /** For the state after a write with `READ_ON_REQUEST`: puts back the written `value`, if the member has left it out. */
+  withValue(value: Uint8Array): ReadResult {
+    const state = this.body.length === 0 ? undefined : decodeState(new Reader(this.#text, this.body));
+    const own = state?.siblings.length === 1 ? state.siblings[0] : undefined;
+    if (state === undefined || own === undefined || own.deleted || own.value.length > 0) return this;
+    const writer = new Writer(this.#text);
+    encodeState(writer, { siblings: [{ ...own, value }], vector: state.vector });
+    return new ReadResult(this.#text, { ...this.#answer, body: writer.view() });
   }
 
   /** The encoded state inside the receive buffer. Copy it to keep it. */

@@ -164,7 +164,8 @@ export class RetryingTransport extends TransportAround {
     const { isNextStep, queueMs = timeoutMs } = options;
     const window = options.isUrgent ? this.#urgentWindow : this.#window;
     const begunMs = now();
-    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, isDefault: givenMs === undefined, grownMs, window };
+    const isDefault = givenMs === undefined || options.mayGrow === true;
+    const call = { wait, timeoutMs, endMs: begunMs + timeoutMs, isDefault, grownMs, window };
     if (window.tryEnter(isNextStep)) return this.#runNow(options, call, run, timeoutMs);
     return window.enter(queueMs, { signal: options.signal, closed: this.closed }, isNextStep).then(() => {
       call.endMs = Math.min(begunMs + queueMs, now() + timeoutMs);

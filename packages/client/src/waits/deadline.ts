@@ -10,6 +10,8 @@ const SHARED_MARGIN_MS = 50;
 
 export class Deadline {
   readonly endMs: number;
+  /** Set if the timeout is the default. A request then goes on for as long as a large value is travelling. */
+  mayGrow = false;
 
   constructor(
     readonly timeoutMs: number,

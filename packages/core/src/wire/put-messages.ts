@@ -35,6 +35,16 @@ export interface OperationTag {
 /** As `changes` of a write: the version gets no change record, not even from the coordinator. */
 export const NO_CHANGES = new Uint8Array();
 
+/**
+ * As `read` of a document's write: the client has that state, and sends it only if the owner refuses with `not-found`. It has the
+ * written value too, so that may be left empty in `after`. These bytes are no state, so earlier releases ignore them.
+ */
+export const READ_ON_REQUEST = /* @__PURE__ */ Uint8Array.of(0xff);
+
+export function isReadOnRequest(read: Uint8Array | undefined): boolean {
+  return read !== undefined && equalBytes(read, READ_ON_REQUEST);
+}
+
 export interface DocumentWrite {
   readonly action: DocumentAction;
   /** How many replicas are read first. */

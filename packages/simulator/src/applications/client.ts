@@ -1,6 +1,15 @@
 /** The typed client that ships, over the simulated network. Only its sockets and its choice of a member are replaced. */
 import { Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
-import { fail, limits, ok, type GetCommand, type Node, type PutCommand, type Reply } from "@kvorum/core";
+import {
+  fail,
+  limits,
+  ok,
+  type ClientWatch,
+  type GetCommand,
+  type Node,
+  type PutCommand,
+  type Reply,
+} from "@kvorum/core";
 import type { Site } from "../sites/site.js";
 
 export interface Seat {
@@ -11,14 +20,19 @@ export interface Seat {
   readonly reach: () => readonly string[];
   /** It asks a key's first owner, as `connect` does. Otherwise it stays with one member, as an embedding program does. */
   readonly knowsRing: boolean;
+  /** Is asked before each read, write and request of a watch. */
+  readonly mishap?: ((write: PutCommand | undefined) => Mishap | undefined) | undefined;
 }
+
+/** The request fails like this without leaving the machine, or it is carried out and its response is lost. */
+export type Mishap = ReturnType<typeof fail> | "lost-response";
 
 /** How long a member comes last after a request to it has failed. */
 const SHUNNED_MS = 2_000;
 /** Longer than a member takes to give up a change of settings. */
 const SILENCE_MS = 20_000;
 
-export function clientAt({ name, site, reach, knowsRing }: Seat): Kvorum {
+export function clientAt({ name, site, reach, knowsRing, mishap }: Seat): Kvorum {
   const failedAtMs = new Map<string, number>();
   const liking = site.rng(`${name}/members`).shuffle([...site.names, `n${site.names.length + 1}`]);
 
@@ -30,10 +44,13 @@ export function clientAt({ name, site, reach, knowsRing }: Seat): Kvorum {
     return members.find((member) => site.nowMs - (failedAtMs.get(member) ?? -Infinity) > SHUNNED_MS) ?? members[0];
   };
 
-  const send = (timeoutMs: number, command: GetCommand | PutCommand, reply: Reply<unknown>): void => {
-    const member = choose(command.id);
+  const send = (timeoutMs: number, command: GetCommand | PutCommand | ClientWatch, reply: Reply<unknown>): void => {
+    const trouble = mishap?.(command.kind === "put" ? command : undefined);
+    if (typeof trouble === "object") return reply(trouble);
+    const member = choose("id" in command ? command.id : undefined);
     if (member === undefined) return reply(fail("stopping", "no member is in reach"));
-    site.request(name, member, command, Math.ceil(timeoutMs), (answer) => {
+    site.request(name, member, command, Math.ceil(timeoutMs), (response) => {
+      const answer = trouble === "lost-response" ? undefined : response;
       if (answer !== undefined && answer.kind !== "failed") return reply(ok(answer));
       if (answer?.failure.code !== "condition-failed") failedAtMs.set(member, site.nowMs);
       const effect = command.kind === "put" ? "unknown" : "none";
@@ -67,6 +84,10 @@ export function clientAt({ name, site, reach, knowsRing }: Seat): Kvorum {
     get: send,
     put: (timeoutMs: number, command: PutCommand, reply: Reply<unknown>) =>
       send(timeoutMs, { ...command, writer: name }, reply),
+    watches: {
+      watch: (query: Omit<ClientWatch, "kind">, reply: Reply<unknown>) =>
+        send(query.waitMs + limits.requestTimeoutMs, { kind: "client-watch", ...query }, reply),
+    },
     bucketConfig: (bucket: string) => site.nodes[0]?.bucketConfig(bucket) ?? {},
     ...direct,
   } as unknown as EmbeddedApi;

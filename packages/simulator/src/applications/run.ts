@@ -12,6 +12,7 @@ import { calmShape } from "../world/shape.js";
 import { waitingJobs } from "../world/waiting-jobs.js";
 import { clientAt } from "./client.js";
 import { FINDS_COMPARED, runDeployment, STARTS_WHILE_SPLIT } from "./deployment/run.js";
+import { runEditors } from "./editors.js";
 import { applicationFaults, Faults } from "./faults.js";
 import { lookIntoHistory } from "./history.js";
 import { LAYOUTS, type Layout } from "./layouts.js";
@@ -52,17 +53,21 @@ const EXPIRY_LOOK_MS = 2_500;
 
 /** One seed in so many also runs a deployment, in a cluster of its own. */
 const SEEDS_A_DEPLOYMENT = 5;
+/** The same for editors, whose hour of outage takes a while. */
+const SEEDS_A_MEETING = 25;
 
 /** A thread must make its runs one after the other. */
 export async function runApplications(seed: number, options: RunOptions): Promise<RunSummary> {
   const own = await runPrograms(seed, options);
-  if (seed % SEEDS_A_DEPLOYMENT !== 0) return own;
-  const deployment = await runDeployment(seed, options);
+  const runOther =
+    seed % SEEDS_A_DEPLOYMENT === 0 ? runDeployment : seed % SEEDS_A_MEETING === 3 ? runEditors : undefined;
+  if (runOther === undefined) return own;
+  const other = await runOther(seed, options);
   return {
     ...own,
-    steps: own.steps + deployment.steps,
-    sometimes: { ...deployment.sometimes, ...own.sometimes },
-    violations: [...own.violations, ...deployment.violations],
+    steps: own.steps + other.steps,
+    sometimes: { ...other.sometimes, ...own.sometimes },
+    violations: [...own.violations, ...other.violations],
   };
 }
 

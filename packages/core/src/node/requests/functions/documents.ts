@@ -1,9 +1,11 @@
 /** A write of a document is a function that runs in a round at the key's first owner (decision 84). */
+import { equalBytes } from "../../../base/bytes.js";
 import { ok } from "../../../base/failure.js";
 import type { KeyId } from "../../../base/key-id.js";
-import { EDIT_DOCUMENT } from "../../../merging/write/document-edits.js";
+import { EDIT_DOCUMENT, type DocumentEdit } from "../../../merging/write/document-edits.js";
 import { isCurrentContext } from "../../../versions/context-token.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
+import { isReadOnRequest } from "../../../wire/put-messages.js";
 import type { Reply } from "../../api/api.js";
 import { checkPatch } from "../patch-check.js";
 import type { DocumentPlan } from "../plans.js";
@@ -12,6 +14,8 @@ import type { WriteOrder } from "../writes.js";
 import type { Applied, Call } from "./call.js";
 import { receiptOf } from "./patches.js";
 import type { Rounds } from "./rounds.js";
+
+const NO_VALUE = new Uint8Array();
 
 /** A state as a read answers it. */
 export type Show = (
@@ -53,7 +57,8 @@ export function startDocument(
   const done: WriteDone<Applied> = (outcome) => {
     if (!outcome.ok) return reply(outcome);
     const { value, needed, received, fallbacks } = outcome.value;
-    const after = show(request.key, value.body, outcome.value);
+    const shown = show(request.key, value.body, outcome.value);
+    const after = isReadOnRequest(read) && !value.isRepeat ? withoutValue(rounds.node.states, shown, edit) : shown;
     const { ownContext, siblings, declined } = value;
     reply(
       ok({
@@ -71,4 +76,12 @@ export function startDocument(
   };
   if (patch === undefined) rounds.start(call, done);
   else rounds.start(call, done, (checked) => checkPatch(primitives, patch, buckets.nameOf(id), bucket, checked));
+}
+
+/** Empties the key's only version if that has the value which the client has sent. No document is empty, so the client can tell. */
+function withoutValue(states: Rounds["node"]["states"], got: Got, { value }: DocumentEdit): Got {
+  const state = got.body.length === 0 ? undefined : states.decode(got.body);
+  const own = state?.siblings.length === 1 ? state.siblings[0] : undefined;
+  if (state === undefined || own === undefined || !equalBytes(own.value, value)) return got;
+  return { ...got, body: states.encode({ siblings: [{ ...own, value: NO_VALUE }], vector: state.vector }) };
 }

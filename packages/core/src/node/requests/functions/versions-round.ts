@@ -6,7 +6,7 @@ import { assert } from "../../../base/assert.js";
 import { equalBytes } from "../../../base/bytes.js";
 import { ANY_ATTEMPT, isFirstAttempt } from "../../../base/call-check.js";
 import { computedHere, isOffloaded } from "../../../base/computation.js";
-import { ok, type FailureCode, type Outcome } from "../../../base/failure.js";
+import { fail, ok, type FailureCode, type Outcome } from "../../../base/failure.js";
 import type { KeyId } from "../../../base/key-id.js";
 import { limits } from "../../../base/limits.js";
 import { lastExpiry } from "../../../resolution/write-back.js";
@@ -20,6 +20,7 @@ import { EMPTY_STATE, valued, versionsOf, type KeyState } from "../../../version
 import { decodePast, encodePast, type PastOperation } from "../../../versions/past-operation.js";
 import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
+import { isReadOnRequest } from "../../../wire/put-messages.js";
 import type { Searched } from "../../receipts/dot-search.js";
 import { refusalIn } from "../../receipts/no-effect.js";
 import { recordOf, type Change, type Discarding, type Held } from "../../replica/held.js";
@@ -58,6 +59,8 @@ export interface Ahead {
 /** How many earlier receipts a new version passes on, for replicas that have missed a version. */
 const PASSED_ON_MAX = 32;
 const NOTHING = new Uint8Array();
+/** It leaves no deduplication record, so the client sends the same write again under its idempotency key. */
+const READ_NEEDED = fail("not-found", "the versions that this write has read are not known here: send them along");
 
 export class VersionsRound {
   /** The versions that updates of documents have made, unless they count as merged already. */
@@ -120,12 +123,16 @@ export class VersionsRound {
     const { merge = {}, changes, conflicts, ttl } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
     const versions = withReleases(versionsOf(this.node.states.withoutExpired(state, nowMs)), releases.timeOfRelease02);
-    const body = ttl || versions.some(({ deleted }) => !deleted) ? undefined : call.seen?.body;
+    const seen = call.seen && { context: call.seen.context, versions: this.#versionsSeen(call.seen, versions) };
+    const hasValue = versions.some(({ deleted }) => !deleted);
+    const lacksRead = seen?.versions === undefined || !hasValue;
+    if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
+    const body = ttl || hasValue ? undefined : call.seen?.body;
     const read = body && this.node.states.receive(body)?.state;
     return ok({
       argument,
       versions,
-      seen: call.seen && { context: call.seen.context, versions: this.#versionsSeen(call.seen, versions) },
+      seen,
       vector: state.vector,
       isFromQuorum: this.gathered.isFromQuorum,
       attempt:

@@ -1,0 +1,411 @@
+/** An editor outlasts errors, and never repeats a save that the cluster may have forgotten (I1250 to I1257). */
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
+import { READ_ON_REQUEST } from "@kvorum/core/client";
+import { KvorumError, type KvorumErrorCode } from "../../src/errors.js";
+import type { Documents } from "../../src/documents/documents.js";
+import type { Editor, EditorOptions } from "../../src/documents/editor.js";
+import type { PutOptions } from "../../src/connection/request-options.js";
+import { Kvorum } from "../../src/kvorum.js";
+import { startMemoryNode } from "../../src/testing/memory-node.js";
+import { TransportAround } from "../../src/transports/around.js";
+import type { Transport } from "../../src/transports/transport.js";
+
+interface Form {
+  title?: string;
+  note?: string;
+  text?: string;
+  n?: number;
+  items?: { id: string; done?: boolean }[];
+}
+
+/** One page's way to the node. */
+class Line extends TransportAround {
+  /** All requests fail with this code. */
+  down: KvorumErrorCode | undefined;
+  /** The next write is stored, but the line goes down like this before its response. */
+  downAfterWrite: KvorumErrorCode | undefined;
+  /** Runs before each write is passed on. */
+  beforeWrite: (() => Promise<unknown>) | undefined;
+  hasFunction = true;
+  readonly requests: string[] = [];
+  readonly writes: PutOptions[] = [];
+  readonly #end = new AbortController();
+
+  override get closed(): AbortSignal {
+    return this.#end.signal;
+  }
+  override get hasTokenFunction(): boolean {
+    return this.hasFunction;
+  }
+  override async close(): Promise<void> {
+    this.#end.abort();
+  }
+  override get: Transport["get"] = (...request) => this.#pass("get", () => this.inner.get(...request));
+  override watch: Transport["watch"] = (...request) => this.#pass("watch", () => this.inner.watch(...request));
+  override put: Transport["put"] = async (...request) => {
+    this.#check();
+    this.writes.push(request[3]);
+    await this.beforeWrite?.();
+    const done = await this.inner.put(...request);
+    if (this.downAfterWrite === undefined) return done;
+    [this.down, this.downAfterWrite] = [this.downAfterWrite, undefined];
+    throw new KvorumError("unreachable", "the response is lost", { effect: "unknown" });
+  };
+
+  async #pass<T>(request: string, send: () => Promise<T>): Promise<T> {
+    this.requests.push(request);
+    this.#check();
+    return send().finally(() => this.#check());
+  }
+  #check(): void {
+    if (this.down !== undefined) throw new KvorumError(this.down, "the line is down");
+  }
+}
+
+const merge = { "/text": "text", "/n": "sum", "/items": { by: "id" } } as const;
+let node: Transport;
+let kv: Kvorum;
+let forms: Documents<Form>;
+let keys = 0;
+beforeAll(async () => {
+  kv = Kvorum.over((node = await startMemoryNode()), { timeout: 60_000 });
+  await kv.configure("forms", { merge });
+  forms = kv.documents<Form>("forms");
+}, 120_000);
+afterEach(() => void vi.restoreAllMocks());
+afterAll(() => kv.close());
+
+const until = (check: () => unknown) => vi.waitFor(check, { timeout: 30_000, interval: 5 });
+const stored = async (key: string) => (await forms.get(key))!;
+const change = (editor: Editor<Form>, fields: Form) => editor.set({ ...editor.value, ...fields });
+const conflicts = async (key: string) =>
+  Object.fromEntries((await stored(key)).questions.map((each) => [each.path, each.candidates.map((c) => c.value)]));
+
+async function created(value: Form): Promise<string> {
+  const key = `k${keys++}`;
+  await forms.put(key, value);
+  return key;
+}
+
+function page() {
+  const line = new Line(node);
+  return { line, client: Kvorum.over(line, { timeout: 60_000 }) };
+}
+
+/** Its editor saves only when it is told to. */
+async function opened(key: string, model = {}, options: EditorOptions = { delay: "1m" }, bucket = "forms") {
+  const { line, client } = page();
+  const editor = client.documents<Form>(bucket, model).edit(key, options);
+  onTestFinished(() => (line.close(), editor.close().catch(() => {})));
+  await until(() => expect(editor.status).toBe("saved"));
+  return { line, client, editor };
+}
+
+async function conflict(key: string, ...values: Form[]): Promise<void> {
+  const { value, context } = await stored(key);
+  for (const each of values) await forms.put(key, { ...value, ...each }, { context, idempotencyKey: `${keys++}` });
+}
+
+/** Only the date advances, as while a laptop sleeps. */
+function sleepFor(minutes: number): void {
+  const { now } = Date;
+  vi.spyOn(Date, "now").mockImplementation(() => now() + minutes * 60_000);
+}
+
+describe("conflicts", () => {
+  test("I1251: a conflict of two others hides nothing from a third person", async () => {
+    const key = await created({ title: "a", note: "", n: 0 });
+    const { editor } = await opened(key);
+    change(editor, { note: "mine" });
+    await editor.flush();
+    await conflict(key, { title: "b" }, { title: "c" });
+    await forms.patch(key, { increment: { "/n": 5 } });
+    await until(() => expect(editor.value).toEqual({ title: "c", note: "mine", n: 5 }));
+  });
+
+  test("a party keeps its side and sees the rest, and typing in either place leaves the conflict open", async () => {
+    const key = await created({ title: "a", note: "", n: 0 });
+    const [{ editor }, old] = [await opened(key), await stored(key)];
+    change(editor, { title: "mine" });
+    await editor.flush();
+    await forms.put(key, { title: "theirs", note: "x", n: 10 }, old);
+    await until(() => expect(editor.value).toEqual({ title: "mine", note: "x", n: 10 }));
+    for (const [at, title] of ["mine", "mine 2", "mine 3", "mine 3"].entries()) {
+      change(editor, { title, note: `x${at}`, n: editor.value!.n! + 1 });
+      await editor.flush();
+      await forms.patch(key, { increment: { "/n": 10 } });
+      await until(() => expect(editor.value).toEqual({ title, note: `x${at}`, n: 21 + 11 * at }));
+      expect(await conflicts(key)).toEqual({ "/title": expect.toSatisfy((all) => all.length === 2) });
+      expect((await conflicts(key))["/title"]!.toSorted()).toEqual([title, "theirs"]);
+    }
+  });
+
+  test("in a text, a party keeps its line and sees the changes of other lines", async () => {
+    const key = await created({ text: "a\n-\nb\n" });
+    const [{ editor }, old] = [await opened(key), await stored(key)];
+    change(editor, { text: "mine\n-\nb\n" });
+    await editor.flush();
+    await forms.put(key, { text: "theirs\n-\nb\n" }, old);
+    await forms.update(key, (form) => ({ text: form!.text!.replace("b\n", "third\n") }));
+    await until(() => expect(editor.value).toEqual({ text: "mine\n-\nthird\n" }));
+    change(editor, { text: "mine too\n-\nthird\n" });
+    await editor.flush();
+    expect((await conflicts(key))["/text"]!.toSorted()).toEqual(["mine too\n-\nthird\n", "theirs\n-\nthird\n"]);
+  });
+
+  test("a party that has removed an element does not see it, and leaves it in its place", async () => {
+    const key = await created({ items: [{ id: "a" }, { id: "b" }], note: "" });
+    const [{ editor }, old] = [await opened(key), await stored(key)];
+    change(editor, { items: [{ id: "b" }] });
+    await editor.flush();
+    await forms.put(key, { items: [{ id: "a", done: true }, { id: "b" }], note: "x" }, old);
+    await until(() => expect(editor.value).toEqual({ items: [{ id: "b" }], note: "x" }));
+    change(editor, { note: "y" });
+    await editor.flush();
+    expect((await stored(key)).value).toEqual({ items: [{ id: "a", done: true }, { id: "b" }], note: "y" });
+    expect(Object.keys(await conflicts(key))).toEqual(["/items/id=a"]);
+  });
+
+  test.each(["one after the other", "at once"])("two beginnings conflict only in the title: %s", async (how) => {
+    const [key, model] = [`k${keys++}`, { initial: { title: "", note: "", n: 100 } }];
+    const [{ editor: ada }, { editor: bob }] = [await opened(key, model), await opened(key, model)];
+    change(ada, { title: "Ada", n: 99 });
+    change(bob, { title: "Bob", note: "x", n: 98 });
+    if (how !== "at once") await ada.flush();
+    await Promise.all([ada.flush(), bob.flush()]);
+    expect([Object.keys(await conflicts(key)), (await stored(key)).value.n]).toEqual([["/title"], 97]);
+    await until(() => expect(ada.value).toEqual({ title: "Ada", note: "x", n: 97 }));
+    await until(() => expect(bob.value).toEqual({ title: "Bob", note: "x", n: 97 }));
+  });
+});
+
+describe("errors", () => {
+  test.each(["unauthorized", "forbidden", "protocol", "overloaded"] as const)("I1250: it outlasts %s", async (code) => {
+    const key = await created({ n: 0 });
+    const line = new Line(node);
+    const editor = new Kvorum(line).documents<Form>("forms", { timeout: 60_000 }).edit(key, { delay: 0 });
+    await until(() => expect(editor.status).toBe("saved"));
+    line.down = code;
+    change(editor, { n: 1 });
+    await forms.patch(key, { increment: { "/n": 10 } });
+    await until(() => expect(editor.error).toMatchObject({ code }));
+    line.down = undefined;
+    await until(() => expect([editor.value, editor.status, editor.error]).toEqual([{ n: 11 }, "saved", undefined]));
+    await editor.close();
+  });
+
+  test("it reports a stored value that is invalid, and goes on with the next", async () => {
+    const key = await created({ n: 0 });
+    const { editor } = await opened(key, { schema: z.object({ n: z.number().max(5) }) });
+    await forms.put(key, { n: 9 });
+    await until(() => expect([editor.error?.code, editor.value]).toEqual(["bad-value", { n: 0 }]));
+    await forms.put(key, { n: 2 });
+    await until(() => expect([editor.error, editor.value]).toEqual([undefined, { n: 2 }]));
+  });
+
+  test("I1250: a save whose response is lost counts once after a sign-out", async () => {
+    const key = await created({ n: 0 });
+    const { editor, line } = await opened(key);
+    line.downAfterWrite = "unauthorized";
+    change(editor, { n: 1 });
+    await expect(editor.flush()).rejects.toMatchObject({ code: "unauthorized" });
+    line.down = undefined;
+    change(editor, { n: 2 });
+    await editor.flush();
+    expect((await stored(key)).value).toEqual({ n: 2 });
+  });
+});
+
+describe("after a long time", () => {
+  /** The save is stored, and the page learns nothing for 14 minutes. */
+  async function inDoubt(first: Form, fields: Form) {
+    const key = await created(first);
+    const { editor, line } = await opened(key);
+    line.downAfterWrite = "unauthorized";
+    change(editor, fields);
+    await editor.flush().catch(() => {});
+    sleepFor(14);
+    line.down = undefined;
+    return { key, editor, line };
+  }
+
+  test("I1252: a save in doubt is not repeated, and discard goes on from what is stored", async () => {
+    const { key, editor, line } = await inDoubt({ n: 0 }, { n: 1 });
+    await expect(editor.flush()).rejects.toMatchObject({ code: "outcome-unknown" });
+    change(editor, { note: "later" });
+    await forms.patch(key, { increment: { "/n": 10 } });
+    await until(() => expect(editor.stored?.value).toEqual({ n: 11 }));
+    expect([editor.error?.code, editor.status, line.writes.length]).toEqual(["outcome-unknown", "unsaved", 1]);
+    editor.discard();
+    expect([editor.error, editor.status, editor.value]).toEqual([undefined, "saved", { n: 11 }]);
+    change(editor, { n: 12 });
+    await editor.close();
+    expect((await stored(key)).value).toEqual({ n: 12 });
+  });
+
+  test("saveAgain saves the changes as new ones", async () => {
+    const { key, editor } = await inDoubt({ n: 0 }, { n: 1 });
+    await editor.flush().catch(() => {});
+    editor.saveAgain();
+    expect(editor.error).toBeUndefined();
+    await editor.flush();
+    expect((await stored(key)).value).toEqual({ n: 2 });
+  });
+
+  test("nothing is asked if the document has the save's changes", async () => {
+    const { key, editor } = await inDoubt({ title: "a", text: "a\n" }, { title: "b", text: "a\nb\n" });
+    change(editor, { note: "later" });
+    await editor.flush();
+    expect(await stored(key)).toMatchObject({ value: { title: "b", text: "a\nb\n", note: "later" }, questions: [] });
+  });
+
+  test("nothing is asked for a save that was never sent", async () => {
+    const key = await created({ n: 0 });
+    const { editor, line } = await opened(key);
+    line.down = "unauthorized";
+    change(editor, { n: 1 });
+    await editor.flush().catch(() => {});
+    await forms.patch(key, { increment: { "/n": 10 } });
+    sleepFor(60);
+    line.down = undefined;
+    await editor.flush();
+    expect((await stored(key)).value).toEqual({ n: 11 });
+  });
+
+  test("I1252: a document whose delete is forgotten comes back only by saveAgain", async () => {
+    const gone = kv.documents<Form>("gone");
+    await gone.put("k", { title: "a" });
+    const { editor, line } = await opened("k", {}, undefined, "gone");
+    line.down = "unauthorized";
+    change(editor, { title: "b" });
+    // That leaves no tombstone either.
+    await kv.deleteBucket("gone");
+    await until(() => expect(editor.error).toBeDefined());
+    sleepFor(14);
+    line.down = undefined;
+    await expect(editor.flush()).rejects.toMatchObject({ code: "outcome-unknown" });
+    expect(await gone.get("k")).toBeUndefined();
+    editor.saveAgain();
+    await editor.flush();
+    expect((await gone.get("k"))?.value).toEqual({ title: "b" });
+  });
+
+  test("I1256: a call does not repeat its write after the machine has slept", async () => {
+    const key = await created({ n: 0 });
+    const { line, client } = page();
+    line.downAfterWrite = "unreachable";
+    const patching = client.documents("forms").patch(key, { increment: { "/n": 1 } });
+    await until(() => expect(line.down).toBeDefined());
+    sleepFor(14);
+    line.down = undefined;
+    await expect(patching).rejects.toMatchObject({ effect: "unknown" });
+    expect(line.writes).toHaveLength(1);
+  });
+
+  test("I1256: a lock is lost when the machine has slept through its lease", async () => {
+    const lock = await kv.lock("nap", { ttl: 600 });
+    sleepFor(10);
+    expect(lock.signal.reason).toMatchObject({ code: "lock-lost" });
+  });
+});
+
+describe("the end", () => {
+  test("I1257: closing the client saves its editors, and closing a session leaves them open", async () => {
+    const key = await created({ n: 0 });
+    const { editor, client } = await opened(key);
+    await client.session().close();
+    change(editor, { n: 1 });
+    await client.close();
+    expect((await stored(key)).value).toEqual({ n: 1 });
+  });
+
+  test("closing the client rejects during an outage, and closes it all the same", async () => {
+    const line = new Line(node);
+    const client = new Kvorum(line);
+    const editor = client.documents<Form>("forms", { timeout: 60_000 }).edit(await created({ n: 0 }));
+    await until(() => expect(editor.status).toBe("saved"));
+    line.down = "unreachable";
+    change(editor, { n: 1 });
+    const closing = expect(editor.close()).rejects.toMatchObject({ code: "unreachable" });
+    await expect(client.close()).rejects.toMatchObject({ code: "unreachable" });
+    await closing;
+    expect([line.closed.aborted, editor.status]).toEqual([true, "unsaved"]);
+  });
+
+  test("a hidden page saves at once, and editors that are closed at once leave nothing", async () => {
+    const document = Object.assign(new EventTarget(), { visibilityState: "visible" });
+    const [added, removed] = [vi.spyOn(document, "addEventListener"), vi.spyOn(document, "removeEventListener")];
+    vi.stubGlobal("document", document);
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const key = await created({ n: 0 });
+    const { editor, client, line } = await opened(key);
+    change(editor, { n: 1 });
+    document.visibilityState = "hidden";
+    document.dispatchEvent(new Event("visibilitychange"));
+    await until(() => expect(editor.status).toBe("saved"));
+    await editor.close();
+    line.requests.length = 0;
+    await Promise.all(Array.from({ length: 1_000 }, () => client.documents("forms").edit(key).close()));
+    await until(() => expect(removed.mock.calls.length).toBe(added.mock.calls.length));
+    expect(line.requests).toEqual([]);
+  });
+});
+
+describe("traffic", () => {
+  test("I1253: changes cost no read, and a save sends its state only when the node asks", async () => {
+    const key = await created({ title: "a", n: 0 });
+    const { editor, line } = await opened(key);
+    change(editor, { n: 1 });
+    await editor.flush();
+    await forms.patch(key, { increment: { "/n": 10 } });
+    await until(() => expect(editor.value?.n).toBe(11));
+    expect(line.requests.filter((each) => each === "get")).toHaveLength(1);
+
+    // A delete overtakes the save.
+    line.beforeWrite = () => ((line.beforeWrite = undefined), forms.delete(key));
+    change(editor, { n: 12 });
+    await editor.flush();
+    expect(line.writes.map(({ document }) => document?.read === READ_ON_REQUEST)).toEqual([true, true, false]);
+    expect(await stored(key)).toMatchObject({ value: { title: "a", n: 12 }, questions: [{ path: "" }] });
+  });
+});
+
+describe("I1255: live and watch", () => {
+  const next = async <T>(results: AsyncGenerator<T, void>) => (await results.next()).value as T;
+
+  test.each(["unauthorized", "forbidden", "protocol"] as const)("outlast %s", async (code) => {
+    const [key, { line, client }] = [await created({ n: 0 }), page()];
+    const documents = client.documents<Form>("forms");
+    const results = documents.live(async () => (await documents.get(key))?.value.n, { key });
+    const events = documents.watch({ key });
+    await Promise.all([next(results), next(events)]);
+    line.down = code;
+    const event = next(events);
+    await forms.put(key, { n: 1 });
+    expect(await next(results)).toMatchObject({ value: 0, error: { code } });
+    line.down = undefined;
+    expect([await next(results), await event]).toMatchObject([{ value: 1, error: undefined }, { value: { n: 1 } }]);
+  });
+
+  test.each([
+    ["unauthorized", false],
+    ["forbidden", true],
+  ] as const)("end with %s if it is the program's mistake", async (code, hasFunction) => {
+    const { line, client } = page();
+    Object.assign(line, { down: code, hasFunction });
+    await expect(next(client.documents("forms").watch())).rejects.toMatchObject({ code });
+    await expect(next(client.documents("forms").live(() => 1))).rejects.toMatchObject({ code });
+  });
+
+  test("live outlasts a value that is invalid for a while", async () => {
+    const key = await created({ n: 0 });
+    const documents = kv.documents("forms", { schema: z.object({ n: z.number().max(5) }) });
+    const results = documents.live(async () => (await documents.get(key))?.value.n, { key });
+    await next(results);
+    await forms.put(key, { n: 9 });
+    expect(await next(results)).toMatchObject({ value: 0, error: { code: "bad-value" } });
+    await forms.put(key, { n: 2 });
+    expect(await next(results)).toEqual({ value: 2, error: undefined });
+  });
+});
