@@ -79,7 +79,7 @@ export { Undecided, type AnyResolver, type History, type Resolver } from "./reso
 export { resolvers, type Ordered } from "./resolvers/resolvers.js";
 export type { ThreeWayOptions } from "./resolvers/three-way.js";
 export { union } from "./resolvers/union.js";
-export { signGrant, type GrantOptions } from "./sign-grant.js";
+export { signGrant, type GrantListOptions, type GrantOptions } from "./sign-grant.js";
 export { REQUEST_CHANNEL, type RequestTrace } from "./transports/trace.js";
 export type { Token } from "./connection/tokens.js";
 export type { TlsOptions } from "./tls/tls-options.js";

@@ -16,16 +16,22 @@ import {
 import { secondsOf, type Duration } from "./buckets/durations.js";
 import { ValidationError } from "./errors.js";
 
-/** What {@link signGrant} signs. `GrantOptions<GrantListEntry>` also has entries with lists. */
-export interface GrantOptions<Entry extends GrantListEntry = GrantEntry> {
+/** What {@link signGrant} signs. */
+export interface GrantOptions {
   /** The user's id. It is the writer of the user's writes, appears in the audit log, and keeps the idempotency keys of users apart. */
   readonly user: string;
   /** Seconds until the grant expires, or a duration such as `"15m"`; at most a day. */
   readonly ttl: Duration;
   /** What the user may do. Each request also needs its right in the token that the grant key belongs to. */
-  readonly allow: readonly Entry[];
+  readonly allow: readonly GrantEntry[];
   /** How often and how much the user may write. */
   readonly limits?: GrantLimits | undefined;
+}
+
+/** {@link GrantOptions} whose entries may have lists. */
+export interface GrantListOptions extends Omit<GrantOptions, "allow"> {
+  /** What the user may do. */
+  readonly allow: readonly GrantListEntry[];
 }
 
 const OPTIONS: readonly string[] = ["user", "ttl", "allow", "limits"];
@@ -43,7 +49,7 @@ const AS_GIVEN_CHARS_MAX = 3_000 - 44;
  * ```
  * @throws ValidationError that names the mistake in the key or the options
  */
-export async function signGrant(grantKey: string, options: GrantOptions<GrantListEntry>): Promise<string> {
+export async function signGrant(grantKey: string, options: GrantListOptions): Promise<string> {
   // A key from a file ends in a line break.
   const secret = typeof grantKey === "string" ? grantKey.trim() : "";
   const kid = tokenIdOfGrantKey(secret);
@@ -103,7 +109,7 @@ function groups<T>(items: readonly T[], by: (item: T) => unknown): [T, ...T[]][]
   return [...found.values()];
 }
 
-function optionsProblem(options: GrantOptions<GrantListEntry>): string | undefined {
+function optionsProblem(options: GrantListOptions): string | undefined {
   if (typeof options !== "object" || options === null) return "the options are an object with user, ttl and allow";
   const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name));
   if (unknown !== undefined)
