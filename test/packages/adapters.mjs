@@ -4,8 +4,11 @@ import { promisify } from "node:util";
 import { openFake } from "kvorum/testing";
 import { KvorumStore } from "@kvorum/client/express-session";
 import { KeyvKvorum } from "@kvorum/client/keyv";
+import { useEditor, useLive } from "@kvorum/client/react";
 import { kvorumDriver } from "@kvorum/client/unstorage";
 import { Keyv } from "keyv";
+import { createElement } from "react";
+import { renderToString } from "react-dom/server";
 import { createStorage } from "unstorage";
 
 const client = await openFake({ timeout: 120_000 });
@@ -24,6 +27,10 @@ assert.equal(await storage.getItem("k"), 2);
 const store = new KvorumStore({ client });
 await promisify(store.set.bind(store))("id", { cookie: {}, user: "ann" });
 assert.equal((await promisify(store.get.bind(store))("id")).user, "ann");
+
+const notes = client.documents("notes");
+const Note = () => `${useLive(notes, () => notes.get("k")).isLoading} ${useEditor(notes, "k").status}`;
+assert.equal(renderToString(createElement(Note)), "true loading");
 
 await client.close();
 console.log("the adapters work");

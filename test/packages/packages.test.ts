@@ -37,7 +37,7 @@ const isLong = count(0, 1) === 1;
 /** An installation from git fetches the tools and builds everything. */
 const timeout = 30 * 60_000;
 
-const LIBRARIES = ["keyv@6", "keyv5@npm:keyv@5", "unstorage@1", "express-session@1"];
+const LIBRARIES = ["keyv@6", "keyv5@npm:keyv@5", "unstorage@1", "express-session@1", "react@18", "react-dom@18"];
 
 const work = mkdtempSync(join(tmpdir(), "kvorum-packages-"));
 /** The registry for the names `@kvorum/*`, which no installation may ask for. */

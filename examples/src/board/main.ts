@@ -24,7 +24,7 @@ try {
 
   console.error("Starting three nodes. Their data is deleted when you end the board with Ctrl-C.");
   starting = startCluster(3, { flags: ["--auth", "--cors-origin", origins.join(",")] });
-  const app = starting.then(async (cluster) => boardApp(cluster.urls, await setUp(cluster)));
+  const app = starting.then(async (cluster) => boardApp({ urls: cluster.urls, ...(await setUp(cluster)) }));
   server.on(
     "request",
     (request, response) =>

@@ -1,33 +1,55 @@
-/** What the server and the page share: the users, the keys of their boards, and the documents. */
+/** What the server and the page share: the users, and the buckets with their schemas, merge rules and indexes. */
 import type { Kvorum } from "@kvorum/client";
+import { z } from "zod";
 
-export const USERS = ["Ada", "Bob"];
+// The page's content security policy does not let Zod compile code.
+z.config({ jitless: true });
 
-/** Each team and each user has one key in both buckets, so one entry of a grant covers a board's issues, and one its notes. */
-export const TEAM = "team:web";
+export const USERS = ["Ada", "Bob", "Cy"];
+
+/** A project's id is its key in each of these buckets, so one entry of a grant covers all projects of a user. */
+export const PROJECT_BUCKETS = ["projects", "issues", "notes"];
+
+export const Project = z.object({ name: z.string().max(60), goal: z.string().max(200).default("") });
+export type Project = z.output<typeof Project>;
+
+export const projectsOf = (kv: Kvorum) => kv.documents("projects", { schema: Project });
+
+const Issue = z.object({
+  title: z.string().min(1).max(200),
+  owner: z.string(),
+  created: z.number(),
+  done: z.boolean().default(false),
+  votes: z.number().default(0),
+});
+export type Issue = z.output<typeof Issue>;
+
+/** The sort key of an issue is its id. */
+export const issuesOf = (kv: Kvorum, project: string) =>
+  kv
+    .documents("issues", {
+      schema: Issue,
+      ordered: true,
+      merge: { "/votes": "sum" },
+      indexes: {
+        byState: { paths: ["/done", "/created"], local: true },
+        byOwner: { paths: ["/owner", "/done", "/created"], local: true },
+      },
+    })
+    .collection(project);
+
+/** Who belongs to which project, stored under the key of each. Pages may read this bucket, but only the server writes it. */
+const memberships = (kv: Kvorum) =>
+  kv.consistentBucket("memberships", { schema: z.object({ since: z.number() }), ordered: true });
+
 export const keyOf = (user: string): string => `user:${user}`;
+/** The sort keys are the ids of projects. */
+export const projectsOfUser = (kv: Kvorum, user: string) => memberships(kv).collection(keyOf(user));
+/** The sort keys are the names of users. */
+export const membersOf = (kv: Kvorum, project: string) => memberships(kv).collection(project);
 
-/** An item of the ordered bucket `issues`. Its sort key is its id. */
-export interface Issue {
-  readonly title: string;
-  readonly owner: string;
-  readonly done: boolean;
-  readonly created: number;
+/** The sort keys of either collection, oldest first. */
+export async function listOf(collection: ReturnType<typeof membersOf>): Promise<string[]> {
+  const items = await collection.range().toArray();
+  return items.sort((a, b) => a.value.since - b.value.since).map(({ sort }) => sort);
 }
-
-/** A document of the bucket `notes`. */
-export interface Notes {
-  readonly text: string;
-}
-
-export const openIssues = (kv: Kvorum) =>
-  kv.documents<Issue>("issues", {
-    ordered: true,
-    indexes: {
-      byState: { paths: ["/done", "/created"], local: true },
-      byOwner: { paths: ["/owner", "/done", "/created"], local: true },
-    },
-  });
-
-export const openNotes = (kv: Kvorum) =>
-  kv.documents<Notes>("notes", { initial: { text: "" }, merge: { "/text": "text" } });

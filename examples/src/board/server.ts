@@ -1,52 +1,82 @@
-/** The application's server. It signs users in and signs their grants. It never calls Kvorum: the page does. */
+/** The application's server. It signs users in, keeps the members of projects, and signs grants. Issues and notes never pass through it. */
 import { randomUUID } from "node:crypto";
 import { fileURLToPath } from "node:url";
-import { signGrant } from "@kvorum/client";
+import type { Kvorum } from "@kvorum/client";
 import { build } from "esbuild";
-import express, { Router, type Express } from "express";
-import { keyOf, TEAM, USERS } from "./model.js";
+import express, { Router, type ErrorRequestHandler, type Express } from "express";
+import { z } from "zod";
+import { createProject, grantFor, Refusal, share } from "./access.js";
+import { Project, USERS } from "./model.js";
 
-/** All access control of the application is here: a user may read and write the team's key and their own. */
-function grantFor(user: string, grantKey: string): Promise<string> {
-  const allow = ["issues", "notes"].flatMap((bucket) =>
-    [TEAM, keyOf(user)].map((key) => ({ bucket, key, rights: ["read", "write"] as const })),
-  );
-  return signGrant(grantKey, { user, ttl: 60, allow });
+interface Options {
+  readonly kv: Kvorum;
+  readonly grantKey: string;
+  /** Where pages reach Kvorum. */
+  readonly urls: readonly string[];
 }
 
-/** `urls`: where pages reach Kvorum. */
-export async function boardApp(urls: readonly string[], grantKey: string): Promise<Express> {
-  const source = (path: string): string => fileURLToPath(new URL(`../../src/board/${path}`, import.meta.url));
-  const page = await build({ entryPoints: [source("page/app.tsx")], bundle: true, format: "esm", write: false });
-  const sockets = urls.join(" ").replaceAll("http", "ws");
-  const policy = `default-src 'self'; connect-src 'self' ${sockets}`;
+const source = (path: string): string => fileURLToPath(new URL(`../../src/board/${path}`, import.meta.url));
+
+export async function boardApp(options: Options): Promise<Express> {
+  const page = await build({
+    entryPoints: [source("page/app.tsx")],
+    bundle: true,
+    minify: true,
+    format: "esm",
+    write: false,
+  });
+  const sockets = options.urls.join(" ").replaceAll("http", "ws");
+  // CodeMirror writes its styles into the page.
+  const policy = `default-src 'self'; style-src 'self' 'unsafe-inline'; connect-src 'self' ${sockets}`;
 
   const app = express()
     .use((_request, response, next) => {
       response.set({ "content-security-policy": policy, "cache-control": "no-store" });
       next();
     })
-    .use(express.static(source("public")))
+    .use(express.static(source("public")), express.json())
     .get("/app.js", (_request, response) => response.type("js").send(page.outputFiles[0]?.text));
-
   // Each user has a path with its own cookie, so that two tabs of one browser can be two users.
-  for (const user of USERS) {
-    const session = randomUUID();
-    const routes = Router()
+  for (const user of USERS) app.use(`/${user}`, routesOf(user, options));
+  return app.use(explain);
+}
+
+function routesOf(user: string, { kv, grantKey, urls }: Options): Router {
+  const sessions = new Set<string>();
+  const sessionIn = (cookies = ""): string => /(?:^|; )board=([^;]*)/.exec(cookies)?.[1] ?? "";
+  return (
+    Router()
       // Your application checks a password here, or asks its identity provider.
       .post("/sign-in", (_request, response) => {
+        const session = randomUUID();
+        sessions.add(session);
         response.cookie("board", session, { path: `/${user}`, httpOnly: true, sameSite: "strict" });
         response.redirect(303, `/${user}/`);
       })
+      .post("/sign-out", (request, response) => {
+        sessions.delete(sessionIn(request.headers.cookie));
+        response.redirect(303, "/");
+      })
       .use((request, response, next) => {
-        if (request.headers.cookie?.split("; ").includes(`board=${session}`)) next();
+        if (sessions.has(sessionIn(request.headers.cookie))) next();
         else if (request.path === "/") response.redirect("/");
         else response.sendStatus(401);
       })
       .get("/", (_request, response) => response.sendFile("board.html", { root: source("public") }))
-      .get("/session", (_request, response) => response.json({ user, urls }))
-      .get("/grant", async (_request, response) => response.type("text").send(await grantFor(user, grantKey)));
-    app.use(`/${user}`, routes);
-  }
-  return app;
+      .get("/session", (_request, response) => response.json({ urls }))
+      .get("/grant", async (_request, response) => response.type("text").send(await grantFor(kv, user, grantKey)))
+      .post("/projects", async ({ body }, response) => {
+        response.type("text").send(await createProject(kv, user, Project.parse(body).name));
+      })
+      .post("/projects/:project/members/:member", async ({ params }, response) => {
+        await share(kv, params.project, user, params.member);
+        response.sendStatus(204);
+      })
+  );
 }
+
+const explain: ErrorRequestHandler = (error: Error & { status?: number }, _request, response, _next) => {
+  response.type("text");
+  if (error instanceof z.ZodError) response.status(400).send(z.prettifyError(error));
+  else response.status(error instanceof Refusal ? 403 : (error.status ?? 503)).send(error.message);
+};

@@ -1,72 +1,111 @@
-/** Connects the page to Kvorum, and shows the board that the user has chosen. */
-import { connect, type Kvorum } from "@kvorum/client";
-import { render } from "preact";
-import { useState } from "preact/hooks";
-import { keyOf, TEAM, USERS } from "../model.js";
-import { Issues } from "./issues.js";
-import { NotePad } from "./notes.js";
-import { Avatar, Problem } from "./parts.js";
+/** The frame of the page: the user's projects, and the one that the address names. It shows what it remembers until it has connected. */
+import type { Kvorum } from "@kvorum/client";
+import { useLive } from "@kvorum/client/react";
+import { StrictMode, useSyncExternalStore } from "react";
+import { createRoot } from "react-dom/client";
+import { listOf, projectsOf, projectsOfUser, USERS } from "../model.js";
+import { Avatar, Problem, TitleForm, useWrite } from "./parts.js";
+import { ForeignProject, ProjectView } from "./project.js";
+import { connectPatiently, forget, post, user, useRemembered } from "./session.js";
 
-/** The other user's list is offered too, to show that Kvorum refuses it. */
-const BOARDS = [{ key: TEAM, name: "Team" }, ...USERS.map((user) => ({ key: keyOf(user), name: `${user}’s list` }))];
+const OTHER = USERS.find((name) => name !== user);
 
-function App({ kv, user }: { kv: Kvorum; user: string }) {
-  const [board, setBoard] = useState(TEAM);
-  const other = USERS.find((name) => name !== user);
+function onHashChange(notify: () => void): () => void {
+  addEventListener("hashchange", notify);
+  return () => removeEventListener("hashchange", notify);
+}
+
+function App({ kv, error }: { kv?: Kvorum; error?: Error }) {
+  const projects = useRemembered("projects", useLive(kv && projectsOfUser(kv, user), listOf).value);
+  const project = useSyncExternalStore(onHashChange, () => location.hash.slice(1)) || projects?.[0];
   return (
     <>
       <header>
         <h1>Board</h1>
-        <nav aria-label="Boards">
-          {BOARDS.map(({ key, name }) => (
-            <button aria-current={key === board} onClick={() => setBoard(key)}>
-              {name}
-            </button>
-          ))}
-        </nav>
-        <form method="post" action={`/${other}/sign-in`} target="_blank">
-          <button>Open a tab as {other}</button>
+        <form method="post" action={`/${OTHER}/sign-in`} target="_blank">
+          <button>Open a tab as {OTHER}</button>
         </form>
         <strong>
           <Avatar name={user} /> {user}
         </strong>
+        <form method="post" action="sign-out" onSubmit={() => forget(user)}>
+          <button className="quiet">Sign out</button>
+        </form>
       </header>
-      <aside>
-        <p>
-          <strong>Make a conflict</strong> Open a tab as {other}. Click Rename on the same issue in both tabs, then save
-          a different title in each.
-        </p>
-        <p>
-          <strong>Type together</strong> Put the tabs side by side and write in the notes. Changes to different lines
-          merge.
-        </p>
-        <p>
-          <strong>Open {other}’s list</strong> Kvorum refuses it: your grant covers only the team’s key and your own.
-        </p>
-      </aside>
-      <main key={board}>
-        <Issues kv={kv} board={board} user={user} />
-        <NotePad kv={kv} board={board} />
-      </main>
+      <div className="frame">
+        <nav aria-label="Projects">
+          <div className="links">
+            {projects?.map((each) => (
+              <ProjectLink key={each} kv={kv} project={each} isCurrent={each === project} />
+            ))}
+          </div>
+          <NewProject />
+        </nav>
+        <main key={project}>
+          {project !== undefined && projects?.includes(project) ? (
+            <ProjectView kv={kv} project={project} error={error} />
+          ) : (
+            <ForeignProject kv={kv} project={project} error={error} />
+          )}
+        </main>
+        <Tips />
+      </div>
     </>
   );
 }
 
-/** The client calls this at first, and whenever the grant has expired. It retries after an error; "" means signed out. */
-async function token(): Promise<string> {
-  const response = await fetch("grant");
-  if (response.status === 401) return "";
-  if (!response.ok) throw new Error(`the board's server responded with ${response.status}`);
-  return response.text();
+function ProjectLink({ kv, project, isCurrent }: { kv: Kvorum | undefined; project: string; isCurrent: boolean }) {
+  const { value } = useLive(kv && projectsOf(kv), (projects) => projects.get(project), { key: project });
+  const name = useRemembered(`name/${project}`, value?.value.name);
+  return (
+    <a href={`#${project}`} aria-current={isCurrent}>
+      {name === undefined ? "…" : name.trim() || "Untitled"}
+    </a>
+  );
 }
 
-const root = document.querySelector("#app") as Element;
-try {
-  const { user, urls } = (await (await fetch("session")).json()) as { user: string; urls: string[] };
-  document.title = `${user} · Board`;
-  // Conflicts show `name` as the writer.
-  const kv = await connect(urls, { name: user, token });
-  render(<App kv={kv} user={user} />, root);
-} catch (error) {
-  render(<Problem error={error as Error} />, root);
+function NewProject() {
+  const { write, isBusy, error } = useWrite();
+  const create = (name: string, clear: () => void) =>
+    write(async () => {
+      location.hash = await post("projects", { name });
+      clear();
+    });
+  return (
+    <>
+      <TitleForm label="New project" action="Create" maxLength={60} isBusy={isBusy} onSave={create} />
+      <Problem error={error} />
+    </>
+  );
 }
+
+function Tips() {
+  return (
+    <aside>
+      <p>
+        <strong>Type together</strong> Open a tab as {OTHER}, and write in the same line of the notes. Go offline,
+        reload, and keep typing.
+      </p>
+      <p>
+        <strong>Make a conflict</strong> Click Rename on one issue in both tabs, then save a different title in each.
+      </p>
+      <p>
+        <strong>Share a project</strong> Create one. Kvorum refuses it to {OTHER} until you share it.
+      </p>
+    </aside>
+  );
+}
+
+const root = createRoot(document.querySelector("#app") as Element);
+const render = (props: Parameters<typeof App>[0]): void =>
+  root.render(
+    <StrictMode>
+      <App {...props} />
+    </StrictMode>,
+  );
+
+document.title = `${user} · Board`;
+// Browsers offer service workers only over HTTPS and on localhost.
+void navigator.serviceWorker?.register("/offline.js").catch(console.warn);
+render({});
+render({ kv: await connectPatiently((error) => render({ error })) });

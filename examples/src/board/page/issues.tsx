@@ -1,64 +1,58 @@
-/** A board's issues: one page of a local index, which is read again whenever an issue changes. */
-import type { Document, DocumentCollection, Kvorum } from "@kvorum/client";
-import { useEffect, useState } from "preact/hooks";
-import { openIssues, TEAM, USERS, type Issue } from "../model.js";
-import { Avatar, Conflicts, Problem, Time, useWrite } from "./parts.js";
+/** A project's issues: one page of a local index, which is read again whenever an issue changes. */
+import type { Document } from "@kvorum/client";
+import { useLive } from "@kvorum/client/react";
+import { useState } from "react";
+import { issuesOf, type Issue } from "../model.js";
+import { Avatar, Conflicts, Problem, Time, TitleForm, useWrite } from "./parts.js";
+import type { ProjectProps } from "./project.js";
+import { user } from "./session.js";
 
-type Collection = DocumentCollection<Issue>;
-type Found = Document<Issue> & { readonly sort: string; readonly cursor: string };
-/** `of`: the cursors for which it was read. */
-type Page = { value?: Found[] | undefined; error?: Error | undefined; of?: string[] };
+type Collection = ReturnType<typeof issuesOf>;
+type Found = Document<Issue> & { readonly sort: string };
 
 const PAGE = 5;
-const VIEWS = ["Open", "Mine", "Done"] as const;
+const VIEWS = ["Open", "Mine", "Done"];
 
 /** Newest first, with one issue more than a page, which tells that there is a next page. */
-async function findPage(issues: Collection, view: string, user: string, cursor?: string): Promise<Found[]> {
-  const [index, equal] = view === "Mine" ? ["byOwner", [user, false]] : ["byState", [view === "Done"]];
-  const found = [];
-  for await (const issue of issues.find(index, { equal, reverse: true, limit: PAGE + 1, cursor })) found.push(issue);
-  return found;
+function findPage(issues: Collection, view: string, cursor: string | undefined) {
+  // Another member's page can store anything. An invalid issue must not hide the others.
+  const page = { reverse: true, limit: PAGE + 1, cursor, onUnreadable: console.warn };
+  return view === "Mine"
+    ? issues.find("byOwner", { ...page, equal: [user, false] }).toArray()
+    : issues.find("byState", { ...page, equal: [view === "Done"] }).toArray();
 }
 
-export function Issues({ kv, board, user }: { kv: Kvorum; board: string; user: string }) {
-  const bucket = openIssues(kv);
-  const issues = bucket.collection(board);
+export function Issues(props: ProjectProps & { members: string[]; connectError: Error | undefined }) {
+  const { kv, project, members, connectError } = props;
+  const issues = kv && issuesOf(kv, project);
   const [{ view, cursors }, show] = useState({ view: "Open", cursors: [] as string[] });
-  const [{ value: found, error, of }, setPage] = useState<Page>({});
+  const cursor = cursors.at(-1);
+  const { value: found, error } = useLive(issues, (issues) => findPage(issues, view, cursor), { deps: [view, cursor] });
 
-  useEffect(() => {
-    const leave = new AbortController();
-    const follow = async () => {
-      const read = () => findPage(issues, view, user, cursors.at(-1));
-      for await (const page of bucket.live(read, { key: board, signal: leave.signal }))
-        setPage({ ...page, of: cursors });
-    };
-    follow().catch((error: Error) => setPage({ error }));
-    return () => leave.abort();
-  }, [view, cursors]);
-
-  const next = of === cursors && found?.[PAGE] && found[PAGE - 1]?.cursor;
+  const next = found?.[PAGE] && found[PAGE - 1]?.cursor;
   return (
-    <section class="issues">
-      <div class="heading">
+    <section className="issues">
+      <div className="heading">
         <h2>Issues</h2>
-        <div class="views">
+        <div className="views">
           {VIEWS.map((name) => (
-            <button aria-pressed={name === view} onClick={() => show({ view: name, cursors: [] })}>
+            <button key={name} aria-pressed={name === view} onClick={() => show({ view: name, cursors: [] })}>
               {name}
             </button>
           ))}
         </div>
       </div>
+      <Problem error={connectError} headline="The board is offline." note="The issues return with the connection." />
       <Problem error={error} note={found && "This list may be outdated. The page keeps trying."} />
-      {found && <NewIssue issues={issues} user={user} />}
+      {issues && <NewIssue issues={issues} />}
       <ul>
-        {found?.slice(0, PAGE).map((issue) => (
-          <Row key={issue.sort} issues={issues} issue={issue} />
-        ))}
+        {issues &&
+          found
+            ?.slice(0, PAGE)
+            .map((issue) => <Row key={issue.sort} issues={issues} issue={issue} members={members} />)}
       </ul>
-      {found?.length === 0 && <p class="empty">No issues here.</p>}
-      <div class="pages" hidden={!next && cursors.length === 0}>
+      {found?.length === 0 && <p className="empty">No issues here.</p>}
+      <div className="pages" hidden={!next && cursors.length === 0}>
         <button disabled={cursors.length === 0} onClick={() => show({ view, cursors: cursors.slice(0, -1) })}>
           Newer
         </button>
@@ -71,28 +65,28 @@ export function Issues({ kv, board, user }: { kv: Kvorum; board: string; user: s
   );
 }
 
-function NewIssue({ issues, user }: { issues: Collection; user: string }) {
+function NewIssue({ issues }: { issues: Collection }) {
   // The id stays until the write has succeeded, so trying again after a timeout cannot add the issue twice.
   const [id, setId] = useState(() => crypto.randomUUID());
   const { write, isBusy, error } = useWrite();
   const add = (title: string, clear: () => void) =>
     write(async () => {
-      await issues.put(id, { title, owner: user, done: false, created: Date.now() });
+      await issues.put(id, { title, owner: user, created: Date.now() });
       setId(crypto.randomUUID());
       clear();
     });
   return (
     <>
-      <TitleForm isBusy={isBusy} onSave={add} />
+      <TitleForm label="New issue" action="Add" maxLength={200} isBusy={isBusy} onSave={add} />
       <Problem error={error} />
     </>
   );
 }
 
-function Row({ issues, issue }: { issues: Collection; issue: Found }) {
+function Row({ issues, issue, members }: { issues: Collection; issue: Found; members: string[] }) {
   const { sort, value, context } = issue;
   const { write, isBusy, error } = useWrite();
-  const patch = (fields: Partial<Issue>) => write(() => issues.patch(sort, fields));
+  const patch = (change: Parameters<Collection["patch"]>[1]) => write(() => issues.patch(sort, change));
 
   // The form saves with the context from when it was opened. So Kvorum can tell that a rename in between was not seen.
   const [opened, open] = useState<Found | undefined>(undefined);
@@ -105,67 +99,41 @@ function Row({ issues, issue }: { issues: Collection; issue: Found }) {
     <li aria-busy={isBusy}>
       {opened ? (
         <TitleForm
+          label="Title"
+          action="Save"
           title={opened.value.title}
+          maxLength={200}
           isBusy={isBusy}
           onSave={(title) => write(() => rename(title, opened))}
           onCancel={() => open(undefined)}
         />
       ) : (
-        <div class="row">
+        <div className="row">
           <input type="checkbox" aria-label="Done" checked={value.done} onChange={() => patch({ done: !value.done })} />
           <p>
-            <span class="title">{value.title}</span>
+            <span className="title">{value.title}</span>
             <Time ms={value.created} />
           </p>
-          <label class="owner" hidden={issues.key !== TEAM}>
-            <Avatar name={value.owner} />
-            <select aria-label="Owner" value={value.owner} onChange={(e) => patch({ owner: e.currentTarget.value })}>
-              {USERS.map((name) => (
-                <option>{name}</option>
-              ))}
-            </select>
-          </label>
-          <button class="quiet" onClick={() => open(issue)}>
-            Rename
-          </button>
+          <div className="actions">
+            <button className="votes" title="Vote" onClick={() => patch({ increment: { "/votes": 1 } })}>
+              {value.votes}
+            </button>
+            <label className="owner" hidden={members.length < 2}>
+              <Avatar name={value.owner} />
+              <select aria-label="Owner" value={value.owner} onChange={(event) => patch({ owner: event.target.value })}>
+                {members.map((name) => (
+                  <option key={name}>{name}</option>
+                ))}
+              </select>
+            </label>
+            <button className="quiet" onClick={() => open(issue)}>
+              Rename
+            </button>
+          </div>
         </div>
       )}
       <Problem error={error} />
       <Conflicts document={issue} decide={(answers) => issues.decide(sort, answers, { context })} />
     </li>
-  );
-}
-
-interface TitleFormProps {
-  /** Without it, the form is for a new issue. */
-  title?: string;
-  isBusy: boolean;
-  onSave: (title: string, clear: () => void) => void;
-  onCancel?: () => void;
-}
-
-const focus = (input: HTMLElement | null) => input?.focus();
-
-function TitleForm({ title, isBusy, onSave, onCancel }: TitleFormProps) {
-  const [label, action, ref] = title === undefined ? ["New issue", "Add", null] : ["Title", "Save", focus];
-  const [typed, setTyped] = useState(title ?? "");
-  const submit = (event: Event) => {
-    event.preventDefault();
-    if (typed.trim() !== "") onSave(typed.trim(), () => setTyped(""));
-  };
-  return (
-    <form class="row" onSubmit={submit}>
-      <input
-        ref={ref}
-        aria-label={label}
-        placeholder={label}
-        value={typed}
-        onInput={(e) => setTyped(e.currentTarget.value)}
-      />
-      <button class="primary" disabled={isBusy}>
-        {action}
-      </button>
-      {onCancel && <input type="button" value="Cancel" onClick={onCancel} />}
-    </form>
   );
 }

@@ -1,66 +1,93 @@
-/** A board's notes, in which several people type at once. The client's editor saves and merges; this file keeps the caret. */
-import type { Editor, Kvorum } from "@kvorum/client";
-import { diffLines } from "diff";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { openNotes, type Notes } from "../model.js";
-import { Conflicts, Problem } from "./parts.js";
+/** A project's notes, in which several people type at once. Yjs merges the text, IndexedDB keeps it in this browser, and Kvorum shares it. */
+import { standardKeymap } from "@codemirror/commands";
+import { EditorView, keymap, placeholder } from "@codemirror/view";
+import { KvorumProvider } from "@kvorum/client/yjs";
+import { useEffect, useRef, useState } from "react";
+import { yCollab, yUndoManagerKeymap } from "y-codemirror.next";
+import { IndexeddbPersistence } from "y-indexeddb";
+import { Awareness } from "y-protocols/awareness";
+import * as Y from "yjs";
+import { USERS } from "../model.js";
+import { Problem, Status } from "./parts.js";
+import type { ProjectProps } from "./project.js";
+import { user } from "./session.js";
 
-const STATUS = { loading: "Loading…", unsaved: "Saving…", saved: "Saved" };
+/** As those of the avatars. */
+const COLORS = ["#b03a7e", "#0b7285", "#5f6b00"];
+const OFFLINE = "Offline, kept on this device";
 
-export function NotePad({ kv, board }: { kv: Kvorum; board: string }) {
-  const notes = openNotes(kv);
-  const area = useRef<HTMLTextAreaElement>(null);
-  const [{ editor }, redraw] = useState<{ editor?: Editor<Notes> }>({});
+export function Notes({ kv, project, isOffline }: ProjectProps & { isOffline: boolean }) {
+  const parent = useRef<HTMLDivElement>(null);
+  const [awareness, setAwareness] = useState<Awareness>();
 
+  // The editor needs no connection, so the user can type before the page has one.
   useEffect(() => {
-    const editor = notes.edit(board, {
-      onChange() {
-        if (area.current && editor.value) showText(area.current, editor.value.text);
-        redraw({ editor });
-      },
+    const doc = new Y.Doc();
+    const awareness = new Awareness(doc);
+    const color = COLORS[USERS.indexOf(user)];
+    awareness.setLocalStateField("user", { name: user, color, colorLight: `${color}55` });
+    // The name has the user in it, so that the next user of this browser neither sees nor uploads this copy.
+    new IndexeddbPersistence(`${user}/notes/${project}`, doc);
+    const view = new EditorView({
+      parent: parent.current as Element,
+      extensions: [
+        yCollab(doc.getText(), awareness),
+        keymap.of([...yUndoManagerKeymap, ...standardKeymap]),
+        placeholder("Write something…"),
+        EditorView.lineWrapping,
+        EditorView.contentAttributes.of({ "aria-label": "Notes" }),
+      ],
     });
-    const warn = (event: Event) => editor.status === "unsaved" && event.preventDefault();
-    addEventListener("beforeunload", warn);
-    return () =>
-      void editor
-        .close()
-        .catch((error: Error) => alert(`Your last changes to the notes were not saved: ${error.message}`))
-        .finally(() => removeEventListener("beforeunload", warn));
-  }, []);
+    setAwareness(awareness);
+    return () => {
+      view.destroy();
+      // This also ends the awareness, the local copy and the provider, which first saves what is left.
+      doc.destroy();
+    };
+  }, [project]);
 
-  const { status = "loading", error, stored } = editor ?? {};
+  const { status, error } = useProvider({ kv, project }, awareness);
   return (
-    <section class="notes">
-      <div class="heading">
+    <section className="notes">
+      <div className="heading">
         <h2>Notes</h2>
-        <span class={`status ${status}`}>{error ? status === "unsaved" && "Not saved yet" : STATUS[status]}</span>
+        <Status text={isOffline ? OFFLINE : status} isGood={status === "Saved"} />
       </div>
       <Problem error={error} />
-      <textarea
-        ref={area}
-        aria-label="Notes"
-        hidden={status === "loading"}
-        onInput={(event) => editor?.set({ text: event.currentTarget.value })}
-      />
-      {stored && <Conflicts document={stored} decide={(answers) => notes.decide(board, answers, stored)} />}
+      <div className="editor" ref={parent} />
     </section>
   );
 }
 
-function showText(area: HTMLTextAreaElement, text: string): void {
-  const { value: old, selectionStart, selectionEnd, selectionDirection } = area;
-  if (text === old) return;
-  const changes = diffLines(`${old}\n`, `${text}\n`);
-  /** Where a position is after the lines above it have changed. */
-  const moved = (position: number): number => {
-    let [passed, shift] = [0, 0];
-    for (const { value, added, removed } of changes) {
-      if (added) shift += value.length;
-      else if ((passed += value.length) > position) break;
-      else if (removed) shift -= value.length;
-    }
-    return position + shift;
-  };
-  area.value = text;
-  area.setSelectionRange(moved(selectionStart), moved(selectionEnd), selectionDirection);
+/** Connects the document to Kvorum, which also uploads what was typed offline. */
+function useProvider({ kv, project }: ProjectProps, awareness: Awareness | undefined) {
+  const [state, setState] = useState<{ status: string; error?: Error }>({ status: "Connecting…" });
+  useEffect(() => {
+    if (kv === undefined || awareness === undefined) return;
+    const provider = new KvorumProvider(kv, "notes", project, awareness.doc, { awareness });
+    let pause: ReturnType<typeof setTimeout>;
+    const showSaving = (): void => {
+      clearTimeout(pause);
+      if (!provider.synced) return;
+      setState({ status: "Saving…" });
+      // Without the pause, each keystroke would be a write of its own.
+      const own = (pause = setTimeout(() => {
+        provider.flush().then(
+          () => own === pause && provider.synced && setState({ status: "Saved" }),
+          () => {}, // The event `error` reports it.
+        );
+      }, 300));
+    };
+    awareness.doc.on("update", (_, origin) => origin !== provider && showSaving());
+    provider.on("status", ({ status }) => {
+      if (status === "connected") showSaving();
+      if (status === "disconnected") setState((state) => ({ ...state, status: OFFLINE }));
+    });
+    provider.on("error", (error) => setState((state) => ({ ...state, error })));
+    return () => {
+      clearTimeout(pause);
+      void provider.destroy();
+    };
+  }, [kv, project, awareness]);
+  return state;
 }

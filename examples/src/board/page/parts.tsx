@@ -1,18 +1,18 @@
-/** What issues and notes share: conflicts, errors, and small things. */
+/** What the parts of the page share: conflicts, errors, a form, and small things. */
 import { KvorumError, type Answers, type Document } from "@kvorum/client";
-import { diffWords } from "diff";
-import { useState } from "preact/hooks";
+import { diffWordsWithSpace } from "diff";
+import { useState, type SubmitEvent } from "react";
 
 /** Each conflict of a document, with who wrote what. A click resolves it for all users. */
 export function Conflicts<T>(props: { document: Document<T>; decide: (answers: Answers<T>) => Promise<unknown> }) {
   const { write, isBusy, error } = useWrite();
   return (props.document as Document<unknown>).questions.map(({ path, candidates }) => (
-    <div class="conflict" role="group" aria-label="Conflict">
+    <div key={path} className="conflict" role="group" aria-label="Conflict">
       <p role="status">
         <strong>Two people changed the {path.slice(1)} at once.</strong> Kvorum keeps both until one of you chooses.
       </p>
       {candidates.map(({ value, writer = "Unknown", timestamp }, at) => (
-        <div class="candidate">
+        <div key={at} className="candidate">
           <p>
             <Avatar name={writer} /> <strong>{writer}</strong> <Time ms={timestamp} />
           </p>
@@ -27,13 +27,46 @@ export function Conflicts<T>(props: { document: Document<T>; decide: (answers: A
   ));
 }
 
-/** The lines of `value` that `other` lacks, with the words that differ marked. */
+/** `value`, with the words marked that `other` lacks. */
 function difference(value: unknown, other: unknown) {
-  const linesOf = (of: unknown) => (typeof of === "string" ? of : (JSON.stringify(of) ?? "")).split("\n");
-  const only = (lines: string[], others: string[]) => lines.filter((line) => !others.includes(line)).join("\n");
-  const [mine, theirs] = [linesOf(value), linesOf(other)];
-  const words = diffWords(only(theirs, mine), only(mine, theirs)).filter(({ removed }) => !removed);
-  return words.map(({ value, added }) => (added ? <mark>{value}</mark> : value));
+  const textOf = (of: unknown) => (typeof of === "string" ? of : (JSON.stringify(of) ?? ""));
+  const words = diffWordsWithSpace(textOf(other), textOf(value)).filter(({ removed }) => !removed);
+  return words.map(({ value, added }, at) => (added ? <mark key={at}>{value}</mark> : value));
+}
+
+interface TitleFormProps {
+  label: string;
+  action: string;
+  maxLength: number;
+  /** The text to start with. */
+  title?: string;
+  isBusy: boolean;
+  onSave: (title: string, clear: () => void) => void;
+  onCancel?: () => void;
+}
+
+export function TitleForm({ label, action, maxLength, title, isBusy, onSave, onCancel }: TitleFormProps) {
+  const [typed, setTyped] = useState(title ?? "");
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    if (typed.trim() !== "") onSave(typed.trim(), () => setTyped(""));
+  };
+  return (
+    <form className="row" onSubmit={submit}>
+      <input
+        autoFocus={title !== undefined}
+        aria-label={label}
+        placeholder={label}
+        maxLength={maxLength}
+        value={typed}
+        onChange={(event) => setTyped(event.target.value)}
+      />
+      <button className="primary" disabled={isBusy}>
+        {action}
+      </button>
+      {onCancel && <input type="button" value="Cancel" onClick={onCancel} />}
+    </form>
+  );
 }
 
 /** Runs a write, and keeps its error for {@link Problem}. */
@@ -57,12 +90,13 @@ const HEADLINES: Partial<Record<KvorumError["code"], string>> = {
   "quorum-not-met": "Too few of Kvorum’s nodes respond.",
 };
 
-export function Problem({ error, note }: { error: Error | undefined; note?: string | undefined }) {
+export function Problem(props: { error: Error | undefined; headline?: string; note?: string | undefined }) {
+  const { error, headline, note } = props;
   if (error === undefined) return null;
   const known = error instanceof KvorumError ? error : undefined;
   return (
-    <div class="problem">
-      <strong role="alert">{(known && HEADLINES[known.code]) ?? "Something went wrong."}</strong>
+    <div className="problem">
+      <strong role="alert">{headline ?? (known && HEADLINES[known.code]) ?? "Something went wrong."}</strong>
       {note ?? (known?.effect === "unknown" && "Your change may or may not have been saved.")}
       <details>
         <summary>Details</summary>
@@ -72,8 +106,12 @@ export function Problem({ error, note }: { error: Error | undefined; note?: stri
   );
 }
 
+export function Status({ text, isGood }: { text: string; isGood?: boolean }) {
+  return <span className={isGood ? "status good" : "status"}>{text}</span>;
+}
+
 export function Avatar({ name }: { name: string }) {
-  return <span class="avatar" data-initial={name[0]} aria-hidden="true" />;
+  return <span className="avatar" data-initial={name[0]} aria-hidden="true" />;
 }
 
 export function Time({ ms }: { ms: number }) {
