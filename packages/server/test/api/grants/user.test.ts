@@ -176,7 +176,7 @@ test("I1029: signGrant makes a standard JWT, and names each mistake", async () =
   await expect(clientOf(grantKey)).rejects.toThrow("token is a grant key");
 });
 
-// The last test, because it needs the node's data folder.
+// The last tests, because they need the node's data folder.
 test("I1021: a grant limits an embedded program too", async () => {
   await users.node.close();
   await using kv = await open({ data: users.data, token: users.grant, timeout: 60_000 });
@@ -198,4 +198,24 @@ test("I1021: a grant limits an embedded program too", async () => {
   await plain.put("ada/embedded", { n: 1 });
   await kv.transaction((tx) => tx.put(consistent, "ada/embedded", 1));
   expect(await plain.bucket.getSiblings("ada/embedded")).toMatchObject({ siblings: [{ origin: { writer: "ada" } }] });
+});
+
+test("I1270, I1274: a grant's limits hold for an embedded program", async () => {
+  await users.node.close();
+  const limits = { writesPerSecond: 0.001, valueBytes: 10 };
+  const token = await signGrant(users.grantKey, { user: "ada", ttl: "1h", allow, limits });
+  await using kv = await open({ data: users.data, token, timeout: 60_000 });
+  const [plain, consistent] = [
+    kv.bucket("plain", { codec: json() }),
+    kv.consistentBucket("consistent", { codec: json() }),
+  ];
+  const writes = (value: string, timeout?: number) => [
+    () => plain.put("ada/limited", value, { timeout }),
+    () => kv.transaction((tx) => tx.put(consistent, "ada/limited", value), { timeout }),
+  ];
+  for (const write of writes("12345678901")) await expect(write()).rejects.toThrow("valueBytes");
+  await plain.put("ada/limited", "first");
+  for (const write of writes("second", 200)) await expect(write()).rejects.toThrow();
+  expect(await plain.get("ada/limited")).toMatchObject({ siblings: [{ value: "first" }] });
+  expect(await consistent.get("ada/limited")).toBeUndefined();
 });
