@@ -67,11 +67,12 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
   await Promise.all(times(48, () => client(peer, ada)));
   const notes = page.bucket("notes", { codec: json() });
   const leaks = new AbortController();
+  let begun = 0;
   const leak = async (at: number): Promise<void> => {
-    for await (const _ of notes.watch({ key: `leak-${at}`, signal: leaks.signal }));
+    for await (const _ of notes.watch({ key: `leak-${at}`, signal: leaks.signal })) begun++;
   };
   const leaked = Promise.all(times(5_000, leak));
-  await until("all watches wait", async () => (await metric("kvorum_watchers")) === 5_000);
+  await until("all watches have begun", () => begun === 5_000);
   const flood = Promise.all(
     times(200, async (at) => {
       while (!leaks.signal.aborted) await notes.put(`flood-${at}`, at).then(() => notes.delete(`flood-${at}`));
@@ -93,7 +94,7 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
     const events = own.watch({ key: `bob-${at}` });
     await events.next();
     await own.put(`bob-${at}`, 1);
-    expect((await events.next()).value).toMatchObject({ type: "change", value: 1 });
+    expect((await events.next()).value).toMatchObject({ type: "change", siblings: [{ value: 1 }] });
   }
   expect((await send(bob, "GET", "/v1/watch/notes?key=bob")).status).toBe(200);
   expect((await send(bob, "PUT", "/v1/kv/notes/bob", 1)).status).toBe(204);
@@ -166,6 +167,8 @@ it("I1274: each kind of write over HTTP, and each value of putMany, keeps to val
   ];
   for (const response of await Promise.all(writes))
     expect([response.status, await response.text()]).toEqual([413, expect.stringContaining("valueBytes")]);
+  const patch = (fields: object) => send(liz, "PATCH", "/v1/kv/notes/liz", fields, "application/merge-patch+json");
+  expect([(await patch({ a: 1 })).status, (await patch({ b: 1 })).status]).toEqual([200, 413]);
   const batch = await send(liz, "POST", "/v1/batch", { operations: [put("liz-1"), put("liz-2", value)] });
   expect(await batch.json()).toMatchObject({ results: [{ status: 204 }, { status: 413 }] });
   const notes = (await client(node().http.url, liz)).bucket("notes", { codec: json() });

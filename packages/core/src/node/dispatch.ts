@@ -292,6 +292,8 @@ export class Dispatcher {
         return this.#command(message, link, deadlineMs, answer);
       case "aliased-put":
         return this.#command(unpackAlias(message), link, deadlineMs, answer);
+      case "limited-put":
+        return this.#command({ ...message.put, resultBytesMax: message.resultBytesMax }, link, deadlineMs, answer);
       case "ask-permit":
         return this.#options.coordinator.permits.handle(message, link.hello.name, answer);
       case "run-function":

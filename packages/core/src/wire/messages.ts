@@ -20,6 +20,7 @@ import { functionMessages } from "./function-messages.js";
 import { permitMessages } from "./permit-messages.js";
 import { receiptMessages } from "./receipt-messages.js";
 import { registerMessages } from "./register-messages.js";
+import { limitedPutMessages } from "./limited-put.js";
 import { aliasMessages } from "./release-0.2/alias-messages.js";
 import { replicaMessages } from "./replica-messages.js";
 import { reportMessages } from "./report-messages.js";
@@ -48,6 +49,7 @@ export type { Pull, Pulled } from "./transfer-messages.js";
 const topics = {
   ...adminMessages,
   ...aliasMessages,
+  ...limitedPutMessages,
   ...clientMessages,
   ...cutMessages,
   ...exchangeMessages,

@@ -108,6 +108,8 @@ export interface PutCommand {
   readonly patch?: { readonly r: QuorumArg | undefined } | undefined;
   /** Set for a write of a document (decision 84). It has no `patch`, `changes`, `touch` or `replacesOwn`. */
   readonly document?: DocumentWrite | undefined;
+  /** Of a patch: the `valueBytes` of its sender's grant. Only a node sets it. */
+  readonly resultBytesMax?: number | undefined;
   readonly hops: number;
   /** Whether the answer must include the request's trace. */
   readonly explain?: boolean | undefined;

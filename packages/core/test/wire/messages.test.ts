@@ -43,7 +43,8 @@ function decodeOrRefuse(number: number, bytes: Uint8Array): Message | undefined 
 
 /** Some messages end with fields that earlier versions do not know. Without them they are whole, too. */
 function withoutLastFields(message) {
-  if (message.kind === "aliased-put") return withoutLastFields(message.put).map((put) => ({ ...message, put }));
+  if (message.kind === "aliased-put" || message.kind === "limited-put")
+    return withoutLastFields(message.put).map((put) => ({ ...message, put }));
   // This leaves a put with a context that every coordinator refuses.
   if (message.kind === "put" && message.document)
     return [

@@ -32,6 +32,7 @@ test.each([
   ["idempotency-mismatch", "this idempotency key was used for another call", "other-call"],
   ["idempotency-mismatch", "this idempotency key was used for another write", undefined],
   ["bad-parameter", "only an update can start from a remembered value", "not-an-update"],
+  ["overloaded", "this user's share of the node is used up: for any cause", "user-share"],
 ] as const)("the failure %s with the text %j has the reason %s", (code, detail, reason) => {
   const writer = new Writer(testPrimitives.text);
   writeFailure(writer, fail(code, detail).failure);

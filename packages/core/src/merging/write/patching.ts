@@ -43,6 +43,8 @@ import { countingOf, type FunctionInput, type Made, type NewVersion } from "./ve
 export interface SentPatch {
   readonly type: PatchType;
   readonly bytes: Uint8Array;
+  /** See the field of `PutCommand`. Only the coordinator has it. */
+  readonly resultBytesMax?: number | undefined;
 }
 
 interface Typed {

@@ -23,7 +23,7 @@ import { keysToFind, rightsToFind } from "../../wire/range-messages.js";
 import { keysToWatch, rightsToWatch } from "../../wire/watch-messages.js";
 import type { Names } from "../api/names.js";
 import type { Environment } from "../environment.js";
-import { refusalOfValue, refusalOfValues } from "../shares/demands.js";
+import { refusalOfValue, refusalOfValues, withResultLimit } from "../shares/demands.js";
 import { whereFrom, credentialOf } from "./access.js";
 
 const WHOLE_BUCKET: readonly Keys[] = [{ prefix: "" }];
@@ -95,7 +95,8 @@ export class ClientGate {
         bucket,
       });
     if (message.kind === "transact") return this.#names.transaction(caller.name, withWriterOf(caller, message));
-    if (message.kind === "put") return this.#names.put(caller.name, withWriterOf(caller, message));
+    if (message.kind === "put")
+      return this.#names.put(caller.name, withWriterOf(caller, withResultLimit(caller, message)));
     if (message.kind === "client-puts") return this.#names.puts(caller.name, withWriterOf(caller, message));
     return message;
   }

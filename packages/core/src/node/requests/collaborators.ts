@@ -151,6 +151,7 @@ export interface ForwardingParts extends Pick<Environment, "self" | "identity" |
   readonly peers: Pick<Peers, "ask" | "abandon">;
   readonly silentOwners: SilentOwners;
   readonly membership: Pick<Membership, "seemsAlive">;
+  readonly releases: Pick<Releases, "protocolOf">;
 }
 
 /** Many puts in one message. */

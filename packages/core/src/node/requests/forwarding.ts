@@ -97,12 +97,21 @@ export class Forwarding {
     if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
     this.pass({
       ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
-      message: (again) => packAlias({ ...named(again), hops: 1 }),
+      message: (again, owner) => this.#packed({ ...named(again), hops: 1 }, owner),
       reply,
       here: (again, answer) => here(named(again), answer),
       asFallback,
       ...this.#routeOf(request, command),
     });
+  }
+
+  /** A member of release 0.4 knows no limits of grants, and would close the connection. */
+  #packed(put: PutCommand, owner: string): Message {
+    const { resultBytesMax } = put;
+    const isLimited = resultBytesMax !== undefined && put.operation?.alias === undefined;
+    return isLimited && this.node.releases.protocolOf(owner) >= 5
+      ? { kind: "limited-put", resultBytesMax, put }
+      : packAlias(put);
   }
 
   /** Whether this node is the one to coordinate: any owner, but for a document the first that seems alive. */

@@ -30,6 +30,7 @@ interface Confirmed {
 const CHANGING: ReadonlySet<Message["kind"]> = new Set([
   "put",
   "aliased-put",
+  "limited-put",
   "client-puts",
   "transact",
   "run-function",

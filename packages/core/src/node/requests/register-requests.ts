@@ -116,7 +116,7 @@ export class RegisterRequests {
     if (typeof change === "string")
       return { function: change === "touch" ? TOUCH : WRITE, argument: { condition, value }, name };
     const { patch, keepsExpiry } = change;
-    const { valueBytesMax } = this.node.settings;
+    const valueBytesMax = Math.min(this.node.settings.valueBytesMax, patch.resultBytesMax ?? Infinity);
     return { function: PATCH, argument: { condition, value, patch, keepsExpiry, valueBytesMax }, name };
   }
 

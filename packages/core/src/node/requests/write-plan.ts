@@ -17,7 +17,16 @@ import type { DocumentPlan, PatchPlan, PutPlan, RegisterPlan, VersionPlan, Write
 
 /** These bring the command to its coordinator, and are in no plan. */
 type Routing = "kind" | "id" | "hops" | "explain";
-type OfAll = "value" | "contentType" | "operation" | "writer" | "ttlSeconds" | "expiresAtMs" | "ifAbsent" | "patch";
+type OfAll =
+  | "value"
+  | "contentType"
+  | "operation"
+  | "writer"
+  | "ttlSeconds"
+  | "expiresAtMs"
+  | "ifAbsent"
+  | "patch"
+  | "resultBytesMax";
 type OfAvailable = "context" | "w" | "sloppy" | "changes" | "touch" | "replacesOwn" | "document";
 type OfRegisters = "ifMatch" | "ifNoneMatch" | "keepsValue";
 
@@ -171,11 +180,11 @@ function registerProblem(command: PutCommand): string | undefined {
   return quorumProblem("w", command.w) ?? quorumProblem("r", command.patch?.r);
 }
 
-function sentPatch({ contentType, value, touch, keepsValue }: PutCommand): Outcome<SentPatch> {
+function sentPatch({ contentType, value, touch, keepsValue, resultBytesMax }: PutCommand): Outcome<SentPatch> {
   const type = patchTypes.find((each) => each === contentType);
   if (type === undefined || value === undefined || touch !== undefined || keepsValue === true)
     return fail("bad-parameter", `a patch is ${patchTypes.join(" or ")}`);
-  return ok({ type, bytes: value });
+  return ok({ type, bytes: value, resultBytesMax });
 }
 
 export function ttlOf(

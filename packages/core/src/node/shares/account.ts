@@ -8,15 +8,14 @@ import { Lane } from "./lane.js";
 const WHOLE_POOL = 2 ** 40;
 /** How long a user still counts as present after the last request, and a client as known after its last connection. */
 const PRESENT_MS = 15_000;
-/** How long a watch keeps its place at least, when its client has not asked for the next page yet. */
-const BETWEEN_PAGES_MS = 1_000;
 
 /** A watch, which has a place while it waits for a page and between two pages. */
 export interface HeldWatch {
   readonly release: () => void;
   /** Set while it waits. */
   end?: () => void;
-  answeredAtMs?: number;
+  /** Set between two pages. */
+  keptUntilMs?: number;
 }
 
 export class Account {
@@ -54,8 +53,8 @@ export class Account {
 
   /** Frees what has not been used for a while. Returns whether the account is still needed. */
   sweep(nowMs: number): boolean {
-    for (const [cursor, { answeredAtMs = Infinity, release }] of this.watches) {
-      if (answeredAtMs > nowMs - BETWEEN_PAGES_MS) continue;
+    for (const [cursor, { keptUntilMs = Infinity, release }] of this.watches) {
+      if (keptUntilMs > nowMs) continue;
       this.watches.delete(cursor);
       release();
     }

@@ -1,8 +1,10 @@
 /** What requests ask of a user's share, and the size that a grant allows their values. All APIs count alike. */
 import type { Caller } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
+import { limits } from "../../base/limits.js";
 import { isWrite, operationFailure, valueBytesOf, type Operation } from "../../base/transaction.js";
 import type { Message, PutCommand } from "../../wire/messages.js";
+import { writeKindOf } from "../../wire/put-messages.js";
 import { PAGE_WEIGHT, type Demand } from "../api/shares.js";
 
 export type Work = Pick<Demand, "writes" | "weight" | "bytes">;
@@ -41,8 +43,8 @@ export function workOf(message: Message): Work | undefined {
 }
 
 /** Why a grant's `valueBytes` does not allow a value; undefined if it does. */
-export function valueBytesProblem({ limits }: Caller, value: Uint8Array | undefined): string | undefined {
-  const most = limits?.valueBytes ?? Infinity;
+export function valueBytesProblem(user: Caller, value: Uint8Array | undefined): string | undefined {
+  const most = user.limits?.valueBytes ?? Infinity;
   if (value === undefined || value.length <= most) return undefined;
   return `the value is ${value.length} bytes, and the grant's limit is ${most} (valueBytes)`;
 }
@@ -50,6 +52,12 @@ export function valueBytesProblem({ limits }: Caller, value: Uint8Array | undefi
 export function refusalOfValue(user: Caller, { value, document }: Written): Outcome<never> | undefined {
   const problem = valueBytesProblem(user, value) ?? valueBytesProblem(user, document?.initial);
   return problem === undefined ? undefined : fail("too-large", problem);
+}
+
+/** Only its coordinator can tell the size of a patch's result. */
+export function withResultLimit(user: Caller, put: PutCommand): PutCommand {
+  const resultBytesMax = user.limits?.valueBytes ?? Infinity;
+  return resultBytesMax < limits.valueBytesCeiling && writeKindOf(put) === "patch" ? { ...put, resultBytesMax } : put;
 }
 
 export function refusalOfValues(user: Caller, operations: readonly Operation[]): Outcome<never> | undefined {

@@ -22,6 +22,8 @@ const WRITE_WEIGHT = 4;
 const BYTES_PER_WEIGHT = 4 * 1024;
 /** What a waiting frame takes beside its values. */
 const FRAME_BYTES = 2 * 1024;
+/** How long a watch keeps its place after a page. A client cannot say that it has ended then, and most short watches end after the first. */
+const KEPT_MS = { first: 1_000, later: limits.watchWaitMs };
 /** By how many connections the known clients of a user may exceed the share, because a renewal opens one before it closes the other. */
 const RENEWALS_MAX = 8;
 
@@ -92,9 +94,10 @@ export class UserShares implements Shares {
     const held = this.#accountOf(user).watches;
     const before = held.get(cursor);
     const place =
-      before?.answeredAtMs === undefined ? this.hold(user, "watches", limits.watchersMax) : ok(before.release);
+      before?.keptUntilMs === undefined ? this.hold(user, "watches", limits.watchersMax) : ok(before.release);
     if (!place.ok) return reply(place);
     const release = place.value;
+    const keptMs = cursor === "" ? KEPT_MS.first : KEPT_MS.later;
     const over = new Hangup();
     const watch: HeldWatch = { release, end: () => over.happen() };
     const forget = hangup?.watch(() => over.happen());
@@ -103,7 +106,7 @@ export class UserShares implements Shares {
       forget?.();
       if (held.get(cursor) === watch) held.delete(cursor);
       if (outcome.ok && !over.hasHappened && !held.has(outcome.value.cursor))
-        held.set(outcome.value.cursor, { release, answeredAtMs: this.#environment.clock.monotonicMs() });
+        held.set(outcome.value.cursor, { release, keptUntilMs: this.#environment.clock.monotonicMs() + keptMs });
       else release();
       // A client that has ended its watch would take a failure for a reason to leave this node.
       const isEnded = over.hasHappened && hangup?.hasHappened !== true;

@@ -181,13 +181,13 @@ it("I1265, I1267: a user has a quarter of the connections, and only a known clie
 });
 
 /** A node, and clients of its peer port. */
-function served() {
-  const cluster = guarded(1);
+function served(members = 1) {
+  const cluster = guarded(members);
   const access = cluster.member("n1").access as Access;
   const token = { ...tokenOf("app", { rights: ["read", "list", "write"] }), grants: true };
   cluster.wait((reply) => access.addToken(token, reply));
   const grantOf = (sub: string, limits?: GrantLimits): Promise<string> =>
-    new SignJWT({ sub, limits, allow: [{ bucket: "b", prefix: "", rights: ["read", "list", "write"] }] })
+    new SignJWT({ sub, limits, allow: [{ buckets: ["b", "c"], prefix: "", rights: ["read", "list", "write"] }] })
       .setExpirationTime(Math.floor(access.nowMs() / 1_000) + 600)
       .setProtectedHeader({ alg: "HS256", kid: token.id })
       .sign(new TextEncoder().encode(access.grantKeyOf(token)));
@@ -283,4 +283,30 @@ it("I1270, I1274: the limits hold for each kind of write in a frame, and not for
   cluster.stop("n1");
   run();
   expect(cluster.member("n1").timers.size).toBe(0);
+});
+
+it("I1274: patches cannot grow a value beyond valueBytes, wherever they are coordinated", async () => {
+  const { cluster, grantOf, connect, run } = served(4);
+  cluster.wait((reply) => cluster.node("n1").setBucketConfig("c", { consistency: "consistent" }, reply));
+  const page = connect(await grantOf("ada", { valueBytes: 20 }));
+  const contentType = "application/merge-patch+json";
+  const kindsOfPatch = [
+    ["b", { patch: { r: undefined } }],
+    ["b", { document: { action: "patch" } }],
+    ["c", { patch: { r: undefined } }],
+  ] as const;
+  const isOwner = new Set<boolean>();
+  for (const [at, [bucket, more]] of times(8, () => kindsOfPatch)
+    .flat()
+    .entries()) {
+    const { id, partition } = cluster.node("n1").keyOf(bucket, `k${at}`);
+    isOwner.add(cluster.node("n1").ownsPartition(partition));
+    const answers = ['{"a":1}', '{"b":"12345"}', '{"c":1}'].map((patch) => {
+      const answer = page(cluster.putCommand("", patch, { id, contentType, ...more }));
+      run();
+      return answer()?.failure?.code ?? answer()?.kind;
+    });
+    expect([at, ...answers]).toEqual([at, "put-done", "put-done", "too-large"]);
+  }
+  expect(isOwner.size).toBe(2);
 });

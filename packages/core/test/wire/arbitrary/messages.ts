@@ -21,6 +21,7 @@ export const messagesByKind: ByKind = {
     alias: fc.record({ id: fc.uint8Array({ minLength: 16, maxLength: 16 }), check: u64 }),
     put: clientMessages.put,
   }),
+  "limited-put": fc.record({ kind: kind("limited-put"), resultBytesMax: u32, put: clientMessages.put }),
 };
 
 export const anyMessage: fc.Arbitrary<Message> = fc.oneof(...Object.values<fc.Arbitrary<Message>>(messagesByKind));

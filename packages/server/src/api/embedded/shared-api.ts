@@ -6,6 +6,7 @@ import {
   READ_WORK,
   refusalOfValue,
   refusalOfValues,
+  withResultLimit,
   workOfPut,
   workOfTransaction,
   type Authorizer,
@@ -56,7 +57,9 @@ export function sharedApi(api: EmbeddedApi, { access, shares, token = "" }: Shar
       const user = userNow();
       const tooLarge = user && refusalOfValue(user, command);
       if (tooLarge !== undefined) return reply(tooLarge);
-      ofKey(workOfPut(command), request, reply, (now, answer) => api.put(now, command, answer));
+      ofKey(workOfPut(command), request, reply, (now, answer) =>
+        api.put(now, user ? withResultLimit(user, command) : command, answer),
+      );
     },
     transact: (command, options, reply) => {
       const user = userNow();

@@ -29,6 +29,8 @@ export interface Call {
   readonly isRemembered?: boolean;
   /** Whether it may run although only fallbacks have answered, and have nothing of the key. */
   readonly isUnprovenFine?: boolean;
+  /** Set if its result must be smaller than the node's limit for values. */
+  readonly resultBytesMax?: number | undefined;
   /** Whether the function judges the size of its values itself, which may be that of a merge. */
   readonly checksSize?: boolean;
 }

@@ -51,6 +51,7 @@ export function startDocument(
     seen: hasContext || action === "update" ? { context, body: read } : undefined,
     action,
     isRemembered,
+    resultBytesMax: patch?.resultBytesMax,
     checksSize: true,
     isUnprovenFine: (action === "update" && !isRemembered && !edit.ifExists) || (action === "put" && !edit.ifAbsent),
   };

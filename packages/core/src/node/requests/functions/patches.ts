@@ -32,6 +32,7 @@ export function startPatch(
     w,
     sloppy,
     copies,
+    resultBytesMax: patch.resultBytesMax,
   };
   const done: WriteDone<Applied> = (outcome) => reply(outcome.ok ? ok(doneOf(outcome.value)) : outcome);
   rounds.start(call, done, (checked) =>

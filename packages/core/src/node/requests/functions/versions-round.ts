@@ -149,7 +149,7 @@ export class VersionsRound {
       rules: merge,
       changes: conflicts === "lww" ? "off" : changes,
       gone: read && valued(read),
-      valueBytesMax: settings.valueBytesMax,
+      valueBytesMax: Math.min(settings.valueBytesMax, call.resultBytesMax ?? Infinity),
     });
   }
 

@@ -1,5 +1,5 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import { isRegister, ok, refusalOfValue } from "@kvorum/core";
+import { isRegister, ok, refusalOfValue, withResultLimit } from "@kvorum/core";
 import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
@@ -78,8 +78,11 @@ export function writing(
     explain,
     operation: undefined,
   };
+  const limited = withResultLimit(exchange.caller, write);
   const named =
-    idempotencyKey === undefined ? write : node.names.keyedPut(exchange.caller.name, write, idempotencyKey, attempt);
+    idempotencyKey === undefined
+      ? limited
+      : node.names.keyedPut(exchange.caller.name, limited, idempotencyKey, attempt);
   const asked = node.request(id, {
     via: "http",
     timeoutMs,
