@@ -10,6 +10,7 @@ const nodeOrder = [
   "jobs\\.ts$",
   "rpc/",
   "membership/",
+  "shares/",
   "access/",
   "replica/",
   "receipts/",

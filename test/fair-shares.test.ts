@@ -50,14 +50,12 @@ async function metric(name: string): Promise<number> {
 
 const refusals = (share: string): Promise<number> => metric(`kvorum_user_refusals_total{share="${share}"}`);
 
-/** The error of a further connection. One with little time may also end before the node has refused it. */
-function refusedConnection(seed: string, token: string): Promise<unknown> {
-  const look = (): Promise<boolean> =>
-    client(seed, token, 500).then(
-      () => Promise.reject(new Error("the connection was accepted")),
-      (error: Error) => error.message.includes(OVER_SHARE),
-    );
-  return until("a refusal with the cause", look);
+/** `connect` tries until its time is over. On a slow machine that may be before the node has refused it. */
+async function expectRefusal(seed: string, token: string, timeout = 500): Promise<void> {
+  const error = await client(seed, token, timeout).catch((thrown: unknown) => thrown);
+  expect(error).toBeInstanceOf(Error);
+  if (timeout < 30_000 && !String(error).includes(OVER_SHARE)) return expectRefusal(seed, token, 2 * timeout);
+  expect(String(error)).toContain(OVER_SHARE);
 }
 
 it("I1265, I1266, I1269: while one user leaks watches and connections and floods writes, another connects, watches and writes", async () => {
@@ -65,6 +63,7 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
   const ada = await grant("ada");
   const [page] = (await Promise.all(times(144, () => client(http.url, ada)))) as [Kvorum];
   await Promise.all(times(48, () => client(peer, ada)));
+  await Promise.all([expectRefusal(http.url, ada), expectRefusal(peer, ada)]);
   const notes = page.bucket("notes", { codec: json() });
   const leaks = new AbortController();
   let begun = 0;
@@ -73,21 +72,19 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
   };
   const leaked = Promise.all(times(5_000, leak));
   await until("all watches have begun", () => begun === 5_000);
-  const flood = Promise.all(
-    times(200, async (at) => {
-      while (!leaks.signal.aborted) await notes.put(`flood-${at}`, at).then(() => notes.delete(`flood-${at}`));
-    }),
-  );
   const overShare = { code: "overloaded", message: expect.stringContaining(OVER_SHARE) };
   await Promise.all([
-    refusedConnection(http.url, ada),
-    refusedConnection(peer, ada),
     expect(notes.watch({ key: "more" }).next()).rejects.toMatchObject(overShare),
     expect(notes.live(() => 1).next()).resolves.toMatchObject({ value: { error: overShare } }),
   ]);
   const stream = await send(ada, "GET", "/v1/watch/notes");
   expect([stream.status, await stream.text()]).toEqual([503, expect.stringContaining(OVER_SHARE)]);
 
+  const flood = Promise.all(
+    times(200, async (at) => {
+      while (!leaks.signal.aborted) await notes.put(`flood-${at}`, at).then(() => notes.delete(`flood-${at}`));
+    }),
+  );
   const bob = await grant("bob");
   for (const [at, seed] of [http.url, peer].entries()) {
     const own = (await client(seed, bob)).bucket("notes", { codec: json() });
@@ -98,8 +95,6 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
   }
   expect((await send(bob, "GET", "/v1/watch/notes?key=bob")).status).toBe(200);
   expect((await send(bob, "PUT", "/v1/kv/notes/bob", 1)).status).toBe(204);
-  // A program with a token may have more than a user's share.
-  await Promise.all(times(150, () => client(http.url, http.token)));
 
   for (const share of ["web-connections", "peer-connections", "watches"])
     expect(await refusals(share)).toBeGreaterThan(0);
@@ -109,6 +104,8 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
   await notes.get("after");
   expect(await metric("kvorum_watchers")).toBeLessThanOrEqual(1);
   await Promise.all([leaked, flood]);
+  // A program with a token may have more than a user's share.
+  await Promise.all(times(150, () => client(http.url, http.token)));
 }, 180_000);
 
 it("I1267: a user who may open no further connection can renew a grant", async () => {

@@ -281,6 +281,7 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "httpIdleTimeoutMs",
     "httpWatchersMax",
     "watchersMax",
+    "userRequestsMax",
     "webClientPieceBytesMax",
     "webClientPingMs",
     "webClientSilenceMs",
