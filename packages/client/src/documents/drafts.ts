@@ -4,7 +4,7 @@
  * draft, and moves an edit of it onto what was written.
  */
 import { mergeVersions, recordChanges, stampAt, VersionVector } from "@kvorum/core/client";
-import type { MergeVersion } from "@kvorum/core/client";
+import type { MergeOptions, MergeVersion } from "@kvorum/core/client";
 import { randomUUID } from "#platform";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { ConditionFailedError } from "../errors.js";
@@ -44,8 +44,12 @@ export function refuseDraft(changed = "the document"): never {
   );
 }
 
-/** The written value with the changes from the draft to `edited`. @throws ConditionFailedError if they conflict. */
-export function rebased({ seen, written, rules }: Draft, edited: Uint8Array): Uint8Array {
+/** The written value with the changes from the draft to `edited`. @throws ConditionFailedError if they conflict, unless `decide` gives a value. */
+export function rebased(
+  { seen, written, rules }: Draft,
+  edited: Uint8Array,
+  decide?: MergeOptions["decide"],
+): Uint8Array {
   const versionOf = (value: Uint8Array, instance: number, ...read: MergeVersion[]): MergeVersion => {
     const dot = { actor: { instance, boot: 0, birth: 0, chain: 0 }, n: 1 };
     const clock = VersionVector.of(dot).union(read[0]?.clock ?? VersionVector.EMPTY);
@@ -53,6 +57,7 @@ export function rebased({ seen, written, rules }: Draft, edited: Uint8Array): Ui
     return { ...version, changes: recordChanges(read, version, rules, MERGING) };
   };
   const ancestor = versionOf(seen, 1);
-  const merge = mergeVersions([versionOf(written, 2, ancestor), versionOf(edited, 3, ancestor)], rules, MERGING);
+  const versions = [versionOf(written, 2, ancestor), versionOf(edited, 3, ancestor)];
+  const merge = mergeVersions(versions, rules, decide ? { ...MERGING, decide } : MERGING);
   return merge.bytes ?? refuseDraft(listed(merge.open));
 }

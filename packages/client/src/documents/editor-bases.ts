@@ -1,5 +1,6 @@
 /** What an editor's unsaved changes start from, how they move on to a newer state, and which write saves them (decision 92). */
 import { applyAnswers, equalBytes, parseJson, printJson, sameJson, valueAt, type Json } from "@kvorum/core/client";
+import type { MergeOptions } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { schemaOf } from "../codecs/merge-aids.js";
@@ -7,7 +8,7 @@ import { strictText } from "../codecs/utf8.js";
 import { ConditionFailedError } from "../errors.js";
 import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../results/read-result.js";
-import { rebased } from "./drafts.js";
+import { rebased, refuseDraft } from "./drafts.js";
 import type { Document } from "./options.js";
 import { EnteredFields, ownValue, type Conflict } from "./own-sides.js";
 import { editedAlone } from "./refused-merge.js";
@@ -23,6 +24,11 @@ export interface Branch {
   readonly read: ReadResult;
   /** If the schema refuses the merge of `read`: the version that is shown instead. */
   readonly alone?: View | undefined;
+  /**
+   * Set if others had replaced the write before its retry was answered, so that `read` lacks it. The cluster could not tell what an edit of
+   * it changes, and would make conflicts of all differences, also of sums. This is the last branch whose versions are known.
+   */
+  readonly earlier?: Branch | undefined;
 }
 
 /** A conflict in which the person has a value. Its branch has not seen the other values, so an edit of it discards none. */
@@ -35,8 +41,8 @@ export interface Base {
   /** The branch's value with the person's sides. For a missing document it is `initial`, or undefined. */
   readonly shown: Uint8Array | undefined;
   readonly sides: readonly Side[];
-  /** The conflicts that the person has been shown, each named by its path and the times of its values. */
-  readonly conflicts: readonly string[];
+  /** The conflicts that the person has been shown, as the times of their values by their paths. */
+  readonly conflicts: ReadonlyMap<string, string>;
 }
 
 /** A state of the key, as the editor would go on from it. */
@@ -68,12 +74,10 @@ export class EditorBases<T> {
     const [stored, view] = [await steps.foundOf(read, deadline), await steps.viewOf(read, deadline)];
     const alone = view?.only === undefined ? undefined : view;
     const branch = { bytes: view?.bytes, context: read.contextText, read, alone };
-    const conflicts = (view?.questions ?? []).map(
-      ({ path, candidates }) => `${path} ${candidates.map((each) => each.timestamp).join()}`,
+    const conflicts = new Map(
+      view?.questions.map(({ path, candidates }) => [path, candidates.map((each) => each.timestamp).join()]),
     );
-    const isNew = (path: string): boolean =>
-      before?.conflicts.includes(conflicts[view?.questions.findIndex((each) => each.path === path) ?? -1] ?? "") ===
-      false;
+    const isNew = (path: string): boolean => before?.conflicts.get(path) !== conflicts.get(path);
     const own = before && view?.questions.length ? this.#sidesIn(conflictsOf(read, view), before, isNew) : [];
     const shown = own.length > 0 ? changed(view?.bytes as Uint8Array, own) : (view ?? (await steps.initial?.()))?.bytes;
     const base = { branch, shown, sides: own, conflicts };
@@ -84,10 +88,10 @@ export class EditorBases<T> {
     const shown = jsonOf(before.shown);
     return all.flatMap((conflict) => {
       const { path, steps } = conflict;
-      const kept = before.sides.find((each) => each.path === path)?.branch;
-      const branch = kept ?? (isNew(path) && this.#entered.touches(conflict) ? before.branch : undefined);
-      const own = branch?.bytes && ownValue(conflict, shown);
-      return branch && own ? { path, steps, branch, value: own.value } : [];
+      const isKept = before.sides.some((each) => each.path === path);
+      const own = isKept || (isNew(path) && this.#entered.touches(conflict)) ? ownValue(conflict, shown) : undefined;
+      const branch = branchAt(before, path);
+      return own && branch.bytes ? { path, steps, branch, value: own.value } : [];
     });
   }
 
@@ -97,10 +101,27 @@ export class EditorBases<T> {
       this.#entered.replace(jsonOf(before.shown), jsonOf(shown) as Json);
   }
 
-  /** The value of `onto` with the changes from `base` to `value`. It rejects if they conflict, or the schema refuses a value. */
-  async merged(base: Base, value: T, onto: Base): Promise<T> {
+  /**
+   * `onto` with the changes from `base` to `value`. One that conflicts becomes a side, whose save makes the conflict.
+   * It rejects if a conflict cannot be a side, or the schema refuses a value.
+   */
+  async merged(base: Base, value: T, onto: Base): Promise<{ readonly base: Base; readonly value: T }> {
     const edited = await this.steps.encoded(value, base.branch.context, this.steps.deadline({}));
-    return this.#decoded(await this.#rebased(base, edited, onto), onto.branch);
+    const sides: Side[] = [];
+    const bytes = await this.#rebased(base, edited, onto, ({ path, steps, order }) => {
+      if (order !== undefined || base.branch.bytes === undefined) return undefined;
+      sides.push({ path, steps, branch: branchAt(base, path) });
+      return { value: valueAt(jsonOf(edited), steps) };
+    });
+    const merged = await this.#decoded(bytes, onto.branch);
+    if (sides.length === 0) return { base: onto, value: merged };
+    // The paths are those of the value that the program sees.
+    for (const { shown, branch } of [base, onto])
+      if (!sameJson(jsonOf(shown), jsonOf(await this.#asSeen(shown as Uint8Array, branch)))) refuseDraft();
+    const old = jsonOf(base.shown);
+    const shown = changed(onto.shown as Uint8Array, sides.map(partOf.bind(null, old)));
+    const others = onto.sides.filter(({ path }) => sides.every((each) => each.path !== path));
+    return { base: { ...onto, shown, sides: [...others, ...sides] }, value: merged };
   }
 
   /** Whether `onto` has all changes of `save`, so that it does not matter whether that was stored. A sum never passes. */
@@ -123,7 +144,6 @@ export class EditorBases<T> {
     this.#entered.add(old, json);
     const side = sides.find(({ steps }) => !sameJson(valueAt(old, steps), valueAt(json, steps)));
     const from = side?.branch ?? branch;
-    const partOf = (whole: Json | undefined, { steps }: Side): Answered => ({ steps, value: valueAt(whole, steps) });
     let [shown, bytes] = [edited, edited];
     if (sides.length > 0) {
       const [seen, written] = [before as Uint8Array, from.bytes as Uint8Array];
@@ -143,10 +163,10 @@ export class EditorBases<T> {
   }
 
   /** All three values are in the form that the program sees, or a default or a migration would pass for a change. */
-  async #rebased(base: Base, edited: Uint8Array, onto: Base): Promise<Uint8Array> {
+  async #rebased(base: Base, edited: Uint8Array, onto: Base, decide?: MergeOptions["decide"]): Promise<Uint8Array> {
     const seen = base.shown === undefined ? utf8("{}") : await this.#asSeen(base.shown, base.branch);
     const written = await this.#asSeen(onto.shown as Uint8Array, onto.branch);
-    return rebased({ seen, written, rules: onto.branch.read.merging.merge ?? NO_RULES }, edited);
+    return rebased({ seen, written, rules: onto.branch.read.merging.merge ?? NO_RULES }, edited, decide);
   }
 
   async #asSeen(bytes: Uint8Array, branch: Branch): Promise<Uint8Array> {
@@ -160,10 +180,17 @@ export class EditorBases<T> {
 }
 
 /** The base after `save` was stored. `context`: that of the write. */
-export function baseAfter(base: Base, { edit, side, shown }: Save, context: string, read: ReadResult): Base {
-  const branch = { bytes: edit.bytes, context, read };
+export function baseAfter(base: Base, { edit, from, side, shown }: Save, context: string, read: ReadResult): Base {
+  const isKnown = from.bytes === undefined || read.versions.some(({ value }) => equalBytes(value, edit.bytes));
+  const branch = { bytes: edit.bytes, context, read, earlier: isKnown ? undefined : (from.earlier ?? from) };
   if (side === undefined) return { ...base, branch, shown };
-  return { ...base, shown, sides: base.sides.map((each) => (each === side ? { ...each, branch } : each)) };
+  const sides = base.sides.map((each) => (each === side ? { ...each, branch: branch.earlier ?? branch } : each));
+  return { ...base, shown, sides };
+}
+
+/** The branch on which the person's side of a conflict at `path` goes on. */
+function branchAt({ sides, branch }: Base, path: string): Branch {
+  return sides.find((each) => each.path === path)?.branch ?? branch.earlier ?? branch;
 }
 
 /** Writes leave a delete that has raced them standing, and an order that they do not change. So neither needs a side. */
@@ -177,6 +204,10 @@ function conflictsOf(read: ReadResult, view: View): Conflict[] {
 }
 
 type Answered = Pick<Conflict, "steps"> & { readonly value: Json | undefined };
+
+function partOf(whole: Json | undefined, { steps }: Side): Answered {
+  return { steps, value: valueAt(whole, steps) };
+}
 
 function changed(bytes: Uint8Array, parts: readonly Answered[]): Uint8Array {
   return utf8(printJson(applyAnswers(jsonOf(bytes), parts) as Json, strictText.decode(bytes)));

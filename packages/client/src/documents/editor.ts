@@ -224,8 +224,8 @@ export class Editor<T> {
       // A pending save may be part of that state or not.
       const next = this.#pending ? undefined : await this.#valueAt(latest);
       if (next !== undefined && changes === this.#changes && this.#looked === looked) {
-        this.#goOnFrom(latest.base, next.value);
-        this.#looked = { ...looked, base: latest.base };
+        this.#goOnFrom(next.base, next.value);
+        this.#looked = { ...looked, base: next.base };
       }
     } catch (error) {
       this.#valueError = this.#located(error);
@@ -234,19 +234,16 @@ export class Editor<T> {
   }
 
   /** Undefined if the unsaved changes must keep their base. Their save then makes the conflict, or reports the invalid value. */
-  async #valueAt({ base: next, value }: Latest<T>): Promise<{ readonly value: T | undefined } | undefined> {
+  async #valueAt({ base: next, value }: Latest<T>): Promise<Omit<Latest<T>, "stored"> | undefined> {
     const base = this.#base;
-    if (base === undefined || !this.#isUnsaved) return { value: copyWithOrigins(value) };
-    const own = { value: this.#value };
+    if (base === undefined || !this.#isUnsaved) return { base: next, value: copyWithOrigins(value) };
+    const own = { base: next, value: this.#value };
     if (next.branch.bytes === undefined)
       return this.#mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
     if (isSame(base, next)) return own;
     // Without `initial`, a first value is no change of anything.
     if (base.shown === undefined) return undefined;
-    return this.#bases.merged(base, this.#value as T, next).then(
-      (merged) => ({ value: merged }),
-      () => undefined,
-    );
+    return this.#bases.merged(base, this.#value as T, next).catch(() => undefined);
   }
 
   #goOnFrom(base: Base, value: T | undefined): void {

@@ -2,6 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { READ_ON_REQUEST } from "@kvorum/core/client";
+import { RecentStates } from "../../../core/src/node/replica/recent-states.js";
 import { KvorumError, type KvorumErrorCode } from "../../src/errors.js";
 import type { Documents } from "../../src/documents/documents.js";
 import type { Editor, EditorOptions } from "../../src/documents/editor.js";
@@ -172,7 +173,7 @@ describe("conflicts", () => {
     const [{ editor: ada }, { editor: bob }] = [await opened(key, model), await opened(key, model)];
     change(ada, { title: "Ada", n: 99 });
     change(bob, { title: "Bob", note: "x", n: 98 });
-    if (how !== "at once") await ada.flush();
+    if (how !== "at once") await ada.flush().then(() => until(() => expect(bob.stored).toBeDefined()));
     await Promise.all([ada.flush(), bob.flush()]);
     expect([Object.keys(await conflicts(key)), (await stored(key)).value.n]).toEqual([["/title"], 97]);
     await until(() => expect(ada.value).toEqual({ title: "Ada", note: "x", n: 97 }));
@@ -215,6 +216,22 @@ describe("errors", () => {
     await editor.flush();
     expect((await stored(key)).value).toEqual({ n: 2 });
   });
+});
+
+test("a save that conflicts after a late response leaves the sum alone", async () => {
+  const key = await created({ title: "a", n: 0 });
+  const { editor, line } = await opened(key);
+  line.downAfterWrite = "unauthorized";
+  change(editor, { n: 1 });
+  await editor.flush().catch(() => {});
+  for (const title of "bcde") await forms.update(key, (form) => ({ title, n: form!.n! + 10 }));
+  change(editor, { title: "mine", n: 2 });
+  // As after a restart.
+  vi.spyOn(RecentStates.prototype, "of").mockReturnValue([] as never);
+  line.down = undefined;
+  await editor.flush();
+  expect([(await stored(key)).value.n, await conflicts(key)]).toEqual([42, { "/title": ["e", "mine"] }]);
+  await until(() => expect(editor.value).toEqual({ title: "mine", n: 42 }));
 });
 
 describe("after a long time", () => {
