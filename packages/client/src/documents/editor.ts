@@ -102,7 +102,9 @@ export class Editor<T> {
     let reported: Error | undefined;
     this.#following = new Following(steps as DocumentSteps<unknown>, key, () => {
       this.#wake?.();
-      if (reported !== (reported = this.#following.error)) this.#tell();
+      if (reported === this.#following.error) return;
+      reported = this.#following.error;
+      this.#tell();
     });
     void this.#run();
   }

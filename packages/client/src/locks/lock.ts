@@ -24,6 +24,8 @@ const RENEW = 0.3;
 const RETRY = 0.05;
 const LAPSE = 0.9;
 const RENEWAL_TIMEOUT_MAX_MS = 5_000;
+/** Timers stand still while a laptop sleeps, so the holder looks at its lease at least this often. */
+const LAPSE_LOOK_MS = 1_000;
 
 /** @internal How long the holder may still rely on a lease, in milliseconds. */
 export function leftOf({ ttl, age }: Lease): number {
@@ -87,9 +89,15 @@ export class Lock implements AsyncDisposable {
   }
 
   #hold(lease: Lease): void {
-    clearTimeout(this.#lapse);
-    this.#lapse = unref(setTimeout(() => this.#lose(), leftOf(lease)));
+    this.#watchLapse(lease);
     this.#renewAfter(lease.ttl * 1000 * RENEW - lease.age.ms);
+  }
+
+  #watchLapse(lease: Lease): void {
+    const leftMs = leftOf(lease);
+    const look = (): void => (leftMs <= LAPSE_LOOK_MS ? this.#lose() : this.#watchLapse(lease));
+    clearTimeout(this.#lapse);
+    this.#lapse = unref(setTimeout(look, Math.min(leftMs, LAPSE_LOOK_MS)));
   }
 
   #renewAfter(ms: number): void {

@@ -322,8 +322,11 @@ describe("after a long time", () => {
 
   test("I1256: a lock is lost when the machine has slept through its lease", async () => {
     const lock = await kv.lock("nap", { ttl: 600 });
+    const { signal } = lock;
     sleepFor(10);
-    expect(lock.signal.reason).toMatchObject({ code: "lock-lost" });
+    // Its timer for the next look is due before this one.
+    await new Promise((resolve) => setTimeout(resolve, 1_001)).then(() => new Promise((done) => setTimeout(done, 2)));
+    expect(signal.reason).toMatchObject({ code: "lock-lost" });
   });
 });
 
