@@ -137,8 +137,7 @@ describe("conflicts", () => {
       await editor.flush();
       await forms.patch(key, { increment: { "/n": 10 } });
       await until(() => expect(editor.value).toEqual({ title, note: `x${at}`, n: 21 + 11 * at }));
-      expect(await conflicts(key)).toEqual({ "/title": expect.toSatisfy((all) => all.length === 2) });
-      expect((await conflicts(key))["/title"]!.toSorted()).toEqual([title, "theirs"]);
+      expect(await conflicts(key)).toEqual({ "/title": at === 0 ? [title, "theirs"] : ["theirs", title] });
     }
   });
 
@@ -152,7 +151,7 @@ describe("conflicts", () => {
     await until(() => expect(editor.value).toEqual({ text: "mine\n-\nthird\n" }));
     change(editor, { text: "mine too\n-\nthird\n" });
     await editor.flush();
-    expect((await conflicts(key))["/text"]!.toSorted()).toEqual(["mine too\n-\nthird\n", "theirs\n-\nthird\n"]);
+    expect(await conflicts(key)).toEqual({ "/text": ["theirs\n-\nthird\n", "mine too\n-\nthird\n"] });
   });
 
   test("a party that has removed an element does not see it, and leaves it in its place", async () => {
