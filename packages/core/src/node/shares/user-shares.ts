@@ -125,13 +125,14 @@ export class UserShares implements Shares {
 
   inTurn<T>(user: Caller, demand: Demand, reply: Reply<T>, run: (reply: Reply<T>, waitedMs: number) => void): void {
     if (this.#stopped !== undefined) return reply(this.#stopped);
-    const { clock, faults, settings } = this.#environment;
+    const { clock, settings } = this.#environment;
     const { writes, hangup } = demand;
     const account = this.#accountOf(user);
     const lane = writes > 0 ? account.writes : account.reads;
     const rate = user.limits?.writesPerSecond ?? Infinity;
     const timeoutMs = Math.min(demand.timeoutMs, limits.requestTimeoutMaxMs);
     const sinceMs = clock.monotonicMs();
+    const tooLate = (): Outcome<never> => this.#refusalOfTurn(user, lane.isOverRate(turn));
     let isAnswered = false;
     const answer: Reply<T> = (outcome) => {
       if (isAnswered) return;
@@ -155,10 +156,7 @@ export class UserShares implements Shares {
           run(answer, waitedMs);
         } catch (error) {
           // The caller is a timer, or the response to another request.
-          const id = faults.report("request-failed", "request failed", {
-            why: error instanceof Error ? error.stack : error,
-          });
-          answer(fail("bad-parameter", `the request could not be handled; search the node's log for ${id}`, "unknown"));
+          answer(this.#mistaken(error));
         }
       },
       refuse: (why) => {
@@ -182,18 +180,6 @@ export class UserShares implements Shares {
     const isFull =
       account.waitingBytes + bytes > settings.peerWritesBytesMax * limits.userShare ||
       this.#waitingBytes + bytes > settings.peerWritesBytesMax;
-    const tooLate = (): Outcome<never> =>
-      lane.isOverRate(turn)
-        ? this.#refusal(
-            user,
-            "writes",
-            `the grant allows ${rate} writes per second; slow down, or give a longer timeout`,
-          )
-        : this.#refusal(
-            user,
-            "requests",
-            "too many of the user's own requests wait before this one; send fewer at once",
-          );
     if (isFull && bytes > 0 && account.waitingBytes > 0) return reply(tooLate());
     const cancel = clock.after(timeoutMs - Math.min(timeoutMs * LEFT.share, LEFT.msMax), () => turn.refuse(tooLate()));
     const forget = hangup?.watch(() => turn.refuse(CLIENT_GONE));
@@ -233,6 +219,19 @@ export class UserShares implements Shares {
     const nowMs = clock.monotonicMs();
     for (const [name, account] of this.#accounts) if (!account.sweep(nowMs)) this.#accounts.delete(name);
     this.#cancelSweep = this.#accounts.size === 0 ? undefined : clock.after(SWEEP_MS, () => this.#sweep());
+  }
+
+  #mistaken(error: unknown): Outcome<never> {
+    const why = error instanceof Error ? error.stack : error;
+    const id = this.#environment.faults.report("request-failed", "request failed", { why });
+    return fail("bad-parameter", `the request could not be handled; search the node's log for ${id}`, "unknown");
+  }
+
+  #refusalOfTurn(user: Caller, isOverRate: boolean): Outcome<never> {
+    const why = isOverRate
+      ? `the grant allows ${user.limits?.writesPerSecond} writes per second; slow down, or give a longer timeout`
+      : "too many of the user's own requests wait before this one; send fewer at once";
+    return this.#refusal(user, isOverRate ? "writes" : "requests", why);
   }
 
   #refusal(user: Caller, share: Share, why: string): Outcome<never> {

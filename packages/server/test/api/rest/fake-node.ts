@@ -151,6 +151,7 @@ export class FakeNode implements NodeApi {
       ...{ contended: 4, conditionsFailed: 5, writeBacks: 0, repeats: 0, unsettled: 0 },
     },
     watch: { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 },
+    shares: { users: 0, waiting: 0, delayed: 0, refused: { watches: 3 } },
     transactions: { committed: 0, refused: 0, waits: 0, conflicts: 0, wounds: 0, takeovers: 0 },
     conflicts: 7,
     liveKeys: 8,

@@ -125,6 +125,7 @@ test("metrics have the documented names and count the answers", async () => {
     "kvorum_hints_pending 11",
     "kvorum_hints_oldest_seconds 13.5",
     "kvorum_hints_replayed_total 14",
+    'kvorum_user_refusals_total{share="watches"} 3',
   ]) {
     expect(lines).toContain(line);
   }
