@@ -3,4 +3,5 @@
  * @packageDocumentation
  */
 export { loadDoc, type LoadDocOptions } from "./yjs/load-doc.js";
-export { KvorumProvider, type ProviderEvents, type ProviderOptions, type ProviderStatus } from "./yjs/provider.js";
+export type { ProviderEvents, ProviderStatus } from "./yjs/events.js";
+export { KvorumProvider, type ProviderOptions } from "./yjs/provider.js";

@@ -5,11 +5,10 @@ import { wakeAfter } from "../waits/time.js";
 
 const RETRY_FIRST_MS = 500;
 
-export interface ChorePlan {
+interface ChorePlan {
   readonly work: () => Promise<void>;
-  /** Requests within this time share one run. */
-  readonly delayMs: () => number;
-  readonly retryMaxMs: number;
+  /** A run begins at a random time between the first two, so that the requests until then share it. */
+  readonly timesMs: readonly [delayMin: number, delayMax: number, retryMax: number];
   /** `isNew`: the run before did not fail in the same way. */
   readonly onFailure: (error: Error, isNew: boolean) => void;
   /** Aborting ends the chore permanently. */
@@ -29,7 +28,9 @@ export class Chore {
 
   ask(): void {
     this.#isAsked = true;
-    if (this.#running === undefined && this.#cancelWait === undefined) this.#runAfter(this.plan.delayMs());
+    const [least, most] = this.plan.timesMs;
+    if (this.#running === undefined && this.#cancelWait === undefined)
+      this.#runAfter(least + (most - least) * Math.random());
   }
 
   /** Skips the wait of a run that was asked for. Resolves when the current run has ended, also if it failed. */
@@ -64,7 +65,8 @@ export class Chore {
   }
 
   #failed(error: Error): void {
-    const { retryMaxMs, onFailure, signal } = this.plan;
+    const { timesMs, onFailure, signal } = this.plan;
+    const retryMaxMs = timesMs[2];
     this.#running = undefined;
     if (signal.aborted) return;
     // Permissions seldom change, and the node logs each refusal.

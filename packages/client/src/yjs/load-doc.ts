@@ -1,7 +1,7 @@
 /** Reads a Yjs document once, without following it. */
 import type { Kvorum } from "@kvorum/client";
-import { warn } from "#platform";
 import type * as Y from "yjs";
+import { warnOf } from "./events.js";
 import { startOf } from "./items.js";
 import { checkDoc, StoredDoc } from "./stored-doc.js";
 import { applyAll } from "./updates.js";
@@ -22,7 +22,7 @@ export async function loadDoc(
   bucket: string,
   key: string,
   doc: Y.Doc,
-  { signal, onError = ({ message }) => warn("KVORUM_YJS", message) }: LoadDocOptions = {},
+  { signal, onError = warnOf }: LoadDocOptions = {},
 ): Promise<Y.Doc> {
   checkDoc(doc);
   const stored = new StoredDoc(kv, bucket, key, onError);

@@ -1,27 +1,15 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** Keeps a Y.Doc and its stored updates in step, through any outage, until it is destroyed. */
 import { KvorumError, type Kvorum } from "@kvorum/client";
-import { warn } from "#platform";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
-import { Chore, codeOf, isTemporary, type ChorePlan } from "./chore.js";
-import type { Entries } from "./items.js";
+import { Chore, codeOf, isTemporary } from "./chore.js";
+import { Events, type ProviderEvents, type ProviderStatus } from "./events.js";
+import type { Entries, Item } from "./items.js";
+import { Outbox } from "./outbox.js";
 import { PRESENCE, Presence } from "./presence.js";
 import { checkDoc, StoredDoc } from "./stored-doc.js";
-import { applyAll, heldBackIn, merged, missingIn } from "./updates.js";
-
-export type ProviderStatus = "connecting" | "connected" | "disconnected";
-
-/** The events of a provider, with their listeners. */
-export interface ProviderEvents {
-  status: (event: { status: ProviderStatus }) => void;
-  /** `synced` has changed. */
-  sync: (isSynced: boolean) => void;
-  /** The same as `sync`, as in y-websocket. */
-  synced: (isSynced: boolean) => void;
-  /** An invalid item, or a failure that waiting does not fix, such as a missing permission. The provider keeps trying. Without a listener, it prints a warning. */
-  error: (error: Error) => void;
-}
+import { applyAll, missingIn } from "./updates.js";
 
 export interface ProviderOptions {
   /** An awareness that the program already has. The provider does not destroy it. */
@@ -30,6 +18,17 @@ export interface ProviderOptions {
 
 /** A promise of `whenSynced`, `flush` or `destroy`. It is called after each success and failure, and removes itself. */
 type Waiter = (error?: Error) => void;
+
+type ChoreName = "follow" | "send" | "publish" | "compact";
+
+/** For each chore: the least and the most time before it begins, and the longest pause after a failure. */
+const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
+  follow: [0, 0, 4_000],
+  send: [40, 40, 10_000],
+  publish: [100, 100, 60_000],
+  // At a random time, so that the typists of one document seldom compact at once.
+  compact: [500, 1_500, 300_000],
+};
 
 /** In a page. */
 const page = globalThis as Partial<Pick<EventTarget, "addEventListener" | "removeEventListener">>;
@@ -42,61 +41,39 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #ownsAwareness: boolean;
   readonly #stored: StoredDoc;
   readonly #presence: Presence;
-  readonly #chores: Record<"follow" | "send" | "publish" | "compact", Chore>;
+  readonly #outbox: Outbox;
+  readonly #chores: Record<ChoreName, Chore>;
   readonly #ended = new AbortController();
-  readonly #listeners = new Map<keyof ProviderEvents, Map<(value: never) => void, { isOnce: boolean }>>();
+  readonly #events = new Events();
   readonly #waiters = new Set<Waiter>();
   #status: ProviderStatus = "disconnected";
   /** The stored updates, as far as the watch has reported them. Undefined while the provider is not synced. */
   #entries: Entries | undefined;
-  #hasLoaded = false;
-  /** The local updates that are not known to be stored, oldest first. `#sending` stores the first `count` of them. */
-  readonly #unsent: Uint8Array[] = [];
-  #sending: { readonly count: number; readonly write: () => Promise<void> } | undefined;
-  #sentCount = 0;
   #destroyed: Promise<void> | undefined;
 
   /** Starts to load the document. An empty bucket is made ordered, if the token may configure it. */
   constructor(kv: Kvorum<boolean>, bucket: string, key: string, doc: Y.Doc, options: ProviderOptions = {}) {
     checkDoc(doc);
     this.doc = doc;
-    this.#stored = new StoredDoc(kv, bucket, key, (error) => this.#emit("error", error));
+    this.#stored = new StoredDoc(kv, bucket, key, (error) => this.#events.emit("error", error));
     this.#ownsAwareness = options.awareness === undefined;
     this.awareness = options.awareness ?? new Awareness(doc);
     this.#presence = new Presence(this.awareness, this.#stored.items, this.#stored.invalid);
+    this.#outbox = new Outbox(doc, this, () => this.#chores.send.ask());
     const { signal } = this.#ended;
-    const chore = (name: string, work: ChorePlan["work"], delayMs: () => number, retryMaxMs: number): Chore =>
-      new Chore({ work, delayMs, retryMaxMs, signal, onFailure: (error, isNew) => this.#failed(name, error, isNew) });
+    const chore = (name: ChoreName, work: () => Promise<void>): Chore =>
+      new Chore({
+        work,
+        timesMs: TIMES_MS[name],
+        signal,
+        onFailure: (error, isNew) => this.#failed(name, error, isNew),
+      });
     this.#chores = {
-      follow: chore(
-        "follow",
-        () => this.#follow(),
-        () => 0,
-        4_000,
-      ),
-      send: chore(
-        "send",
-        () => this.#send(),
-        () => 40,
-        10_000,
-      ),
-      publish: chore(
-        "publish",
-        () => this.#publish(),
-        () => 100,
-        60_000,
-      ),
-      // At a random time, so that the typists of one document seldom compact at once.
-      compact: chore(
-        "compact",
-        () => this.#compact(),
-        () => 500 + 1_000 * Math.random(),
-        300_000,
-      ),
+      follow: chore("follow", () => this.#follow()),
+      send: chore("send", () => this.#send()),
+      publish: chore("publish", () => this.#publish()),
+      compact: chore("compact", () => this.#compact()),
     };
-    this.#unsent.push(...heldBackIn(doc));
-    doc.on("update", this.#onUpdate);
-    doc.on("afterTransaction", this.#onTransaction);
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
     page.addEventListener?.("pagehide", this.#onPageHide);
@@ -124,15 +101,15 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   on<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
-    this.#listeners.set(name, (this.#listeners.get(name) ?? new Map()).set(listener, { isOnce: false }));
+    this.#events.add(name, listener, false);
   }
 
   once<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
-    this.#listeners.set(name, (this.#listeners.get(name) ?? new Map()).set(listener, { isOnce: true }));
+    this.#events.add(name, listener, true);
   }
 
   off<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
-    this.#listeners.get(name)?.delete(listener);
+    this.#events.delete(name, listener);
   }
 
   /**
@@ -140,7 +117,7 @@ export class KvorumProvider implements AsyncDisposable {
    * and the provider still keeps the changes.
    */
   flush(): Promise<void> {
-    return this.#flush(true);
+    return this.#destroyed ?? this.#flush(true);
   }
 
   /**
@@ -160,8 +137,14 @@ export class KvorumProvider implements AsyncDisposable {
     return this.destroy();
   }
 
+  get #hasLoaded(): boolean {
+    return !this.#outbox.isWaiting;
+  }
+
   async #destroy(): Promise<void> {
-    this.#detach();
+    this.#outbox.detach();
+    this.doc.off("destroy", this.#onDocDestroyed);
+    this.awareness.off("update", this.#onAwareness);
     const { publish, compact } = this.#chores;
     const leaving = this.synced ? publish.hurry().then(() => this.#presence.withdraw()) : undefined;
     try {
@@ -169,7 +152,7 @@ export class KvorumProvider implements AsyncDisposable {
       // Otherwise a document that only short scripts change would never be compacted.
       await compact.hurry();
     } catch (error) {
-      if (isTemporary(error)) this.#emit("error", error as Error);
+      if (isTemporary(error)) this.#events.emit("error", error as Error);
       throw error;
     } finally {
       await leaving;
@@ -179,13 +162,13 @@ export class KvorumProvider implements AsyncDisposable {
 
   async #flush(isPatient: boolean): Promise<void> {
     if (!this.#hasLoaded) {
-      if (this.doc.store.clients.size === 0 && this.#unsent.length === 0) return;
+      if (this.doc.store.clients.size === 0 && this.#outbox.unsent.length === 0) return;
       void this.#chores.follow.hurry();
       await this.#until(() => this.#hasLoaded, isPatient);
     }
-    const count = this.#sentCount + this.#unsent.length;
+    const count = this.#outbox.sentCount + this.#outbox.unsent.length;
     void this.#chores.send.hurry();
-    await this.#until(() => this.#sentCount >= count, isPatient);
+    await this.#until(() => this.#outbox.sentCount >= count, isPatient);
   }
 
   #until(isDone: () => boolean, isPatient: boolean): Promise<void> {
@@ -213,7 +196,8 @@ export class KvorumProvider implements AsyncDisposable {
     const abort = (): void => connection.abort();
     this.#ended.signal.addEventListener("abort", abort);
     try {
-      await this.#stored.check({ mayCreate: !this.#hasLoaded, mayExpire: false, signal });
+      // Open pages must not bring back a bucket that was deleted, and their puts do not take a TTL that was set later.
+      await this.#stored.check({ mayCreate: !this.#hasLoaded, mayExpire: this.#hasLoaded, signal });
       await Promise.race([this.#watch(signal), this.#noticeOutage(signal)]);
     } finally {
       this.#ended.signal.removeEventListener("abort", abort);
@@ -240,24 +224,20 @@ export class KvorumProvider implements AsyncDisposable {
 
   /** The watch has begun, so it reports what this read misses. */
   async #load(signal: AbortSignal): Promise<void> {
-    const unsentBefore = [...this.#unsent];
-    const present: Parameters<Presence["add"]>[0][] = [];
+    const [outbox, present] = [this.#outbox, [] as Item[]];
+    const unsentBefore = [...outbox.unsent];
     const entries = await this.#stored.read(signal, (item) => present.push(item));
     signal.throwIfAborted();
     const { updates } = entries;
-    const hadContent = this.doc.store.clients.size > 0;
-    const isFirst = !this.#hasLoaded;
-    // From here on, what observers change in the document is sent.
-    this.#hasLoaded = true;
-    if (hadContent) this.#unsent.push(...missingIn([...updates, ...unsentBefore, ...this.#unsent], this.doc));
+    outbox.isWaiting = false;
+    outbox.add(missingIn([...updates, ...unsentBefore, ...outbox.unsent], this.doc));
     this.#apply(updates);
     for (const item of present) this.#presence.add(item);
 
-    const wasSynced = this.synced && !isFirst;
+    const wasSynced = this.synced;
     this.#entries = entries;
     const { follow, send, publish } = this.#chores;
     follow.recovered();
-    send.ask();
     void send.hurry();
     // Awareness ignores a state whose number it has seen, and the first one.
     if (this.#destroyed === undefined) this.awareness.setLocalState(this.awareness.getLocalState());
@@ -269,17 +249,12 @@ export class KvorumProvider implements AsyncDisposable {
 
   #apply(updates: readonly Uint8Array[]): void {
     const failure = applyAll(this.doc, updates, this);
-    if (failure !== undefined) this.#emit("error", failure);
+    if (failure !== undefined) this.#events.emit("error", failure);
   }
 
   async #send(): Promise<void> {
-    const [unsent, { signal }] = [this.#unsent, this.#ended];
-    if (unsent.length === 0) return;
-    this.#sending ??= { count: unsent.length, write: this.#stored.writing(merged(unsent), 0, { signal }) };
-    await this.#sending.write();
-    this.#sentCount += unsent.splice(0, this.#sending.count).length;
-    this.#sending = undefined;
-    if (unsent.length > 0) this.#chores.send.ask();
+    if (this.#outbox.unsent.length === 0) return;
+    await this.#outbox.send(this.#stored, this.#ended.signal);
     // Only after a write, so that a reader without the permission never tries.
     this.#chores.compact.ask();
     this.#settle();
@@ -293,26 +268,16 @@ export class KvorumProvider implements AsyncDisposable {
     if (this.#entries?.needCompaction === true) await this.#stored.compact(this.doc.gc, this.#ended.signal);
   }
 
-  #failed(chore: string, error: Error, isNew: boolean): void {
-    // A user who may only read has no cursor for the others to see.
-    if (isNew && !(chore === "publish" && codeOf(error) === "forbidden")) this.#emit("error", error);
-    if (codeOf(error) === "closed") this.#end(error);
+  #failed(chore: ChoreName, error: Error, isNew: boolean): void {
+    const code = codeOf(error);
+    // A user who may only read has no cursor for the others to see. A program may close its client once everything is stored.
+    const isHarmless =
+      code === "closed"
+        ? this.#hasLoaded && this.#outbox.unsent.length === 0
+        : code === "forbidden" && chore === "publish";
+    if (isNew && !isHarmless) this.#events.emit("error", error);
+    if (code === "closed") this.#end(error);
     else if (chore === (this.#hasLoaded ? "send" : "follow")) this.#settle(error);
-  }
-
-  /** Before the first load, nothing is queued: y-indexeddb then applies the whole document, of which the cluster has nearly all. */
-  readonly #onUpdate = (update: Uint8Array, origin: unknown): void => {
-    if (origin !== this && this.#hasLoaded) this.#queue([update]);
-  };
-
-  /** Changes from elsewhere that Yjs holds back may later be released by a stored update, and would then look as if they were stored. */
-  readonly #onTransaction = ({ origin, local }: Y.Transaction): void => {
-    if (origin !== this && !local) this.#queue(heldBackIn(this.doc));
-  };
-
-  #queue(updates: readonly Uint8Array[]): void {
-    this.#unsent.push(...updates);
-    if (this.#hasLoaded) this.#chores.send.ask();
   }
 
   readonly #onAwareness = (changes: Record<"added" | "updated" | "removed", number[]>): void => {
@@ -326,18 +291,11 @@ export class KvorumProvider implements AsyncDisposable {
     void this.#presence.withdraw();
   };
 
-  #detach(): void {
-    this.doc.off("update", this.#onUpdate);
-    this.doc.off("afterTransaction", this.#onTransaction);
-    this.doc.off("destroy", this.#onDocDestroyed);
-    this.awareness.off("update", this.#onAwareness);
-    page.removeEventListener?.("pagehide", this.#onPageHide);
-  }
-
   /** After `destroy`, or when the client is closed. No timer is left, so the process can end. */
   #end(reason: Error): void {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort(reason);
+    page.removeEventListener?.("pagehide", this.#onPageHide);
     this.#disconnected();
     if (this.#ownsAwareness) this.awareness.destroy();
     this.#settle(reason);
@@ -352,25 +310,11 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   #setStatus(status: ProviderStatus): void {
-    if (this.#status !== status) this.#emit("status", { status: (this.#status = status) });
+    if (this.#status !== status) this.#events.emit("status", { status: (this.#status = status) });
   }
 
   #emitSynced(): void {
-    this.#emit("synced", this.synced);
-    this.#emit("sync", this.synced);
-  }
-
-  #emit<Name extends keyof ProviderEvents>(name: Name, value: Parameters<ProviderEvents[Name]>[0]): void {
-    const listeners = this.#listeners.get(name);
-    if (name === "error" && !listeners?.size) warn("KVORUM_YJS", (value as Error).message);
-    for (const [listener, { isOnce }] of Array.from(listeners ?? [])) {
-      if (isOnce) listeners?.delete(listener);
-      try {
-        listener(value as never);
-      } catch (error) {
-        // A listener's mistake must not stop the saving.
-        warn("KVORUM_YJS", `a listener of the event ${name} has thrown: ${String(error)}`);
-      }
-    }
+    this.#events.emit("synced", this.synced);
+    this.#events.emit("sync", this.synced);
   }
 }

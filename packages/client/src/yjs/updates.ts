@@ -49,12 +49,13 @@ export function applyAll(doc: Y.Doc, updates: readonly Uint8Array[], origin?: un
 
 /** What `doc` has and `updates` lack, deletions included. */
 export function missingIn(updates: readonly Uint8Array[], doc: Y.Doc): Uint8Array[] {
+  if (doc.store.clients.size === 0) return [];
   const known = new Y.Doc();
   const missing: Uint8Array[] = [];
   applyAll(known, updates);
   // The difference by state vectors always has all deletions. The event has only those that are new.
   known.on("update", (update: Uint8Array) => missing.push(update));
-  Y.applyUpdate(known, Y.encodeStateAsUpdate(doc, Y.encodeStateVector(known)));
+  applyAll(known, [Y.encodeStateAsUpdate(doc, Y.encodeStateVector(known))]);
   return missing;
 }
 
