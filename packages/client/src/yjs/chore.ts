@@ -82,6 +82,7 @@ export function codeOf(error: unknown): string | undefined {
   return error instanceof KvorumError ? error.code : undefined;
 }
 
+/** Not the client's function of this name: an installed adapter has its own copy of that, with other classes of errors. */
 export function isTemporary(error: unknown): boolean {
-  return error instanceof KvorumError && isPassing(error);
+  return error instanceof KvorumError && (isPassing(error) || error.code === "protocol");
 }

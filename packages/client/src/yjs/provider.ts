@@ -216,6 +216,7 @@ export class KvorumProvider implements AsyncDisposable {
       if (event.type === "ready" || event.type === "reset") await this.#load(signal);
       if (event.type !== "change") continue;
       const { sort = "" } = event;
+      if (sort === this.#stored.unseen) this.#stored.unseen = undefined;
       const receiver = sort.startsWith(PRESENCE) ? this.#presence : this.#entries;
       if (event.deleted) receiver?.delete(sort);
       else this.#apply([receiver?.add({ sort, value: event.value, context: event.context }) ?? []].flat());
@@ -265,7 +266,9 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   async #compact(): Promise<void> {
-    if (this.#entries?.needCompaction === true) await this.#stored.compact(this.doc.gc, this.#ended.signal);
+    // At the end, there is no later chance to count the last write.
+    const mayNeed = this.#destroyed !== undefined && this.#stored.unseen !== undefined;
+    if (this.#entries !== undefined && (mayNeed || this.#entries.needCompaction)) await this.#stored.compact(this.doc.gc, this.#ended.signal);
   }
 
   #failed(chore: ChoreName, error: Error, isNew: boolean): void {

@@ -16,6 +16,8 @@ const DELETES_AT_ONCE = 32;
 export class StoredDoc {
   /** A value is the list of its siblings' bytes, whatever resolver the client has. */
   readonly items: Collection<readonly Uint8Array[]>;
+  /** The sort key of the last put, until the provider's watch has reported it. */
+  unseen: string | undefined;
   #pieceBytes = PIECE_BYTES_MAX;
   readonly #reported = new Set<string>();
 
@@ -87,6 +89,7 @@ export class StoredDoc {
     return async () => {
       for (let put = puts[0]; put !== undefined; put = puts[0]) {
         const [sort, value] = put;
+        this.unseen = sort;
         try {
           // The bucket may have got a TTL since it was checked.
           await this.items.put(sort, [value], { ...options, ttl: 0 });

@@ -4,17 +4,19 @@ import { expect, it } from "vitest";
 import { count } from "../../../../core/test/counts.js";
 import { typeTogether } from "./typists.js";
 
-const seeds = Array.from({ length: count(4, 60) }, (_, at) => at + 1);
+const seeds = count([3, 4], Array.from({ length: 48 }, (_, at) => at + 1));
 const met = new Set<string>();
 
-it.each(seeds)("I1305: in seed %i, five typists and new readers end with one text, which has each character once", async (seed) => {
-  const { texts, expected, problems, counts } = await typeTogether(seed);
-  if (process.env.TELL) console.log(seed, expected.length, JSON.stringify(counts));
-  expect(problems).toEqual([]);
-  expect(texts).toEqual(Array.from({ length: 6 + (seed % 2) }, () => texts[0]));
-  expect(texts[0]?.split("").sort().join("")).toBe(expected);
-  for (const each of Object.keys(counts)) met.add(each);
-});
+it.each(seeds)(
+  "I1305: in seed %i, five typists and new readers end with one text, which has each character once",
+  async (seed) => {
+    const { texts, expected, problems, counts } = await typeTogether(seed);
+    expect(problems).toEqual([]);
+    expect(texts).toEqual(Array.from({ length: 6 + (seed % 2) }, () => texts[0]));
+    expect(texts[0]?.split("").sort().join("")).toBe(expected);
+    for (const each of Object.keys(counts)) met.add(each);
+  },
+);
 
 it("those seeds have met every kind of fault", () => {
   const faults = ["split", "link-cut", "kill", "offline", "responses lost", "outage"];

@@ -84,7 +84,10 @@ class Run {
     await played(world, this.#found());
     this.waitsFor = "the typists";
     const endMs = world.timeline.nowMs + ACTIVE_MS;
-    const names = Array.from({ length: TYPISTS }, (_, at) => [`typist${at + 1}`, world.sites[at % world.sites.length]!] as const);
+    const names = Array.from(
+      { length: TYPISTS },
+      (_, at) => [`typist${at + 1}`, world.sites[at % world.sites.length]!] as const,
+    );
     const typing = Promise.all(names.map(([name, site]) => this.#type(name, site, endMs)));
     await Promise.all([
       ...new Faults(world, this.#rng.fork("faults"), 1).routines(ACTIVE_MS).map((routine) => played(world, routine)),
@@ -118,7 +121,8 @@ class Run {
     const sizes = this.seed % 2 === 1 ? [3, this.#rng.pick([1, 3])] : [this.#rng.pick([3, 4, 5])];
     const sites = sizes.map((nodes, at) => world.addSite("ab".charAt(at), { ...shape, nodes }));
     yield* until(() => sites.every(({ settled }) => settled));
-    for (const site of sites) yield* site.insist((node, reply) => node.setBucketConfig(BUCKET, { ordered: true }, reply));
+    for (const site of sites)
+      yield* site.insist((node, reply) => node.setBucketConfig(BUCKET, { ordered: true }, reply));
     if (sites.length === 1) return;
     const operator = new LinkOperator(world, [BUCKET], 3_600_000);
     const line = world.addLine(sites[1]!, sites[0]!, this.#rng.pick([2, 50, 150]));

@@ -1,0 +1,272 @@
+/** A provider's life: syncing, presence, outages and its end (SPEC, I1305 and I1311 to I1314). */
+import { KvorumError, text as textCodec, ValidationError } from "@kvorum/client";
+import { openFake } from "@kvorum/client/testing";
+import { KvorumProvider, loadDoc } from "@kvorum/client/yjs";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { reactive } from "vue";
+import { Awareness } from "y-protocols/awareness";
+import * as Y from "yjs";
+import {
+  BUCKET,
+  expectText,
+  isUpdate,
+  KEY,
+  keystrokes,
+  OFFLINE,
+  openRoom,
+  PATIENT,
+  updateOf,
+  type User,
+} from "./room.js";
+
+const names = ({ provider }: User): unknown[] =>
+  [...provider.awareness.getStates().values()].flatMap((state) => state["name"] ?? []).sort();
+const until = (look: () => unknown) => expect.poll(look, PATIENT).toBeTruthy();
+
+async function disconnect(user: User, error: Error = OFFLINE): Promise<void> {
+  user.fail(error);
+  await until(() => !user.provider.synced);
+}
+
+describe("syncing", () => {
+  test("works on the fake, whose empty bucket it makes ordered, and in Vue's reactive", async () => {
+    await using kv = await openFake({ timeout: PATIENT.timeout, resolve: ([first]) => first!.value });
+    const { provider } = reactive({ provider: new KvorumProvider(kv, BUCKET, KEY, new Y.Doc()) });
+    provider.doc.getText().insert(0, "before the first load");
+    await provider.destroy();
+    expect((await loadDoc(kv, BUCKET, KEY, new Y.Doc())).getText().toJSON()).toBe("before the first load");
+  });
+
+  test("has the events of y-websocket, also through an outage, and outlives a listener that throws", async () => {
+    const ada = (await openRoom()).user();
+    const events: unknown[] = [];
+    ada.provider.once("sync", () => void JSON.parse("{"));
+    ada.provider.on("status", ({ status }) => events.push(status));
+    ada.provider.on("sync", (isSynced) => events.push(isSynced));
+    await ada.provider.whenSynced;
+    await disconnect(ada);
+    ada.fail(undefined);
+    await until(() => ada.provider.synced);
+    await ada.provider.destroy();
+    const visit = ["connecting", "connected", true, false, "disconnected"];
+    expect([events, ada.errors]).toEqual([[...visit, ...visit], []]);
+  });
+
+  test.each(["before", "during", "after"])(
+    "I1311: of a copy that is restored %s the first load, it stores the offline insertions and deletions, and nothing else",
+    async (when) => {
+      const [room, offline] = [await openRoom(), new Y.Doc()];
+      await room.store([updateOf(offline, (text) => text.insert(0, "x".repeat(5_000)))]);
+      offline.getText().delete(0, 1);
+      const doc = new Y.Doc();
+      for (const change of ["deletion", "insertion", "nothing"]) {
+        if (change === "insertion") offline.getText().insert(0, "!");
+        const copy = when === "before" ? doc : new Y.Doc();
+        const restore = (): void => Y.applyUpdate(copy, Y.encodeStateAsUpdate(offline), "indexeddb");
+        if (when === "before") restore();
+        const ada = room.user(copy);
+        if (when === "during") restore();
+        await ada.provider.whenSynced;
+        restore();
+        await ada.provider.destroy();
+        expect(await room.loaded()).toBe(offline.getText().toJSON());
+        expect(ada.requests.filter(isUpdate).map(({ bytes }) => bytes < 100)).toEqual(
+          change === "nothing" ? [] : [true],
+        );
+      }
+    },
+  );
+
+  test("I1311: a restored change is stored although it had to wait for a stored one", async () => {
+    const room = await openRoom();
+    const [first, second] = keystrokes("ab") as [Uint8Array, Uint8Array];
+    const ada = await room.synced();
+    const twin = room.user(ada.provider.doc);
+    Y.applyUpdate(ada.provider.doc, second, "indexeddb");
+    await Promise.all([ada, twin].map(({ provider }) => provider.flush()));
+    await room.store([first]);
+    await expectText(ada, "ab");
+    await ada.provider.destroy();
+    expect(await room.loaded()).toBe("ab");
+  });
+
+  test("a put that is repeated after its item was compacted doubles nothing", async () => {
+    const room = await openRoom();
+    await room.store(keystrokes("x".repeat(80)));
+    const [ada, bob] = [await room.synced(), await room.synced()];
+    ada.around = async (request, send) => {
+      if (!isUpdate(request) || ada.requests.filter(isUpdate).length > 1) return send();
+      await send();
+      await until(() => bob.text.length === 81);
+      bob.text.delete(1, 80);
+      await bob.provider.destroy();
+      throw OFFLINE;
+    };
+    ada.text.insert(0, "a");
+    await ada.provider.flush();
+    expect(await room.stored()).toHaveLength(2);
+    expect(await room.loaded()).toBe("a");
+  });
+});
+
+describe("I1312: the bucket", () => {
+  test.each([
+    [{}, "it is not ordered; while it is empty, run `kvorum bucket other --ordered`"],
+    [{ ordered: true, ttl: 60 }, "it has a TTL of 60 s"],
+    [{ ordered: true, consistency: "consistent" }, "it is strongly consistent"],
+  ] as const)("with %j is refused, and nothing is written", async (settings, why) => {
+    const room = await openRoom();
+    await room.admin.configure("other", settings);
+    if (!("ordered" in settings)) await room.admin.bucket("other", { codec: textCodec() }).put("k", "");
+    const ada = room.user(undefined, undefined, "other");
+    ada.text.insert(0, "a");
+    await expect(ada.provider.whenSynced).rejects.toThrow(`the bucket other cannot hold Yjs documents: ${why}`);
+    await expect(ada.provider.flush()).rejects.toThrow(ValidationError);
+    if (!("ttl" in settings)) await expect(loadDoc(room.admin, "other", KEY, new Y.Doc())).rejects.toThrow(why);
+    expect([ada.errors.length, ada.requests.filter(({ name }) => name === "put")]).toEqual([1, []]);
+  });
+
+  test("gives no TTL to the text if it gets one later", async () => {
+    const room = await openRoom();
+    const ada = await room.synced();
+    await room.admin.configure(BUCKET, { ttl: 60 });
+    ada.text.insert(0, "a");
+    await ada.provider.flush();
+    expect((await room.stored()).map(({ siblings }) => siblings[0]!.expires)).toEqual([undefined]);
+  });
+
+  test("a key or a document that is none is refused", async () => {
+    const { admin } = await openRoom();
+    expect(() => new KvorumProvider(admin, BUCKET, KEY, undefined as never)).toThrow("must be a Y.Doc");
+    for (const key of ["", undefined as never]) {
+      await using provider = new KvorumProvider(admin, BUCKET, key, new Y.Doc());
+      provider.on("error", () => {});
+      await expect(provider.whenSynced).rejects.toThrow(ValidationError);
+      await expect(loadDoc(admin, BUCKET, key, new Y.Doc())).rejects.toThrow(ValidationError);
+    }
+  });
+});
+
+describe("I1313: presence", () => {
+  test("is one item for each provider, returns after an outage, and ends with destroy", async () => {
+    const room = await openRoom();
+    const [ada, bob] = [await room.synced(), await room.synced()];
+    for (const name of ["A", "Ad", "Ada"]) {
+      ada.provider.awareness.setLocalState({ name });
+      await expect.poll(() => names(bob), PATIENT).toEqual([name]);
+    }
+    expect(new Set(ada.requests.filter(({ name }) => name === "put").map(({ sort }) => sort)).size).toBe(1);
+    await disconnect(bob);
+    expect(names(bob)).toEqual([]);
+    bob.fail(undefined);
+    await expect.poll(() => names(bob), PATIENT).toEqual(["Ada"]);
+
+    // As under React's StrictMode.
+    const destroyed = ada.provider.destroy();
+    const again = room.user(ada.provider.doc);
+    again.provider.awareness.setLocalState({ name: "Ada again" });
+    await destroyed;
+    await expect.poll(() => names(bob), PATIENT).toEqual(["Ada again"]);
+    await again.provider.destroy();
+    await expect.poll(() => names(bob), PATIENT).toEqual([]);
+    expect(await room.items.range().toArray()).toHaveLength(1);
+  });
+
+  test("can be an awareness of the program, which outlives the provider", async () => {
+    const [room, doc] = [await openRoom(), new Y.Doc()];
+    onTestFinished(() => doc.destroy());
+    const [awareness, bob] = [new Awareness(doc), await room.synced()];
+    awareness.setLocalState({ name: "Ada" });
+    const provider = new KvorumProvider(room.admin, BUCKET, KEY, doc, { awareness });
+    await expect.poll(() => names(bob), PATIENT).toEqual(["Ada"]);
+    await provider.destroy();
+    expect(awareness.getLocalState()).toEqual({ name: "Ada" });
+  });
+
+  test("of a page that has died expires, while that of an idle page stays", async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const room = await openRoom();
+    const users = [await room.synced(), await room.synced(), await room.synced()] as const;
+    for (const [at, { provider }] of users.entries()) provider.awareness.setLocalState({ name: `user ${at}` });
+    await expect.poll(() => names(users[0]), PATIENT).toHaveLength(3);
+    users[2].fail(OFFLINE);
+    const expiries = async () => (await room.items.range().toArray()).map(({ siblings }) => siblings[0]!.expires!);
+    // The node answers in real time, so the clock must wait for each renewal.
+    for (const _ of [1, 2]) {
+      const beforeMs = Date.now();
+      await vi.advanceTimersByTimeAsync(18_500);
+      await until(async () => (await expiries()).filter((ms) => ms > beforeMs + 31_000).length === 2);
+    }
+    await expect.poll(() => names(users[0]), PATIENT).toEqual(["user 0", "user 1"]);
+    await expect.poll(() => room.items.range().toArray(), PATIENT).toHaveLength(2);
+  });
+});
+
+describe("I1314: a provider", () => {
+  test("waits through an outage of an hour with few requests, and then stores and gets everything", async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const room = await openRoom();
+    const ada = await room.synced();
+    await disconnect(ada);
+    ada.text.insert(0, "a");
+    const flushed = vi.fn<() => void>();
+    void ada.provider.flush().then(flushed);
+    await room.store(keystrokes("b"));
+    await vi.advanceTimersByTimeAsync(3_600_000);
+    expect(flushed).not.toHaveBeenCalled();
+    expect(ada.requests.length).toBeLessThan(3_600);
+    ada.fail(undefined);
+    await vi.advanceTimersByTimeAsync(10_000);
+    await until(() => flushed.mock.calls.length > 0 && ada.text.length === 2);
+    expect([await room.loaded(), ada.errors]).toEqual([ada.text.toJSON(), []]);
+  });
+
+  test("rejects destroy during an outage, and a new one for the document stores its changes", async () => {
+    const room = await openRoom();
+    const ada = await room.synced();
+    await disconnect(ada);
+    ada.text.insert(0, "a");
+    const flushing = expect(ada.provider.flush()).rejects.toThrow("the provider is destroyed");
+    await expect(ada.provider.destroy()).rejects.toBe(OFFLINE);
+    await flushing;
+    const early = room.user(ada.provider.doc, ada);
+    await expect(early.provider.destroy()).rejects.toBe(OFFLINE);
+    await room.user(ada.provider.doc).provider.flush();
+    expect(await room.loaded()).toBe("a");
+  });
+
+  test("stores the last change when its document is destroyed", async () => {
+    const room = await openRoom();
+    const ada = await room.synced();
+    ada.text.insert(0, "a");
+    ada.provider.doc.destroy();
+    await until(() => ada.provider.status === "disconnected");
+    expect(await room.loaded()).toBe("a");
+  });
+
+  test("tells of a change that a closed client cannot store, and leaves no timer", async () => {
+    const room = await openRoom();
+    const [ada, bob] = [await room.synced(), await room.synced()];
+    const stopped = vi.fn<() => void>();
+    bob.provider.awareness.on("destroy", stopped);
+    ada.text.insert(0, "a");
+    await room.admin.close();
+    await expect(ada.provider.flush()).rejects.toMatchObject({ code: "closed" });
+    await until(() => stopped.mock.calls.length > 0);
+    await bob.provider.destroy();
+    expect([ada.errors.length, bob.errors, bob.provider.status]).toEqual([1, [], "disconnected"]);
+  });
+
+  test("keeps a change that is refused, and stores it once that is allowed", async () => {
+    const room = await openRoom();
+    const ada = await room.synced();
+    ada.around = ({ name }, send) => (name === "put" ? Promise.reject(new KvorumError("forbidden", "no")) : send());
+    ada.text.insert(0, "a");
+    for (const _ of [1, 2, 3]) await expect(ada.provider.flush()).rejects.toMatchObject({ code: "forbidden" });
+    ada.around = (_, send) => send();
+    await ada.provider.flush();
+    expect([await room.loaded(), ada.errors.length]).toEqual(["a", 1]);
+  });
+});
