@@ -6,10 +6,12 @@ import { KvorumStore } from "@kvorum/client/express-session";
 import { KeyvKvorum } from "@kvorum/client/keyv";
 import { useEditor, useLive } from "@kvorum/client/react";
 import { kvorumDriver } from "@kvorum/client/unstorage";
+import { KvorumProvider, loadDoc } from "@kvorum/client/yjs";
 import { Keyv } from "keyv";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { createStorage } from "unstorage";
+import * as Y from "yjs";
 
 const client = await openFake({ timeout: 120_000 });
 
@@ -32,5 +34,11 @@ const notes = client.documents("notes");
 const Note = () => `${useLive(notes, () => notes.get("k")).isLoading} ${useEditor(notes, "k").status}`;
 assert.equal(renderToString(createElement(Note)), "true loading");
 
+const provider = new KvorumProvider(client, "texts", "k", new Y.Doc());
+provider.doc.getText().insert(0, "typed");
+await provider.flush();
+assert.equal((await loadDoc(client, "texts", "k", new Y.Doc())).getText().toJSON(), "typed");
+
+// The process ends only if the provider recognises the error of the closed client.
 await client.close();
 console.log("the adapters work");

@@ -37,7 +37,16 @@ const isLong = count(0, 1) === 1;
 /** An installation from git fetches the tools and builds everything. */
 const timeout = 30 * 60_000;
 
-const LIBRARIES = ["keyv@6", "keyv5@npm:keyv@5", "unstorage@1", "express-session@1", "react@18", "react-dom@18"];
+const LIBRARIES = [
+  "keyv@6",
+  "keyv5@npm:keyv@5",
+  "unstorage@1",
+  "express-session@1",
+  "react@18",
+  "react-dom@18",
+  "yjs@13",
+  "y-protocols@1",
+];
 
 const work = mkdtempSync(join(tmpdir(), "kvorum-packages-"));
 /** The registry for the names `@kvorum/*`, which no installation may ask for. */
@@ -219,6 +228,10 @@ describe("from a tarball", { timeout }, () => {
     const hooks = 'await import("@kvorum/client/react").catch(({ message }) => console.log(message));';
     expect(await run(project, process.execPath, "--input-type=module", "--eval", hooks)).toContain(
       "Cannot find package 'react'",
+    );
+    const provider = 'await import("@kvorum/client/yjs").catch(({ message }) => console.log(message));';
+    expect(await run(project, process.execPath, "--input-type=module", "--eval", provider)).toMatch(
+      /Cannot find package '(yjs|y-protocols)'/,
     );
   });
 

@@ -16,6 +16,7 @@ export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "runtimes.md": "test/packages/runtimes/runtimes.ts",
   "react.md": "test/react/react.test.ts",
   "proxies.md": "test/link-proxy.test.ts",
+  "yjs.md": "test/guide-yjs.test.ts",
 };
 
 const DATA = ["text", "json"];

@@ -268,7 +268,8 @@ export class KvorumProvider implements AsyncDisposable {
   async #compact(): Promise<void> {
     // At the end, there is no later chance to count the last write.
     const mayNeed = this.#destroyed !== undefined && this.#stored.unseen !== undefined;
-    if (this.#entries !== undefined && (mayNeed || this.#entries.needCompaction)) await this.#stored.compact(this.doc.gc, this.#ended.signal);
+    if (this.#entries !== undefined && (mayNeed || this.#entries.needCompaction))
+      await this.#stored.compact(this.doc.gc, this.#ended.signal);
   }
 
   #failed(chore: ChoreName, error: Error, isNew: boolean): void {

@@ -3,7 +3,7 @@ import { KvorumError } from "@kvorum/client";
 import { loadDoc } from "@kvorum/client/yjs";
 import { expect, test } from "vitest";
 import * as Y from "yjs";
-import { count } from "../../../core/test/counts.js";
+import { isLong } from "../../../core/test/counts.js";
 import { putsOf } from "../../src/yjs/items.js";
 import { StoredDoc } from "../../src/yjs/stored-doc.js";
 import {
@@ -57,7 +57,7 @@ test("a short script compacts before it ends, and deleted text then takes no spa
 
 test("I1306: a compaction that stops at any request loses nothing, and the next one tidies up", async () => {
   const text = "x".repeat(600) + TEXT;
-  for (const stopAt of count([2, 4, 40], [0, 1, 2, 3, 4, 5, 6, 40, 86])) {
+  for (const stopAt of isLong ? [0, 1, 2, 3, 4, 5, 6, 40, 86] : [2, 4, 40]) {
     const [room, doc] = [await openRoom(), new Y.Doc()];
     await room.store([updateOf(doc, (each) => each.insert(0, "x".repeat(600))), ...keystrokes(TEXT, doc)]);
     const line = room.line();

@@ -1,10 +1,10 @@
 // tier: more
 /** Typists and compactions lose and double nothing, whatever fails (SPEC, I1305 and I1306). */
 import { expect, it } from "vitest";
-import { count } from "../../../../core/test/counts.js";
+import { isLong } from "../../../../core/test/counts.js";
 import { typeTogether } from "./typists.js";
 
-const seeds = count([3, 4], Array.from({ length: 48 }, (_, at) => at + 1));
+const seeds = isLong ? Array.from({ length: 48 }, (_, at) => at + 1) : [3, 4];
 const met = new Set<string>();
 
 it.each(seeds)(
