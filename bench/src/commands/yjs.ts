@@ -94,7 +94,8 @@ async function otherDelaysMs(): Promise<number[] | undefined> {
     const { resolve } = createRequire(import.meta.url);
     folders = ["@y/websocket-server", "y-websocket"].map((name) => dirname(resolve(`${name}/package.json`)));
   } catch {
-    return void console.error(`@y/websocket-server is left out: ${INSTALL}`);
+    console.error(`@y/websocket-server is left out: ${INSTALL}`);
+    return undefined;
   }
   const [serverFolder = "", clientFolder = ""] = folders;
   const { WebsocketProvider } = await import(pathToFileURL(join(clientFolder, "src/y-websocket.js")).href);

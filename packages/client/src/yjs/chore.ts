@@ -17,6 +17,8 @@ interface ChorePlan {
 
 export class Chore {
   #isAsked = false;
+  /** The next run begins as soon as the current one has succeeded. */
+  #isHurried = false;
   #running: Promise<void> | undefined;
   #cancelWait: (() => void) | undefined;
   #failures = 0;
@@ -33,9 +35,11 @@ export class Chore {
       this.#runAfter(least + (most - least) * Math.random());
   }
 
-  /** Skips the wait of a run that was asked for. Resolves when the current run has ended, also if it failed. */
+  /** Skips the wait of a run that was asked for. Resolves when that run has ended, or an earlier one has failed. */
   async hurry(): Promise<void> {
     if (this.#cancelWait !== undefined) this.#start();
+    this.#isHurried = this.#isAsked;
+    await this.#running;
     await this.#running;
   }
 
@@ -50,7 +54,7 @@ export class Chore {
 
   #start(): void {
     this.#cancelWait?.();
-    [this.#cancelWait, this.#isAsked] = [undefined, false];
+    [this.#cancelWait, this.#isAsked, this.#isHurried] = [undefined, false, false];
     if (this.plan.signal.aborted) return;
     this.#running = Promise.resolve()
       .then(this.plan.work)
@@ -58,7 +62,8 @@ export class Chore {
         () => {
           this.#running = undefined;
           this.recovered();
-          if (this.#isAsked) this.ask();
+          if (this.#isHurried) this.#start();
+          else if (this.#isAsked) this.ask();
         },
         (error: unknown) => this.#failed(error instanceof Error ? error : new Error(String(error))),
       );

@@ -78,7 +78,10 @@ export class Entries {
   /** Returns the update that this item completes. */
   add(item: Item): Uint8Array | undefined {
     const place = placeOf(item.sort);
-    if (place === undefined) return void this.onInvalid(item.sort);
+    if (place === undefined) {
+      this.onInvalid(item.sort);
+      return undefined;
+    }
     const { name, generation, count, number } = place;
     const entry: Entry = this.#byName.get(name) ?? { generation, items: new Map(), weightBytes: 0 };
     this.#byName.set(name, entry);

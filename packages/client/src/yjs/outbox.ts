@@ -1,7 +1,7 @@
 /** Collects the changes of a Y.Doc that did not come from the cluster, and keeps them until they are stored. */
 import type * as Y from "yjs";
 import type { StoredDoc } from "./stored-doc.js";
-import { heldBackIn, merged } from "./updates.js";
+import { batchOf, heldBackIn } from "./updates.js";
 
 export class Outbox {
   /** Oldest first. `#sending` stores the first `count` of them. */
@@ -31,7 +31,10 @@ export class Outbox {
 
   /** Stores the changes as one update. After a failure, the next call continues with the same one. */
   async send(stored: StoredDoc, signal: AbortSignal): Promise<void> {
-    this.#sending ??= { count: this.unsent.length, write: stored.writing(merged(this.unsent), 0, { signal }) };
+    this.#sending ??= {
+      count: this.unsent.length,
+      write: stored.writing(batchOf(this.unsent, this.doc), 0, { signal }),
+    };
     await this.#sending.write();
     this.sentCount += this.unsent.splice(0, this.#sending.count).length;
     this.#sending = undefined;

@@ -24,7 +24,7 @@ type ChoreName = "follow" | "send" | "publish" | "compact";
 /** For each chore: the least and the most time before it begins, and the longest pause after a failure. */
 const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   follow: [0, 0, 4_000],
-  send: [40, 40, 10_000],
+  send: [30, 30, 10_000],
   publish: [100, 100, 60_000],
   // At a random time, so that the typists of one document seldom compact at once.
   compact: [500, 1_500, 300_000],
@@ -268,8 +268,9 @@ export class KvorumProvider implements AsyncDisposable {
   async #compact(): Promise<void> {
     // At the end, there is no later chance to count the last write.
     const mayNeed = this.#destroyed !== undefined && this.#stored.unseen !== undefined;
-    if (this.#entries !== undefined && (mayNeed || this.#entries.needCompaction))
-      await this.#stored.compact(this.doc.gc, this.#ended.signal);
+    if (this.#entries === undefined || !(mayNeed || this.#entries.needCompaction)) return;
+    // Compactions that have raced leave a copy of the document each.
+    if (await this.#stored.compact(this.doc.gc, this.#ended.signal)) this.#chores.compact.ask();
   }
 
   #failed(chore: ChoreName, error: Error, isNew: boolean): void {

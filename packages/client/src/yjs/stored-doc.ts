@@ -107,10 +107,11 @@ export class StoredDoc {
   /**
    * Replaces the stored updates with one. It is made only from the items that were read, and only those are deleted, after it is stored.
    * So any number of clients may compact at once, or stop at any point (I1306). `gc`: whether deleted content is dropped.
+   * Returns false if no compaction was needed.
    */
-  async compact(gc: boolean, signal: AbortSignal): Promise<void> {
+  async compact(gc: boolean, signal: AbortSignal): Promise<boolean> {
     const entries = await this.read(signal);
-    if (!entries.needCompaction) return;
+    if (!entries.needCompaction) return false;
     const doc = new Y.Doc({ gc });
     const failure = applyAll(doc, entries.updates);
     if (failure !== undefined) throw failure;
@@ -130,6 +131,7 @@ export class StoredDoc {
       replaced.flatMap(({ items }) => items.get(0) ?? []),
       signal,
     );
+    return true;
   }
 
   async #delete(items: Item[], signal: AbortSignal): Promise<void> {

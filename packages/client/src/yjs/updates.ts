@@ -3,11 +3,23 @@ import * as Y from "yjs";
 
 /** The time of `Y.mergeUpdates` grows with the square of the number of updates. */
 const MERGED_AT_ONCE = 16;
+/** Up to here, merging is better than encoding from the document, which repeats all deletions of its history. */
+const MERGED_KEYSTROKES_MAX = 500;
 
 export function merged(updates: readonly Uint8Array[]): Uint8Array {
   if (updates.length <= MERGED_AT_ONCE) return Y.mergeUpdates([...updates]);
   const half = updates.length >> 1;
   return Y.mergeUpdates([merged(updates.slice(0, half)), merged(updates.slice(half))]);
+}
+
+/** One update with these changes of `doc`. Merging keeps each keystroke apart, which for very many takes ten times the size of their text. */
+export function batchOf(updates: readonly Uint8Array[], doc: Y.Doc): Uint8Array {
+  if (updates.length <= MERGED_KEYSTROKES_MAX) return merged(updates);
+  const before = Y.decodeStateVector(Y.encodeStateVector(doc));
+  for (const update of updates)
+    for (const [client, clock] of Y.parseUpdateMeta(update).from)
+      before.set(client, Math.min(clock, before.get(client) ?? 0));
+  return Y.encodeStateAsUpdate(doc, Y.encodeStateVector(before));
 }
 
 /**

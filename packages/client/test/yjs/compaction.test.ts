@@ -22,7 +22,7 @@ import {
 /** As single keystrokes, enough for a compaction. */
 const TEXT = "abcdefghij".repeat(8);
 
-function compact({ kv }: Line): Promise<void> {
+function compact({ kv }: Line): Promise<boolean> {
   return new StoredDoc(kv, BUCKET, KEY, () => {}).compact(true, new AbortController().signal);
 }
 
@@ -183,7 +183,7 @@ test("I1310: each invalid item is reported once, stops nobody, and is left alone
   expect(await room.stored()).toHaveLength(5);
   const sorts = [...Object.keys(invalid), name(4)].sort();
   const named = (errors: Error[]) =>
-    errors.map(({ message }) => /"(.*)" of texts\/minutes is skipped/.exec(message)?.[1]).sort();
+    errors.map(({ message }) => /"(.*)" of texts\/minutes is skipped/.exec(message)?.[1] ?? message).sort();
   for (const { errors } of [ada, bob])
     await expect.poll(() => named(errors), PATIENT).toEqual([...sorts, "p1/1/x"].sort());
   const errors: Error[] = [];

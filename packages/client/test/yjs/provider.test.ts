@@ -20,7 +20,7 @@ import {
 } from "./room.js";
 
 const names = ({ provider }: User): unknown[] =>
-  [...provider.awareness.getStates().values()].flatMap((state) => state["name"] ?? []).sort();
+  [...provider.awareness.getStates().values()].flatMap((state) => (state["name"] as string | undefined) ?? []).sort();
 const until = (look: () => unknown) => expect.poll(look, PATIENT).toBeTruthy();
 
 async function disconnect(user: User, error: Error = OFFLINE): Promise<void> {
@@ -88,6 +88,17 @@ describe("syncing", () => {
     await expectText(ada, "ab");
     await ada.provider.destroy();
     expect(await room.loaded()).toBe("ab");
+  });
+
+  test("a burst of keystrokes is stored in the size of its text", async () => {
+    const room = await openRoom();
+    await room.store(keystrokes("<>"));
+    const ada = await room.synced();
+    ada.text.delete(0, 1);
+    for (let at = 0; at < 2_000; at++) ada.text.insert(at, "x");
+    await ada.provider.flush();
+    expect(ada.requests.filter(isUpdate).map(({ bytes }) => bytes < 2_100)).toEqual([true]);
+    expect(await room.loaded()).toBe(`${"x".repeat(2_000)}>`);
   });
 
   test("a put that is repeated after its item was compacted doubles nothing", async () => {
@@ -195,6 +206,8 @@ describe("I1313: presence", () => {
     // The node answers in real time, so the clock must wait for each renewal.
     for (const _ of [1, 2]) {
       const beforeMs = Date.now();
+      // Awareness keeps the real date.
+      for (const { provider } of users) provider.awareness.meta.get(provider.doc.clientID)!.lastUpdated = 0;
       await vi.advanceTimersByTimeAsync(18_500);
       await until(async () => (await expiries()).filter((ms) => ms > beforeMs + 31_000).length === 2);
     }

@@ -11,7 +11,7 @@ it.each(seeds)(
   "I1305: in seed %i, five typists and new readers end with one text, which has each character once",
   async (seed) => {
     const { texts, expected, problems, counts } = await typeTogether(seed);
-    expect(problems).toEqual([]);
+    expect(problems.join("\n")).toBe("");
     expect(texts).toEqual(Array.from({ length: 6 + (seed % 2) }, () => texts[0]));
     expect(texts[0]?.split("").sort().join("")).toBe(expected);
     for (const each of Object.keys(counts)) met.add(each);

@@ -133,12 +133,12 @@ class Run {
   /** Returns the page that is open at the end. */
   async #type(name: string, site: Site, endMs: number): Promise<Page> {
     const rng = this.#rng.fork(name);
-    let page = await this.#open(name, site, []);
+    let page = await this.#open(name, site, [], endMs);
     while (site.nowMs < endMs || page.isDead) {
       const text = page.provider.doc.getText();
       if (page.isDead) {
         // As y-indexeddb restores it after a reload.
-        page = await this.#open(name, site, [Y.encodeStateAsUpdate(page.provider.doc)]);
+        page = await this.#open(name, site, [Y.encodeStateAsUpdate(page.provider.doc)], endMs);
       } else if (text.length > 0 && rng.chance(0.15)) {
         const at = rng.below(text.length);
         this.alive.delete(text.toJSON().charAt(at));
@@ -154,13 +154,13 @@ class Run {
     return page;
   }
 
-  /** A page may die at a put or a delete of its compaction. */
-  async #open(name: string, site: Site, restored: Uint8Array[]): Promise<Page> {
+  /** Until `endMs`, a page may die at a put or a delete of its compaction. */
+  async #open(name: string, site: Site, restored: Uint8Array[], endMs: number): Promise<Page> {
     const rng = this.#rng.fork(`page ${++this.#docs}`);
     const doc = new Y.Doc();
     doc.clientID = 1 + rng.below(2 ** 30);
     const kv = await this.#connect(name, site, () => {
-      if (page.isDead || !this.waitsFor.includes("typists") || !rng.chance(0.01)) return;
+      if (page.isDead || site.nowMs >= endMs || !rng.chance(0.01)) return;
       this.count("compaction stopped");
       page.isDead = true;
       void kv.close();
