@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { limits, memberProblem, MEMORY_BYTES_MIN, parseDuration, tokenIdOf } from "@kvorum/core/checks";
 import { z } from "zod";
-import { normalizedOrigin, ORIGIN_FORMS } from "../network/http/allowed-origins.js";
+import { normalizedOrigin, ORIGIN_FORMS } from "./allowed-origins.js";
 import { formatAddress, parseAddress, type Address } from "./address.js";
 import { formatDuration } from "./duration.js";
 import { engines } from "./engine.js";

@@ -6,7 +6,7 @@
 import { quoted } from "@kvorum/core/checks";
 import { isIP } from "node:net";
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
-import { AllowedOrigins, normalizedOrigin } from "./allowed-origins.js";
+import { AllowedOrigins, normalizedOrigin } from "../../config/allowed-origins.js";
 
 export interface OriginOptions {
   /**
