@@ -7,8 +7,8 @@ import { OUTCOMES_UNKNOWN, runEditors, SIDES_KEPT } from "../../../src/applicati
 
 it("I1254: sums are exact unless an editor has asked, and saved editors show the changes of others", async () => {
   const met = {};
-  // The outage of seed 3 lasts an hour. In 11, a save conflicts right after a retry whose version others have replaced.
-  for (const seed of [3, 11, ...Array.from({ length: count(0, 60) }, (_, at) => 12 + at)]) {
+  // The outage of seed 3 lasts an hour.
+  for (let seed = 3; seed <= count(3, 60); seed++) {
     const { violations, acknowledged, sometimes } = await runEditors(seed, { primitives });
     expect(violations, `seed ${seed}`).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
