@@ -4,6 +4,6 @@
  * @packageDocumentation
  */
 export * from "@kvorum/client/testing";
-export { ClusterNode } from "./testing/cluster-node.js";
+export { ClusterNode, type ClusterNodePlan } from "./testing/cluster-node.js";
 export { LocalCluster, startCluster, type StartClusterOptions } from "./testing/start-cluster.js";
 export { startDynamoDB, type LocalDynamoDB, type StartDynamoDBOptions } from "./testing/start-dynamodb.js";

@@ -1,6 +1,6 @@
 /** What `kvorum restore --table` does with a table. Its requests come through the REST API, which has checked the token. */
 import { randomUUID } from "node:crypto";
-import { WRITE_SIBLINGS, type Caller } from "@kvorum/core";
+import { WRITE_SIBLINGS, type Caller, type GivenVersion } from "@kvorum/core";
 import { UnconfirmedRefusal, DynamoError, invalid, noSuchTable } from "../model/errors.js";
 import { namesOfKey } from "../model/items/keys.js";
 import { ITEM_TYPE } from "../model/items/stored.js";
@@ -108,7 +108,7 @@ async function writeSiblings(
   if (!table.isAvailable) throw invalid("Only an available table has several versions of an item");
   if (new Set(writes.map((write) => JSON.stringify(namesOfKey(table.key, write.key)))).size > 1)
     throw invalid("The versions of an item must have the same key");
-  const versions = writes.map(({ given: value }, at) => {
+  const versions: readonly GivenVersion[] = writes.map(({ given: value }, at) => {
     const history = given[at]?.history;
     return {
       value,
