@@ -73,9 +73,10 @@ export function typesOf(root: string, recorded: readonly string[] = []): Set<str
     // `string & {}` is any string, beside the ones that an editor proposes.
     const text = type.isIntersection() ? type.types.find(({ flags }) => flags & ts.TypeFlags.String) : undefined;
     if (text !== undefined) return walkPart(path, text, maker, depth);
-    // A generator with further methods is still a generator.
-    const generator = type.isIntersection() && type.types.find(({ symbol }) => symbol?.name === "AsyncGenerator");
-    if (generator) walkPart(path, generator, maker, depth);
+    // A generator or an error with further members is still one.
+    const builtIn =
+      type.isIntersection() && type.types.find(({ symbol }) => /^(AsyncGenerator|Error)$/.test(symbol?.name));
+    if (builtIn) walkPart(path, builtIn, maker, depth);
     if (type.flags & ts.TypeFlags.TypeParameter) return void lines.add(`type ${path} can be generic`);
     if (type.flags & (ts.TypeFlags.Conditional | ts.TypeFlags.IndexedAccess | ts.TypeFlags.Index)) return;
     if (!(type.flags & ts.TypeFlags.Object) && !type.isIntersection())
