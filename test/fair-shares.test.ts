@@ -50,20 +50,29 @@ async function metric(name: string): Promise<number> {
 
 const refusals = (share: string): Promise<number> => metric(`kvorum_user_refusals_total{share="${share}"}`);
 
-/** `connect` tries until its time is over. On a slow machine that may be before the node has refused it. */
-async function expectRefusal(seed: string, token: string, timeout = 500): Promise<void> {
-  const error = await client(seed, token, timeout).catch((thrown: unknown) => thrown);
-  expect(error).toBeInstanceOf(Error);
-  if (timeout < 30_000 && !String(error).includes(OVER_SHARE)) return expectRefusal(seed, token, 2 * timeout);
-  expect(String(error)).toContain(OVER_SHARE);
+/**
+ * Connects until the node refuses with the cause. On a slow machine the time may be over before that, and a few of the user's
+ * clients may have given up their connections after a timeout, whose places are then free.
+ */
+async function expectRefusal(seed: string, token: string): Promise<void> {
+  for (let accepted = 0, timeout = 500; accepted < 48 && timeout < 60_000;) {
+    const error = await client(seed, token, timeout).catch((thrown: unknown) => thrown);
+    if (!(error instanceof Error)) accepted++;
+    else if (error.message.includes(OVER_SHARE)) return;
+    else timeout *= 2;
+  }
+  throw new Error(`${seed} has refused no connection with the cause`);
 }
 
 it("I1265, I1266, I1269: while one user leaks watches and connections and floods writes, another connects, watches and writes", async () => {
   const { peer, http } = node();
   const ada = await grant("ada");
-  const [page] = (await Promise.all(times(144, () => client(http.url, ada)))) as [Kvorum];
+  // With a function, it can connect anew beside the leaked clients.
+  const page = await client(http.url, () => ada);
+  await Promise.all(times(143, () => client(http.url, ada)));
   await Promise.all(times(48, () => client(peer, ada)));
   await Promise.all([expectRefusal(http.url, ada), expectRefusal(peer, ada)]);
+  await until("the refused ones have closed", async () => (await metric("kvorum_websocket_connections")) <= 144);
   const notes = page.bucket("notes", { codec: json() });
   const leaks = new AbortController();
   let begun = 0;
