@@ -61,33 +61,18 @@ export function Notes({ kv, project, isOffline }: ProjectProps & { isOffline: bo
 
 /** Connects the document to Kvorum, which also uploads what was typed offline. */
 function useProvider({ kv, project }: ProjectProps, awareness: Awareness | undefined) {
-  const [state, setState] = useState<{ status: string; error?: Error }>({ status: "Connecting…" });
+  const [state, setState] = useState<{ status: string; error?: Error | undefined }>({ status: "Connecting…" });
   useEffect(() => {
     if (kv === undefined || awareness === undefined) return;
     const provider = new KvorumProvider(kv, "notes", project, awareness.doc, { awareness });
-    let pause: ReturnType<typeof setTimeout>;
-    const showSaving = (): void => {
-      clearTimeout(pause);
-      if (!provider.synced) return;
-      setState({ status: "Saving…" });
-      // Without the pause, each keystroke would be a write of its own.
-      const own = (pause = setTimeout(() => {
-        provider.flush().then(
-          () => own === pause && provider.synced && setState({ status: "Saved" }),
-          () => {}, // The event `error` reports it.
-        );
-      }, 300));
+    const show = (): void => {
+      const status = !provider.synced ? OFFLINE : provider.saved ? "Saved" : "Saving…";
+      setState(({ error }) => ({ status, error: provider.saved ? undefined : error }));
     };
-    awareness.doc.on("update", (_, origin) => origin !== provider && showSaving());
-    provider.on("status", ({ status }) => {
-      if (status === "connected") showSaving();
-      if (status === "disconnected") setState((state) => ({ ...state, status: OFFLINE }));
-    });
+    provider.on("sync", show);
+    provider.on("saved", show);
     provider.on("error", (error) => setState((state) => ({ ...state, error })));
-    return () => {
-      clearTimeout(pause);
-      void provider.destroy();
-    };
+    return () => void provider.destroy();
   }, [kv, project, awareness]);
   return state;
 }

@@ -10,6 +10,8 @@ export interface ProviderEvents {
   sync: (isSynced: boolean) => void;
   /** The same as `sync`. */
   synced: (isSynced: boolean) => void;
+  /** `saved` has changed. */
+  saved: (isSaved: boolean) => void;
   /** An invalid item, or a failure that waiting does not fix, such as a missing permission. The provider keeps trying. Without a listener, it prints a warning. */
   error: (error: Error) => void;
 }

@@ -3,6 +3,7 @@
 import { KvorumError, type Kvorum } from "@kvorum/client";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
+import { markRaw } from "../base/reactivity.js";
 import { Chore, codeOf, isTemporary } from "./chore.js";
 import { Events, type ProviderEvents, type ProviderStatus } from "./events.js";
 import type { Entries, Item } from "./items.js";
@@ -35,6 +36,10 @@ const page = globalThis as Partial<Pick<EventTarget, "addEventListener" | "remov
 
 /** Stores a Yjs document under one key of an ordered bucket, and shares its changes and cursors with all who have it open (docs/guide/yjs.md). */
 export class KvorumProvider implements AsyncDisposable {
+  static {
+    markRaw(this);
+  }
+
   readonly doc: Y.Doc;
   /** The names and cursors of all users who have the document open. Pass it to the editor's binding. */
   readonly awareness: Awareness;
@@ -47,6 +52,8 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #events = new Events();
   readonly #waiters = new Set<Waiter>();
   #status: ProviderStatus = "disconnected";
+  /** As in the last event `saved`. */
+  #wasSaved = false;
   /** The stored updates, as far as the watch has reported them. Undefined while the provider is not synced. */
   #entries: Entries | undefined;
   #destroyed: Promise<void> | undefined;
@@ -59,7 +66,10 @@ export class KvorumProvider implements AsyncDisposable {
     this.#ownsAwareness = options.awareness === undefined;
     this.awareness = options.awareness ?? new Awareness(doc);
     this.#presence = new Presence(this.awareness, this.#stored.items, this.#stored.invalid);
-    this.#outbox = new Outbox(doc, this, () => this.#chores.send.ask());
+    this.#outbox = new Outbox(doc, this, () => {
+      this.#chores.send.ask();
+      this.#emitSaved();
+    });
     const { signal } = this.#ended;
     const chore = (name: ChoreName, work: () => Promise<void>): Chore =>
       new Chore({
@@ -95,9 +105,9 @@ export class KvorumProvider implements AsyncDisposable {
     return this.#until(() => this.#hasLoaded, true);
   }
 
-  /** Vue wraps only plain objects in a proxy, through which private fields cannot be read. */
-  get [Symbol.toStringTag](): string {
-    return "KvorumProvider";
+  /** Whether the cluster has all changes of the document. It is false until the first load. */
+  get saved(): boolean {
+    return this.#hasLoaded && this.#outbox.unsent.length === 0;
   }
 
   on<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
@@ -245,6 +255,7 @@ export class KvorumProvider implements AsyncDisposable {
     void publish.hurry();
     this.#setStatus("connected");
     if (!wasSynced) this.#emitSynced();
+    this.#emitSaved();
     this.#settle();
   }
 
@@ -258,6 +269,7 @@ export class KvorumProvider implements AsyncDisposable {
     await this.#outbox.send(this.#stored, this.#ended.signal);
     // Only after a write, so that a reader without the permission never tries.
     this.#chores.compact.ask();
+    this.#emitSaved();
     this.#settle();
   }
 
@@ -276,10 +288,7 @@ export class KvorumProvider implements AsyncDisposable {
   #failed(chore: ChoreName, error: Error, isNew: boolean): void {
     const code = codeOf(error);
     // A user who may only read has no cursor for the others to see. A program may close its client once everything is stored.
-    const isHarmless =
-      code === "closed"
-        ? this.#hasLoaded && this.#outbox.unsent.length === 0
-        : code === "forbidden" && chore === "publish";
+    const isHarmless = code === "closed" ? this.saved : code === "forbidden" && chore === "publish";
     if (isNew && !isHarmless) this.#events.emit("error", error);
     if (code === "closed") this.#end(error);
     else if (chore === (this.#hasLoaded ? "send" : "follow")) this.#settle(error);
@@ -316,6 +325,10 @@ export class KvorumProvider implements AsyncDisposable {
 
   #setStatus(status: ProviderStatus): void {
     if (this.#status !== status) this.#events.emit("status", { status: (this.#status = status) });
+  }
+
+  #emitSaved(): void {
+    if (this.#wasSaved !== this.saved) this.#events.emit("saved", (this.#wasSaved = this.saved));
   }
 
   #emitSynced(): void {

@@ -52,6 +52,21 @@ describe("syncing", () => {
     expect([events, ada.errors]).toEqual([[...visit, ...visit], []]);
   });
 
+  test("I1314: says that it is saved only while the cluster has all changes", async () => {
+    const { provider, fail } = (await openRoom()).user();
+    const events: boolean[] = [];
+    provider.on("saved", (isSaved) => events.push(isSaved));
+    expect(provider.saved).toBe(false);
+    await provider.whenSynced;
+    fail(OFFLINE);
+    for (const letter of "ab") provider.doc.getText().insert(0, letter);
+    await until(() => !provider.synced);
+    expect([provider.saved, events]).toEqual([false, [true, false]]);
+    fail(undefined);
+    await provider.flush();
+    expect([provider.saved, events]).toEqual([true, [true, false, true]]);
+  });
+
   test.each(["before", "during", "after"])(
     "I1311: of a copy that is restored %s the first load, it stores the offline insertions and deletions, and nothing else",
     async (when) => {

@@ -90,7 +90,7 @@ test("each refusal is in the log, since a page sees no status", async () => {
   const node = await openNode();
   for (const [options, query, status, why] of [
     [{ origin: "https://other.example" }, "", "403", "--cors-origin https://other.example"],
-    [{ origin: "null" }, "", "403", "--cors-origin null"],
+    [{ origin: "null" }, "", "403", "a sandboxed frame cannot be allowed"],
     [{ origin: "http://bound.example", headers: { host: "bound.example" } }, "", "403", "--http-hosts bound.example"],
     [{}, "?token=secret", "400", "takes no parameters"],
     [{}, "/wrong", "404", "no such path"],
