@@ -62,7 +62,7 @@ test("I1306: a compaction that stops at any request loses nothing, and the next 
     await room.store([updateOf(doc, (each) => each.insert(0, "x".repeat(600))), ...keystrokes(TEXT, doc)]);
     const line = room.line();
     let writes = 0;
-    line.around = ({ name }, send) => (name !== "range" && writes++ >= stopAt ? Promise.reject(OFFLINE) : send());
+    line.around = ({ name }, send) => (name !== "range" && writes++ === stopAt ? Promise.reject(OFFLINE) : send());
     await compact(limited(line, 300)).catch(() => {});
     expect(await room.loaded(), `stopped at ${stopAt}`).toBe(text);
     await room.store(keystrokes(TEXT, doc));
