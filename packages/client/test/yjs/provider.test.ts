@@ -53,16 +53,17 @@ describe("syncing", () => {
   });
 
   test("I1314: says that it is saved only while the cluster has all changes", async () => {
-    const { provider, fail } = (await openRoom()).user();
+    const ada = (await openRoom()).user();
+    const { provider } = ada;
     const events: boolean[] = [];
     provider.on("saved", (isSaved) => events.push(isSaved));
     expect(provider.saved).toBe(false);
     await provider.whenSynced;
-    fail(OFFLINE);
+    ada.fail(OFFLINE);
     for (const letter of "ab") provider.doc.getText().insert(0, letter);
     await until(() => !provider.synced);
     expect([provider.saved, events]).toEqual([false, [true, false]]);
-    fail(undefined);
+    ada.fail(undefined);
     await provider.flush();
     expect([provider.saved, events]).toEqual([true, [true, false, true]]);
   });
