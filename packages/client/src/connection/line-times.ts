@@ -5,8 +5,8 @@ import { PIECE_BYTES } from "./url-socket.js";
 const NEGLIGIBLE_MS = 5;
 /** A greeting that took longer has waited for a process, not for the network. */
 const ROUND_TRIP_MAX_MS = 3_000;
-/** The slowest line that is waited for: 256 kbit/s. */
-const SLOWEST_BYTES_PER_MS = 32;
+/** Half of 256 kbit/s, the slowest line that is waited for. The rest is for headers, jitter, and the first piece of a large response. */
+const SLOWEST_BYTES_PER_MS = 16;
 /** Less than this delays no reply by much. */
 const TRANSFER_BYTES = 8 * 1024;
 

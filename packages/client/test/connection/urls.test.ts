@@ -352,10 +352,11 @@ describe("timers (I1048)", () => {
     const ended = vi.fn();
     put.catch(ended);
     await inbox.take("put");
-    clock.advance(9_000);
+    // At 256 kbit/s, it takes 10 s without any header, and the first piece of a large response 2 s more.
+    clock.advance(14_000);
     await sleep(0);
     expect([ended.mock.calls.length, node.connections]).toEqual([0, 1]);
-    clock.advance(2_000);
+    clock.advance(7_000);
     expect(await rejection(put)).toMatchObject({ code: "timeout" });
   });
 });
