@@ -223,7 +223,7 @@ export class Call<T> implements Waiter {
   #dispatch(leftMs: number): void {
     let full = false;
     const { trace, isUrgent } = this.asked;
-    this.#generation = this.dispatcher.tokens.generation;
+    const { generation } = this.dispatcher.tokens;
     for (;;) {
       const member = (this.#member = this.dispatcher.next(this.asked.question, this.#tried));
       if (member === undefined) {
@@ -232,6 +232,8 @@ export class Call<T> implements Waiter {
       }
       const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
+        // Only now, or each of the calls that one greeting has failed would give up the token that the one before asked for.
+        this.#generation = generation;
         if (trace !== undefined) trace.target = member.address;
         return;
       }

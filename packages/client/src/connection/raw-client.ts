@@ -74,7 +74,11 @@ import type {
   TransactOptions,
   WriteResult,
 } from "./request-options.js";
+import { pause } from "../waits/aborts.js";
 import { Deadline } from "../waits/deadline.js";
+import { now } from "../waits/time.js";
+
+const SIGNED_OUT_PAUSE_MS = 1_000;
 
 export class RawClient implements Transport {
   /** For the requests that only some programs need (bulk/). */
@@ -84,6 +88,8 @@ export class RawClient implements Transport {
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
   /** The first owner of this partition serves the watchers. */
   #watchPartition: number | undefined;
+  /** When watches may try again after the token function has given no valid token. */
+  #signInDueMs = 0;
 
   private constructor(session: ClientSession) {
     this.session = session;
@@ -185,12 +191,18 @@ export class RawClient implements Transport {
     const message = { kind: "client-watch", ...query, bucket: checked(query.bucket) } as const;
     const accept = (answer: Message): ChangePage | undefined =>
       answer.kind === "client-watched" ? changePageOf(nodeText, answer) : undefined;
+    const { tokens, end: closed } = this.session;
+    // Each attempt dials and calls the program's server. So all watches wait for the same moment, and share one (I1289).
+    const restMs = tokens.isProven ? 0 : this.#signInDueMs - now();
+    if (restMs > 0) await pause(restMs, { signal: options.signal, closed });
     const partition = (this.#watchPartition ??= Math.floor(Math.random() * this.ring.partitions));
     try {
       const question = { message, partition, isForProposer: true, isRepeatable: true, accept };
       return await this.session.ask(question, { ...options, limitMs: sharedLimits.requestTimeoutMaxMs });
     } catch (error) {
       if (partition === this.#watchPartition && options.signal?.aborted !== true) this.#watchPartition = undefined;
+      if (tokens.isRenewable && error instanceof KvorumError && error.code === "unauthorized")
+        this.#signInDueMs = now() + SIGNED_OUT_PAUSE_MS;
       throw error;
     }
   }

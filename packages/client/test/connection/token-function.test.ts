@@ -1,4 +1,5 @@
 /** `token` as a function, with fake members that accept one token at a time (I1050, I1051). */
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "@kvorum/client";
 import { RawClient, RetryingTransport } from "@kvorum/client/internal";
@@ -96,6 +97,21 @@ describe.each(["TCP", "a URL"])("over %s", (over) => {
       await client.get("b", "k", {});
     },
   );
+
+  test("while the user is signed out, all watches together ask about once a second", async () => {
+    const { token, expire, raw } = await connected();
+    expire();
+    token.mockImplementation(() => "");
+    await rejection(raw.watch(WATCH));
+    token.mockClear();
+    const [begunMs, refusals] = [performance.now(), [] as Promise<unknown>[]];
+    while (refusals.length < 20) {
+      refusals.push(rejection(raw.watch(WATCH)));
+      await sleep(30);
+    }
+    for (const error of await Promise.all(refusals)) expect(error).toMatchObject({ code: "unauthorized" });
+    expect(token.mock.calls.length).toBeLessThanOrEqual(2 + (performance.now() - begunMs) / 500);
+  });
 
   test.each([
     ["throws", () => Promise.reject(new Error("offline")), "offline"],
