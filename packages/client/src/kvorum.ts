@@ -30,7 +30,7 @@ import type { ConsistentBucketOptions, ConsistentSchemaOptions } from "./consist
 import { Registers } from "./consistent/registers.js";
 import { Documents } from "./documents/documents.js";
 import { initialOf } from "./documents/initial.js";
-import { closeWithEditors } from "./documents/open-editors.js";
+import { closeWithEditors, noteOpen, type OpenEditor } from "./documents/open-editors.js";
 import type { DocumentsOptions } from "./documents/options.js";
 import { DocumentSteps } from "./documents/steps.js";
 import { KvorumError, ValidationError } from "./errors.js";
@@ -330,9 +330,14 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     this.#declarations.forget(bucket, true);
   }
 
+  /** @internal Lets `close` end a Yjs provider as it ends an editor. An installed `kvorum/yjs` shares no module with its client. */
+  noteOpen(editor: Omit<OpenEditor, "client">): () => void {
+    return noteOpen({ ...editor, client: this.#transport.closed });
+  }
+
   /**
-   * Closes the open editors, which save their changes, and then all connections. Calls that still wait reject with a ClosedError, whose
-   * `effect` is "unknown" if their write was sent. If an editor cannot save in one more attempt, the client is closed and this rejects.
+   * Closes the open editors and Yjs providers, which save their changes, and then all connections. Calls that still wait reject with a ClosedError, whose
+   * `effect` is "unknown" if their write was sent. If one of them cannot save in one more attempt, the client is closed and this rejects.
    */
   close(): Promise<void> {
     const transport = this.#transport;

@@ -51,6 +51,7 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #ended = new AbortController();
   readonly #events = new Events();
   readonly #waiters = new Set<Waiter>();
+  readonly #leaveClient: () => void;
   #status: ProviderStatus = "disconnected";
   /** As in the last event `saved`. */
   #wasSaved = false;
@@ -87,6 +88,11 @@ export class KvorumProvider implements AsyncDisposable {
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
     page.addEventListener?.("pagehide", this.#onPageHide);
+    this.#leaveClient = kv.noteOpen({
+      isUnsaved: () => this.#isUnsaved,
+      saveNow: () => void this.#chores.send.hurry(),
+      end: () => this.destroy(),
+    });
     this.#chores.follow.ask();
   }
 
@@ -151,6 +157,11 @@ export class KvorumProvider implements AsyncDisposable {
     return !this.#outbox.isWaiting;
   }
 
+  /** Until the first load, the cluster may lack anything that the document has. */
+  get #isUnsaved(): boolean {
+    return this.#outbox.unsent.length > 0 || (!this.#hasLoaded && this.doc.store.clients.size > 0);
+  }
+
   async #destroy(): Promise<void> {
     this.#outbox.detach();
     this.doc.off("destroy", this.#onDocDestroyed);
@@ -172,7 +183,7 @@ export class KvorumProvider implements AsyncDisposable {
 
   async #flush(isPatient: boolean): Promise<void> {
     if (!this.#hasLoaded) {
-      if (this.doc.store.clients.size === 0 && this.#outbox.unsent.length === 0) return;
+      if (!this.#isUnsaved) return;
       void this.#chores.follow.hurry();
       await this.#until(() => this.#hasLoaded, isPatient);
     }
@@ -309,6 +320,7 @@ export class KvorumProvider implements AsyncDisposable {
   #end(reason: Error): void {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort(reason);
+    this.#leaveClient();
     page.removeEventListener?.("pagehide", this.#onPageHide);
     this.#disconnected();
     if (this.#ownsAwareness) this.awareness.destroy();

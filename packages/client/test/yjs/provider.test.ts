@@ -1,5 +1,5 @@
 /** A provider's life: syncing, presence, outages and its end (SPEC, I1305 and I1311 to I1314). */
-import { KvorumError, text as textCodec, ValidationError } from "@kvorum/client";
+import { KvorumError, signGrant, text as textCodec, ValidationError } from "@kvorum/client";
 import { openFake } from "@kvorum/client/testing";
 import { KvorumProvider, loadDoc } from "@kvorum/client/yjs";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -275,14 +275,31 @@ describe("I1314: a provider", () => {
     expect(await room.loaded()).toBe("a");
   });
 
-  test("tells of a change that a closed client cannot store, and leaves no timer", async () => {
+  test.each(["loading", "synced", "being destroyed"])(
+    "stores its changes if the client closes while it is %s",
+    async (state) => {
+      await using fake = await openFake();
+      await fake.configure(BUCKET, { ordered: true });
+      const allow = [{ bucket: BUCKET, key: KEY, rights: ["read", "write"] }] as const;
+      const kv = await fake.connect({ token: await signGrant(fake.grantKey, { user: "ada", ttl: "1h", allow }) });
+      const provider = new KvorumProvider(kv, BUCKET, KEY, new Y.Doc());
+      if (state !== "loading") await provider.whenSynced;
+      provider.doc.getText().insert(0, "a");
+      if (state === "being destroyed") void provider.destroy();
+      await kv.close();
+      expect((await loadDoc(fake, BUCKET, KEY, new Y.Doc())).getText().toJSON()).toBe("a");
+    },
+  );
+
+  test("makes the client's close reject if it cannot store a change, and leaves no timer", async () => {
     const room = await openRoom();
     const [ada, bob] = [await room.synced(), await room.synced()];
     const stopped = vi.fn<() => void>();
     bob.provider.awareness.on("destroy", stopped);
+    ada.fail(OFFLINE);
     ada.text.insert(0, "a");
-    await room.admin.close();
-    await expect(ada.provider.flush()).rejects.toMatchObject({ code: "closed" });
+    await expect(room.admin.close()).rejects.toMatchObject({ code: "unreachable" });
+    await expect(ada.provider.flush()).rejects.toMatchObject({ code: "unreachable" });
     await until(() => stopped.mock.calls.length > 0);
     await bob.provider.destroy();
     expect([ada.errors.length, bob.errors, bob.provider.status]).toEqual([1, [], "disconnected"]);
