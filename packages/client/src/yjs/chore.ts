@@ -43,6 +43,11 @@ export class Chore {
     await this.#running;
   }
 
+  /** Ends the long pause after `forbidden`. */
+  permitted(): void {
+    if (this.#lastFailure === "forbidden") void this.hurry();
+  }
+
   /** The next failure counts as the first. */
   recovered(): void {
     [this.#failures, this.#lastFailure] = [0, undefined];

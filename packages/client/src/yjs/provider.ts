@@ -280,6 +280,7 @@ export class KvorumProvider implements AsyncDisposable {
     await this.#outbox.send(this.#stored, this.#ended.signal);
     // Only after a write, so that a reader without the permission never tries.
     this.#chores.compact.ask();
+    this.#chores.publish.permitted();
     this.#emitSaved();
     this.#settle();
   }

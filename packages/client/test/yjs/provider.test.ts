@@ -305,6 +305,20 @@ describe("I1314: a provider", () => {
     expect([ada.errors.length, bob.errors, bob.provider.status]).toEqual([1, [], "disconnected"]);
   });
 
+  test("shows the cursor of a reader who has become a writer, with the first change", async () => {
+    const room = await openRoom();
+    const ada = room.user();
+    ada.around = ({ name }, send) => (name === "put" ? Promise.reject(new KvorumError("forbidden", "no")) : send());
+    const puts = (): number => ada.requests.filter(({ name }) => name === "put").length;
+    await until(() => puts() === 1);
+    ada.around = (_, send) => send();
+    ada.text.insert(0, "a");
+    await ada.provider.flush();
+    // A read takes some turns, in which the cursor's put is sent.
+    await room.loaded();
+    expect(puts()).toBe(3);
+  });
+
   test("keeps a change that is refused, and stores it once that is allowed", async () => {
     const room = await openRoom();
     const ada = await room.synced();
