@@ -83,13 +83,18 @@ export class Chore {
     const pauseMs = codeOf(error) === "forbidden" ? retryMaxMs : RETRY_FIRST_MS * 2 ** this.#failures++;
     this.#runAfter(Math.min(retryMaxMs, pauseMs) * (0.5 + Math.random() / 2));
     const before = this.#lastFailure;
-    if (!isTemporary(error)) this.#lastFailure = codeOf(error) ?? error.message;
+    if (!isTemporary(error) || isOverShare(error)) this.#lastFailure = codeOf(error) ?? error.message;
     onFailure(error, this.#lastFailure !== before);
   }
 }
 
 export function codeOf(error: unknown): string | undefined {
   return error instanceof KvorumError ? error.code : undefined;
+}
+
+/** Unlike an outage, this may last until the page is fixed. Only the documented message tells it. */
+export function isOverShare(error: Error): boolean {
+  return codeOf(error) === "overloaded" && error.message.includes("this user's share of the node is used up");
 }
 
 /** Not the client's function of this name: an installed adapter has its own copy of that, with other classes of errors. */

@@ -4,7 +4,7 @@ import { KvorumError, type Kvorum } from "@kvorum/client";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { markRaw } from "../base/reactivity.js";
-import { Chore, codeOf, isTemporary } from "./chore.js";
+import { Chore, codeOf, isOverShare, isTemporary } from "./chore.js";
 import { Events, type ProviderEvents, type ProviderStatus } from "./events.js";
 import type { Entries, Item } from "./items.js";
 import { Outbox } from "./outbox.js";
@@ -301,7 +301,9 @@ export class KvorumProvider implements AsyncDisposable {
     const code = codeOf(error);
     // A user who may only read has no cursor for the others to see. A program may close its client once everything is stored.
     const isHarmless = code === "closed" ? this.saved : code === "forbidden" && chore === "publish";
-    if (isNew && !isHarmless) this.#events.emit("error", error);
+    // Writes that are over a grant's limit only come later.
+    const isSlowed = isOverShare(error) && chore !== "follow";
+    if (isNew && !isHarmless && !isSlowed) this.#events.emit("error", error);
     if (code === "closed") this.#end(error);
     else if (chore === (this.#hasLoaded ? "send" : "follow")) this.#settle(error);
   }

@@ -305,6 +305,17 @@ describe("I1314: a provider", () => {
     expect([ada.errors.length, bob.errors, bob.provider.status]).toEqual([1, [], "disconnected"]);
   });
 
+  test("tells once that its user has no watch left, and loads when one is free", async () => {
+    const room = await openRoom();
+    const line = room.line();
+    line.fail(new KvorumError("overloaded", "this user's share of the node is used up: too many watches"));
+    const ada = room.user(undefined, line);
+    await until(() => ada.requests.length >= 2);
+    ada.fail(undefined);
+    await ada.provider.whenSynced;
+    expect(ada.errors).toMatchObject([{ code: "overloaded" }]);
+  });
+
   test("shows the cursor of a reader who has become a writer, with the first change", async () => {
     const room = await openRoom();
     const ada = room.user();
