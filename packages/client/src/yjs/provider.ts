@@ -51,7 +51,7 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #ended = new AbortController();
   readonly #events = new Events();
   readonly #waiters = new Set<Waiter>();
-  readonly #leaveClient: () => void;
+  readonly #leaveClient: (() => void) | undefined;
   #status: ProviderStatus = "disconnected";
   /** As in the last event `saved`. */
   #wasSaved = false;
@@ -88,7 +88,8 @@ export class KvorumProvider implements AsyncDisposable {
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
     page.addEventListener?.("pagehide", this.#onPageHide);
-    this.#leaveClient = kv.noteOpen({
+    // A program's own wrapper may have only the public methods. Its user then destroys the provider before closing it.
+    this.#leaveClient = (kv as Partial<Kvorum<boolean>>).noteOpen?.({
       isUnsaved: () => this.#isUnsaved,
       saveNow: () => void this.#chores.send.hurry(),
       end: () => this.destroy(),
@@ -323,7 +324,7 @@ export class KvorumProvider implements AsyncDisposable {
   #end(reason: Error): void {
     if (this.#ended.signal.aborted) return;
     this.#ended.abort(reason);
-    this.#leaveClient();
+    this.#leaveClient?.();
     page.removeEventListener?.("pagehide", this.#onPageHide);
     this.#disconnected();
     if (this.#ownsAwareness) this.awareness.destroy();
