@@ -95,5 +95,5 @@ export async function readInBrowser(reader: Reader, { steps, programs }: Page): 
   await title.toBe("No board");
 
   await asAdministrator("token", "revoke", "board-app");
-  await title.toContain("unauthorized");
+  await title.toBe("Signed out");
 }
