@@ -10,6 +10,7 @@ const ROWS = [
   ["Requests", /^kvorum_(request|siblings$|conflicts$|sibling_warnings|retired_actors)/],
   ["Consistent buckets", /^kvorum_(consensus|transaction)/],
   ["Watching", /^kvorum_watch/],
+  ["Users of grants", /^kvorum_user/],
   ["Members", /^kvorum_(members|settled|build_info|gossip|clock|certificate|keys$|transfer|background)/],
   ["Faults and disk", /^kvorum_(faults|disk|damaged|lost|healed|scrubbed|tree|divergent)/],
   ["Repair", /^kvorum_(hints|read_repairs|antientropy|tombstone)/],
