@@ -22,7 +22,7 @@ describe("a token", () => {
     cluster.timeline.run(2_000);
     expect(["n1", "n2", "n3"].map((name) => mayRead(cluster, name, token))).toEqual([true, true, true]);
     expect(mayRead(cluster, "n1", token, "other")).toBe(false);
-    expect(mayRead(cluster, "n1", `${token.slice(0, -1)}f`)).toBe(false);
+    expect(mayRead(cluster, "n1", token.slice(0, -1) + (token.endsWith("f") ? "e" : "f"))).toBe(false);
     expect(cluster.member("n1").access?.identify({ token })?.may("write", "b")).toBe(false);
     cluster.timeline.run(60_000);
     expect(mayRead(cluster, "n3", token)).toBe(false);
