@@ -6,21 +6,28 @@ export const ORIGIN_FORMS =
 /** No page has such an origin of its own. All local files share one, and the others are the schemes of addresses that a page calls. */
 const NOT_OF_PAGES = new Set(["file:", "ws:", "wss:", "ftp:"]);
 
-/** The form in which browsers send this origin, with its wildcard. Undefined if it could match no page, or the pages of a whole top-level domain. */
+/** The form in which browsers send this origin, with its wildcard. Undefined if the text is no origin of a page. */
 export function normalizedOrigin(written: string): string | undefined {
   const url = /^[a-z][a-z\d+.-]*:\/\/[^/?#@]+\/?$/i.test(written) ? URL.parse(written) : null;
   if (url === null || NOT_OF_PAGES.has(url.protocol)) return undefined;
-  const name = url.hostname.toLowerCase();
-  if (name.includes("*") && !/^\*\.(localhost|[^*.]+(\.[^*.]+)+)$/.test(name)) return undefined;
   // `url.origin` is "null" for the schemes of apps and extensions.
   return `${url.protocol}//${url.host.toLowerCase()}`;
+}
+
+/**
+ * Why a normalized origin allows no page, or undefined. That only causes a warning, because release 0.4 starts with such
+ * a value, and the node's other origins must go on working.
+ */
+export function wildcardProblem(origin: string): string | undefined {
+  if (!origin.includes("*") || /^[^:]+:\/\/\*\.(localhost|[^*.:]+(\.[^*.:]+)+)(:\d+)?$/.test(origin)) return undefined;
+  return `--cors-origin ${origin} allows no page: a * must stand alone before a domain of your own, as in https://*.app.example`;
 }
 
 export class AllowedOrigins {
   readonly #origins: ReadonlySet<string>;
 
   constructor(origins: readonly string[]) {
-    this.#origins = new Set(origins.map((origin) => origin.toLowerCase()));
+    this.#origins = new Set(origins.map((origin) => origin.toLowerCase()).filter((origin) => !wildcardProblem(origin)));
   }
 
   /** A wildcard stands for one or more labels, so it covers neither the domain itself nor another scheme or port. */

@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo, Socket } from "node:net";
 import { Faults, type Clock, type Log } from "@kvorum/core";
 import { LISTEN_BACKLOG, requestQueue } from "../../base/request-queue.js";
+import { wildcardProblem } from "../../config/allowed-origins.js";
 import { answerBrokenRequest } from "./broken-request.js";
 import { Connections } from "./connections.js";
 import type { HttpContext, HttpLimits } from "./context.js";
@@ -59,6 +60,7 @@ export class HttpServer {
     const limits = { ...httpLimits(), ...options.limits };
     const connections = new Connections(limits, clock);
     const origins = new Origins(options.origins ?? { hosts: [], corsOrigins: [] });
+    for (const problem of options.origins?.corsOrigins.map(wildcardProblem) ?? []) if (problem) log("warn", problem);
     const groups = new RequestGroups();
     const reads = new ReadRoom(limits.httpReadsBytesMax, clock);
     const bodies = new Room(limits.httpBodiesBytesMax, clock, options.isWorking);

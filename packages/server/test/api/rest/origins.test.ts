@@ -2,7 +2,7 @@
  * Requests that a browser sends for other sites' web pages are refused on every route, unless the operator has allowed
  * the page (I120).
  */
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { routes } from "../../../src/api/rest/rest-api.js";
 import { serveRest, type Harness } from "./harness.js";
 
@@ -131,6 +131,17 @@ test.each([
   expect([put.status, put.headers["access-control-allow-origin"]]).toEqual(
     isAllowed ? [204, origin] : [403, undefined],
   );
+});
+
+test("a wildcard that is misplaced, or covers a top-level domain, causes a warning and allows no page", async () => {
+  const corsOrigins = ["https://*", "https://*.com", "https://pr-*.a.b", "https://a.*.b.c"];
+  const warnings: string[] = [];
+  const log = (level: string, message: string) => void (level === "warn" && warnings.push(message));
+  const other = await serveRest({}, 0, { log, origins: { hosts: [], corsOrigins: [...corsOrigins, ...FURTHER] } });
+  onTestFinished(() => other.api.close());
+  expect(warnings).toEqual(corsOrigins.map((origin) => expect.stringContaining(`${origin} allows no page`)));
+  for (const origin of ["https://evil", "https://evil.com", "https://pr-1.a.b", "https://a.x.b.c"])
+    expect((await other.ask("GET", "/v1/kv/b/k", { headers: { origin } })).status).toBe(403);
 });
 
 test("a page that the operator has allowed may send all requests, and read answers and errors", async () => {
