@@ -21,7 +21,7 @@ export async function grantFor(kv: Kvorum, user: string, grantKey: string): Prom
   });
 }
 
-/** Returns its id. The server chooses that, or a user could name a project of somebody else. */
+/** Returns its id. The server chooses that, or a user could name another user's project. */
 export async function createProject(kv: Kvorum, user: string, name: string): Promise<string> {
   const project = randomBytes(8).toString("hex");
   await checkRoom(kv, user);

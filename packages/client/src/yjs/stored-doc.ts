@@ -14,7 +14,7 @@ const PIECE_BYTES_MIN = 256;
 const DELETES_AT_ONCE = 32;
 
 export class StoredDoc {
-  /** A value is the list of its siblings' bytes, whatever resolver the client has. */
+  /** A value is the list of its siblings' bytes. The client's default resolver does not apply. */
   readonly items: Collection<readonly Uint8Array[]>;
   /** The sort key of the last put, until the provider's watch has reported it. */
   unseen: string | undefined;

@@ -39,7 +39,7 @@ export interface Caller {
   readonly isGrant?: boolean;
   /** The `sub` of a grant. */
   readonly user?: string | undefined;
-  /** The writer of all that it writes, whatever name it gives: a grant's user. Undefined if it may name itself. */
+  /** A grant's user, whom the node stores as the writer in place of the client's name. Undefined for a token. */
   readonly writer?: string | undefined;
   /** The limits of a grant that has some. */
   readonly limits?: GrantLimits | undefined;
