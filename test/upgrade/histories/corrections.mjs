@@ -2,7 +2,7 @@
 export const BEFORE_04 = ["cddfcbf4", "e7eaa80e"];
 
 /**
- * Each result of a release that a later one has corrected on purpose, and that docs/reference/behavior-changes.md lists. `corrected/` has
+ * Each result of a release that a later one has corrected on purpose. `corrected/` has
  * what is read instead, so that this stays the same too.
  */
 export const corrections = [
