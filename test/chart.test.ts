@@ -186,9 +186,9 @@ it("a release of chart 0.1.0 can be upgraded with --reuse-values", async (contex
   ]);
 });
 
-it("each helm command of docs/guide/kubernetes.md, after the ones before, gives a valid release", async (context) => {
+it("each helm command of docs/guide/deployment.md, after the ones before, gives a valid release", async (context) => {
   const helm = checker("helm", context);
-  const page = (await readFile(path("docs/guide/kubernetes.md"), "utf8")).replaceAll("\\\n", " ");
+  const page = (await readFile(path("docs/guide/deployment.md"), "utf8")).replaceAll("\\\n", " ");
   const commands = [...page.matchAll(/^helm (?:install|upgrade|upgrade --install) kvorum deploy\/helm (.*)$/gm)];
   expect(commands.length).toBeGreaterThan(5);
   let given: readonly string[] = [];

@@ -24,7 +24,7 @@ async function expectServed(url: string, options: object): Promise<void> {
 test("below a prefix of nginx, while two of its three members are down", async (context) => {
   const { http } = cluster().node(0);
   const [port, closed] = [await freePort(), await freePort()];
-  const guide = await readFile(new URL("../docs/guide/proxies.md", import.meta.url), "utf8");
+  const guide = await readFile(new URL("../docs/guide/deployment.md", import.meta.url), "utf8");
   const lines = /## WebSocket clients\n.*?```nginx\n(.*?)```/s
     .exec(guide)[1]
     .replaceAll(/10\.0\.0\.(\d):7400/g, (_, number) => `127.0.0.1:${number === "3" ? http.port : closed}`)

@@ -1,6 +1,6 @@
 // tier: more
 /**
- * The commands of docs/guide/kubernetes.md against a real API server of Kubernetes. There is no kubelet, so no pod runs,
+ * The Helm commands of docs/guide/deployment.md against a real API server of Kubernetes. There is no kubelet, so no pod runs,
  * and the commands that wait for one are left out. There are no controllers either, which alone could orphan pods.
  */
 import { spawn } from "node:child_process";
@@ -75,7 +75,8 @@ async function startKubernetes(context: TestContext): Promise<Kubectl> {
 it("Kubernetes accepts each step of the guide, and tells a member the zone of its machine", async (context) => {
   const kubectl = await startKubernetes(context);
   const { http } = cluster().node(0);
-  const page = (await readFile(join(root, "docs/guide/kubernetes.md"), "utf8"))
+  const guide = await readFile(join(root, "docs/guide/deployment.md"), "utf8");
+  const page = String(guide.split("\n## ").find((part) => part.startsWith("Kubernetes\n")))
     .replaceAll(" deploy/helm ", ` ${join(root, "deploy/helm")} `)
     .replaceAll("kubectl exec kvorum-0 -- kvorum ", "kvorum ")
     .replace(" --cascade=orphan", "")

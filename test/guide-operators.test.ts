@@ -8,7 +8,7 @@ import { freePortBase } from "./support/node.js";
 /** A part that begins with nothing has a heading here. */
 it.each([
   ["operating.md", "# Running a cluster"],
-  ["members.md", "# Cluster membership"],
+  ["operating.md", "## Cluster membership"],
   ["access.md", "# Authentication"],
   ["access.md", "## TLS"],
   ["links.md", "# Cross-cluster replication"],
@@ -17,7 +17,7 @@ it.each([
   const [, part = ""] = page.split(heading);
   const base = await freePortBase(32);
   const told = await follow(
-    part.split(/\n## (?:TLS|Two data centers)/)[0] ?? "",
+    part.split(/\n## (?:TLS|Cluster membership|Two data centers)/)[0] ?? "",
     (port) => `127.0.0.1:${base + Number(port) - 7400}`,
   );
   expectAsPromised(told);

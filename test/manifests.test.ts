@@ -53,7 +53,7 @@ it("compose.yaml starts three members that find each other and keep their data",
   expect(Object.keys(volumes)).toEqual(["n1", "n2", "n3"]);
 });
 
-it("the members of compose.yaml, each with a network of its own, do what docs/guide/containers.md asks of them", async () => {
+it("the members of compose.yaml, each with a network of its own, do what docs/guide/deployment.md asks of them", async () => {
   const { services } = parse(await read("compose.yaml"), { merge: true }) as {
     readonly services: Readonly<Record<string, { environment: Record<string, string> }>>;
   };
@@ -80,7 +80,7 @@ it("the members of compose.yaml, each with a network of its own, do what docs/gu
   }
   for (const [name, inside] of containers)
     await until(`${name} is healthy`, async () => (await kvorum(["health"], inside)).code === 0);
-  const page = await read("../docs/guide/containers.md");
+  const page = await read("../docs/guide/deployment.md");
   let printed = "";
   for (const [, name = "", command = ""] of page.matchAll(/^docker compose exec (\w+) kvorum (.*)$/gm)) {
     const { code, stdout, stderr } = await kvorum(command.replaceAll("'", "").split(" "), containers.get(name));
@@ -90,8 +90,8 @@ it("the members of compose.yaml, each with a network of its own, do what docs/gu
   expect(JSON.parse(printed)).toEqual({ items: ["book"] });
 });
 
-it("the container of docs/guide/containers.md has settings that exist", async () => {
-  const page = await readFile(new URL("../docs/guide/containers.md", import.meta.url), "utf8");
+it("the container of docs/guide/deployment.md has settings that exist", async () => {
+  const page = await readFile(new URL("../docs/guide/deployment.md", import.meta.url), "utf8");
   const given = [...page.matchAll(/-e (KVORUM_\w+)=(\S+)/g)].map(([, name = "", value = ""]) => [name, value] as const);
   expect(given.length).toBeGreaterThan(4);
   const env = Object.fromEntries(given.map(([name, value]) => [name, value.replace("…", "0".repeat(52))]));

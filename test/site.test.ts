@@ -105,7 +105,7 @@ it("a reader sees all of the code, searches, follows a link into the source, and
 
   await page.getByRole("button", { name: "Search" }).click();
   await page.getByRole("searchbox").fill("systemd");
-  await page.locator('a.result[href*="guide/containers.html#"]').first().click();
+  await page.locator('a.result[href*="guide/deployment.html#"]').first().click();
   await page.getByRole("link", { name: "kvorum.service" }).click();
   await page.getByText("ExecStart=").first().waitFor();
 

@@ -26,12 +26,12 @@ zones:
   fromNodes: true
 
 storage:
-  # To enlarge volumes that exist, follow docs/guide/kubernetes.md.
+  # To enlarge volumes that exist, follow docs/guide/deployment.md#kubernetes.
   size: 10Gi
   # The cluster's default class if empty.
   class: ""
 
-# Who may use the cluster (docs/guide/kubernetes.md). Both Secrets, or `insecure: true`: then every pod that reaches the members may do everything.
+# Who may use the cluster (docs/guide/deployment.md#kubernetes). Both Secrets, or `insecure: true`: then every pod that reaches the members may do everything.
 auth:
   # A Secret with the keys `join-token`, for new members, and `token`, with the rights administer and observe, for leaving and for Prometheus.
   secret: ""
@@ -60,7 +60,7 @@ backup:
   # An existing service account for the jobs that back up and restore, if its role gives access to S3.
   serviceAccount: ""
 
-# Brings a lost cluster back from its backups (docs/guide/kubernetes.md). Only with members: 0.
+# Brings a lost cluster back from its backups (docs/guide/deployment.md#kubernetes). Only with members: 0.
 restore:
   # Where they are: s3://BUCKET/FOLDER, with the credentials in backup.secret.
   from: ""

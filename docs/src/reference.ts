@@ -428,7 +428,7 @@ const exits: Readonly<Record<keyof typeof exitCodes, string>> = {
   notFound: "Not found",
   siblings: "The key has concurrent versions (siblings)",
   storage:
-    "The [data directory](../guide/members.md#exit-code-5-the-data-directory-is-rejected) was rejected, or its " +
+    "The [data directory](../guide/operating.md#exit-code-5-the-data-directory-is-rejected) was rejected, or its " +
     "storage failed",
   partial:
     "A [backup](../guide/backups.md#backup-states) is missing nodes or is torn (it may contain " +

@@ -23,7 +23,7 @@
 {{- if .Values.insecure }}
 {{- $_ := set $all "insecure" "true" }}
 {{- else if not (and .Values.auth.secret .Values.tls.secret) }}
-{{- fail "give auth.secret and tls.secret (docs/guide/kubernetes.md), or insecure=true for a cluster that everybody may use" }}
+{{- fail "give auth.secret and tls.secret (docs/guide/deployment.md#kubernetes), or insecure=true for a cluster that everybody may use" }}
 {{- end }}
 {{- with .Values.auth.secret }}
 {{- $_ := set $all "auth" "true" }}

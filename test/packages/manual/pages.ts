@@ -9,13 +9,10 @@ export const root = fileURLToPath(new URL("../../..", import.meta.url));
 export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "access.md": "test/guide-operators.test.ts",
   "links.md": "test/guide-operators.test.ts",
-  "members.md": "test/guide-operators.test.ts",
   "operating.md": "test/guide-operators.test.ts",
-  "kubernetes.md": "test/guide-kubernetes.test.ts",
-  "containers.md": "test/manifests.test.ts",
+  "deployment.md": "test/guide-kubernetes.test.ts",
   "runtimes.md": "test/packages/runtimes/runtimes.ts",
   "react.md": "test/react/react.test.ts",
-  "proxies.md": "test/link-proxy.test.ts",
   "yjs.md": "test/guide-yjs.test.ts",
 };
 

@@ -66,7 +66,7 @@ const TIME_IN_DOUBT = refused(
   fail(
     "clock-skew",
     "this key has expired by a clock that may be wrong: start the members that are down, or correct the clocks " +
-      "(docs/guide/clocks.md)",
+      "(docs/guide/operating.md#clock-skew)",
   ),
 );
 const OUTBOX_FULL = fail(

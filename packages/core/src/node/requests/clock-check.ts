@@ -6,7 +6,7 @@ import type { KeyState } from "../../versions/key-state.js";
 import { isWide, type ClockDoubt } from "../membership/cluster-clock.js";
 import type { States } from "../replica/states.js";
 
-const GUIDE = "which needs no restart (docs/guide/clocks.md)";
+const GUIDE = "which needs no restart (docs/guide/operating.md#clock-skew)";
 
 /** For a write to a bucket that keeps the newest by time, at a node whose clock most members contradict by `offMs`. */
 export function wrongClockRefusal(offMs: number): Outcome<never> {

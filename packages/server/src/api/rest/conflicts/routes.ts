@@ -1,6 +1,6 @@
 /**
  * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
- * (docs/guide/inbox.md).
+ * (docs/guide/console.md#conflicts).
  */
 import {
   conflictOrders,
