@@ -112,7 +112,7 @@ test("kvorum dev --nodes 1 --dynamodb serves the same", async () => {
   await useEverything(`http://${address}`);
 });
 
-test.each(["README.md", "docs/guide/from-dynamodb.md", "docs/guide/dynamodb-local.md"])(
+test.each(["README.md", "docs/guide/from-dynamodb.md", "docs/guide/testing.md"])(
   "%s uses a real region",
   async (page) => {
     expect(await readFile(new URL(`../../${page}`, import.meta.url), "utf8")).not.toMatch(/region: "(?!us-east-1")/);

@@ -25,6 +25,6 @@ it("a client is generated without a warning, and puts, gets, patches and deletes
   const program = fileURLToPath(new URL("generated-client.py", import.meta.url));
   const options = { env: { ...process.env, PYTHONPATH: cwd } };
   expect((await run(python, [program, url], options)).stdout).toBe("works\n");
-  const example = blockOf("docs/guide/runtimes.md", "python").replace("http://127.0.0.1:7400", url);
+  const example = blockOf("docs/reference/runtimes.md", "python").replace("http://127.0.0.1:7400", url);
   expect(example).toContain(`# → ${(await run(python, ["-c", example], options)).stdout}`);
 });

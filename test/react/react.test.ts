@@ -1,5 +1,5 @@
 // tier: more
-/** React's hooks in Chromium under StrictMode and on a server, and the code of docs/guide/react.md. */
+/** React's hooks in Chromium under StrictMode and on a server, and the code of docs/guide/browsers.md. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -20,7 +20,7 @@ import { looks, openPage, useBrowser, type ConsolePage } from "../support/browse
 import { DEADLINE_MS } from "../support/until.js";
 import type { Props } from "./probe.js";
 
-const GUIDE = "docs/guide/react.md";
+const GUIDE = "docs/guide/browsers.md";
 
 useBrowser();
 

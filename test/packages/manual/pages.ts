@@ -11,8 +11,6 @@ export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "links.md": "test/guide-operators.test.ts",
   "operating.md": "test/guide-operators.test.ts",
   "deployment.md": "test/guide-kubernetes.test.ts",
-  "runtimes.md": "test/packages/runtimes/runtimes.ts",
-  "react.md": "test/react/react.test.ts",
   "yjs.md": "test/guide-yjs.test.ts",
 };
 

@@ -169,8 +169,8 @@ export function describeRuntimes(projectOf: () => string): void {
       ]);
     });
 
-    it("the worker of docs/guide/runtimes.md", async (context) => {
-      writeFileSync(join(sources, "guide.mjs"), blockOf("docs/guide/runtimes.md", "js"));
+    it("the worker of docs/reference/runtimes.md", async (context) => {
+      writeFileSync(join(sources, "guide.mjs"), blockOf("docs/reference/runtimes.md", "js"));
       const ask = await serveInWorkerd("guide.mjs", context);
       expect([await ask("a"), await ask("a")]).toEqual(["1", "2"]);
     });

@@ -300,7 +300,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Yields the result of `read` at once, and again after each change that {@link watch} would report with these options (docs/guide/live.md).
+   * Yields the result of `read` at once, and again after each change that {@link watch} would report with these options (docs/guide/browsers.md).
    * It skips a result that equals the last one. During an outage it yields the last result with an `error`, and retries. Any other error, also of `read`, ends the loop.
    */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {

@@ -241,7 +241,7 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return this.bucket.live(read, options);
   }
 
-  /** Opens a document for a person: the editor saves as they type, and merges in the changes of others (docs/guide/live.md). */
+  /** Opens a document for a person: the editor saves as they type, and merges in the changes of others (docs/guide/browsers.md). */
   edit(key: Key, options: EditorOptions = {}): Editor<T> {
     checkOptions(taken("documents.edit", options));
     return new Editor<T>(this.#steps, copyOfKey(key), options);

@@ -1,5 +1,5 @@
 /**
- * A document that a person is editing (docs/guide/live.md, decision 92). It is one record, `{ base, pending, value }`, and one loop, which
+ * A document that a person is editing (docs/guide/browsers.md, decision 92). It is one record, `{ base, pending, value }`, and one loop, which
  * merges in the changes of others and saves those of the person. An error is a state of that loop, and only `close` ends it.
  */
 import { equalBytes } from "@kvorum/core/client";

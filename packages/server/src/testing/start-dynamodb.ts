@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-/** A stand-in for DynamoDB Local in the tests of programs (docs/guide/dynamodb-local.md). */
+/** A stand-in for DynamoDB Local in the tests of programs (docs/guide/testing.md). */
 import { once } from "node:events";
 import { inspect } from "node:util";
 import { Worker } from "node:worker_threads";
