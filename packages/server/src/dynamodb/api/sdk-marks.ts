@@ -1,4 +1,4 @@
-/** Reads how Amazon's SDKs mark a call and its retries (I612). docs/guide/from-dynamodb.md lists which sends what. */
+/** Reads how Amazon's SDKs mark a call and its retries (I612). docs/reference/dynamodb.md lists which sends what. */
 import type { IncomingHttpHeaders } from "node:http";
 
 const ATTEMPT = /attempt=(\d{1,6})/;
