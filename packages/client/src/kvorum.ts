@@ -228,7 +228,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Runs `work` as if no other client ran at the same time, and resolves with its result (docs/guide/transactions.md). All its writes take effect
+   * Runs `work` as if no other client ran at the same time, and resolves with its result (docs/guide/consistency.md). All its writes take effect
    * at one moment, or none does. If another client changes a key that it has read, `work` runs again, so it must have no other effects. If it throws,
    * nothing is written.
    */
@@ -271,7 +271,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * A client of the same cluster that sees everything it has read or written before, even if other members answer (read your writes,
-   * monotonic reads; Terry et al. 1994). docs/guide/sessions.md tells what this costs.
+   * monotonic reads; Terry et al. 1994). docs/guide/quorums.md tells what this costs.
    */
   session(): Kvorum<Resolving> {
     return new Kvorum(
