@@ -45,8 +45,8 @@ const usage = `usage: npm run bench -- [flags], or npm run bench -- SUBCOMMAND (
                               these by default; also mostly-read and modify
   --workloads a,b,c,w,f       YCSB's names for half, mostly-read, read, put and modify
   --systems ${ownSystems.join()}
-  --peers, --no-peers         Redis Cluster, NATS and etcd; a run of the whole matrix
-                              has those whose server and client are installed
+  --peers, --no-peers         Redis Cluster, NATS, etcd and MongoDB; a run of the whole
+                              matrix has those whose server and client are installed
   --members 3                 of Kvorum and of the null
   --concurrency 64            requests in flight; with a list, a line for each
   --rates 500,2000            the row half again, so many requests a second also while

@@ -19,7 +19,7 @@ const titles: Readonly<Record<SystemName, string>> = {
   ...{ null: "baseline", "null-memory": "baseline in memory", "bare-http": "bare `node:http`" },
   ...{ kvorum: "Kvorum", "kvorum-http": "Kvorum over HTTP" },
   ...{ before: "the other checkout", "before-http": "the other checkout over HTTP" },
-  ...{ redis: "Redis Cluster with `WAIT 1`", nats: "NATS KV", etcd: "etcd" },
+  ...{ redis: "Redis Cluster with `WAIT 1`", nats: "NATS KV", etcd: "etcd", mongodb: "MongoDB" },
 };
 
 export function markdown(lines: readonly Cells[]): string {
@@ -32,7 +32,7 @@ export function markdown(lines: readonly Cells[]): string {
 }
 
 export function matrixText(lines: readonly Line[], args: BenchArguments, date: string): string {
-  const hasLoads = args.concurrencies.length > 1 || args.rates.length > 0;
+  const hasLoads = lines.some((line) => line.rate !== undefined || line.concurrency !== lines[0]?.concurrency);
   const hasErrors = lines.some(({ errors }) => errors > 0);
   // The null runs beside every row, so it gets a column. It has a line only where no other system ran.
   const others = lines.filter(({ system }) => system !== "null");
@@ -57,7 +57,7 @@ export function matrixText(lines: readonly Line[], args: BenchArguments, date: s
     }));
   const method = [
     `${args.members} members, ${args.records.toLocaleString("en")} keys of ${args.valueBytes.toLocaleString("en")} bytes, zipfian`,
-    ...(hasLoads ? [] : [`${args.concurrencies.join()} in flight`]),
+    ...(hasLoads ? [] : [`${lines[0]?.concurrency} in flight`]),
     args.rounds === 1 ? `one round of ${args.seconds} s` : `medians of ${args.rounds} rounds of ${args.seconds} s`,
     `after ${args.warmupSeconds} s of warm-up`,
   ];
@@ -75,6 +75,7 @@ export function goalText({ what, wanted, reached, met }: Goal): string {
 
 function requestText({ row, system, workload }: Line): string {
   const { title, stage } = rows[row];
-  if (/^(kvorum|before)/.test(system)) return stage === "documents" ? title : `${title}, ${stages[stage]}`;
+  if (stage === "documents") return title;
+  if (/^(kvorum|before)/.test(system)) return `${title}, ${stages[stage]}`;
   return Object.values(rows).find((each) => each.isPlain && each.workload === workload)?.title ?? workload;
 }

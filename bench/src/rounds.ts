@@ -28,7 +28,10 @@ const OPEN_IN_FLIGHT_MAX = 1_024;
 const LEAD_IN_MS = 200;
 
 export function pointsOf(args: BenchArguments): readonly Point[] {
-  const at = (row: RowName, concurrency: number): Point => ({ row, workload: rows[row].workload, concurrency });
+  const at = (row: RowName, concurrency: number): Point => {
+    const { workload, inFlightMax = Infinity } = rows[row];
+    return { row, workload, concurrency: Math.min(concurrency, inFlightMax) };
+  };
   return [
     ...args.concurrencies.flatMap((concurrency) => args.rows.map((row) => at(row, concurrency))),
     ...args.rates.map((rate) => ({ ...at("half", OPEN_IN_FLIGHT_MAX), rate })),

@@ -26,6 +26,8 @@ export interface Row {
   readonly isPlain?: true;
   /** Each write is an `update`, which changes the value that the key has. */
   readonly isUpdate?: true;
+  /** Large documents are few. With more requests in flight, several would share one write. */
+  readonly inFlightMax?: number;
   /** The goal: a share of the null's rate, and the largest multiple of its 99th percentile. */
   readonly share?: number;
   readonly p99?: number;
@@ -36,7 +38,14 @@ export interface Row {
 const all = {
   "document-get": { title: "`documents.get`", workload: "c", stage: "documents" },
   "document-patch": { title: "`documents.patch`", workload: "w", stage: "documents" },
-  "document-update": { title: "`documents.update`", workload: "w", stage: "documents", isUpdate: true },
+  "document-update": { title: "`documents.update`", workload: "w", stage: "documents" },
+  "document-increment": { title: "an increment", workload: "w", stage: "documents" },
+  "sum-update": { title: "`documents.update` under `sum`", workload: "w", stage: "documents" },
+  "often-get": { title: "`documents.get`, often patched keys", workload: "c", stage: "documents" },
+  "often-patch": { title: "`documents.patch`, often patched keys", workload: "w", stage: "documents" },
+  "often-increment": { title: "an increment, often incremented keys", workload: "w", stage: "documents" },
+  append: { title: "an append to a list of 100 kB", workload: "w", stage: "documents", inFlightMax: 4 },
+  "edited-patch": { title: "`documents.patch`, 400 edited items", workload: "w", stage: "documents", inFlightMax: 4 },
   read: { title: "`get`", workload: "c", stage: "lww", isPlain: true, share: 0.75, p99: 2 },
   "mostly-read": { title: "95 % reads", workload: "b", stage: "lww", isPlain: true },
   half: { title: "half reads, half puts", workload: "a", stage: "lww", isPlain: true, share: 0.55, p99: 2 },

@@ -9,6 +9,7 @@ import { recordKey, ValueSource } from "../../../packages/server/dist/cli/bench/
 import { Cluster, until } from "../cluster.js";
 import { repeat } from "../measure.js";
 import { rows, type RowName, type Stage } from "../rows.js";
+import { documentRows } from "./documents.js";
 import { httpTarget } from "./http-target.js";
 import { filledOnce, type System, type SystemOptions } from "./system.js";
 import { putItemBody, Table } from "./table.js";
@@ -47,16 +48,15 @@ export async function startKvorum(
   const table = new Table(cluster.dynamodbPorts);
   const items = filled("table", itemTarget(table, valueBytes));
   // Release 0.2 has no documents.
-  const documents = "documents" in client ? documentTarget(client, valueBytes) : undefined;
+  const documents = "documents" in client ? documentRows(name, client, options) : {};
   let created: Promise<void> | undefined;
   let secondWriter: Target | undefined;
-  const stages: Readonly<Record<Stage, (() => Promise<Target>) | undefined>> = {
+  const stages: Readonly<Record<Exclude<Stage, "documents">, () => Promise<Target>>> = {
     default: byDefault,
     siblings: async () => {
       await byDefault();
       return (secondWriter ??= clientTarget(await connect(cluster.seeds), DEFAULT_BUCKET, valueBytes));
     },
-    documents: documents && filled("documents", documents),
     consistent: filled("consistent", clientTarget(client, "bench-consistent", valueBytes, true)),
     table: () => (created ??= table.create()).then(items),
     expiry: filled("expiry", {
@@ -86,10 +86,10 @@ export async function startKvorum(
   const prepare = async (row: RowName): Promise<Target | undefined> => {
     await repeat(Math.min(deleted, records), (number) => overwriting.update(recordKey(number), values.next()));
     deleted = 0;
-    const target = await stages[rows[row].stage]?.();
-    if (target === undefined) return undefined;
+    const { stage } = rows[row];
+    if (stage === "documents") return documents[row]?.();
+    const target = await stages[stage]();
     if (rows[row].isUpdate) return { ...target, update: (key, value) => target.modify(key, value) };
-    if (row === "document-patch" && documents !== undefined) return { ...target, update: documents.patch };
     return row === "delete" ? { ...target, update: deleteNext } : target;
   };
 
@@ -111,24 +111,6 @@ export async function startKvorum(
     { name, about: about("through @kvorum/client"), servers: cluster, prepare: prepareClient },
     { name: `${name}-http`, about: about("over HTTP"), servers: cluster, prepare: prepareHttp },
   ];
-}
-
-/** An update counts a visit in a document of about `valueBytes`, and a patch sets one field to a new value. */
-function documentTarget(client: Client.Kvorum, valueBytes: number): Target & { readonly patch: Target["update"] } {
-  const documents = client.documents<typeof first>("bench-documents");
-  const lines = Array.from({ length: Math.floor(valueBytes / 80) }, (_, n) => ({
-    ...{ sku: `article-${n}`, title: `The article with number ${n}`, qty: 1, cents: 995 },
-  }));
-  const first = { status: "new", visits: 0, lines };
-  let patches = 0;
-  return {
-    read: async (key) => {
-      if ((await documents.get(key)) === undefined) throw new Error(`${key} was loaded, but is not found`);
-    },
-    patch: async (key) => void (await documents.patch(key, { status: `step ${++patches}` })),
-    update: async (key) => void (await documents.put(key, first)),
-    modify: async (key) => void (await documents.update(key, (old = first) => ({ ...old, visits: old.visits + 1 }))),
-  };
 }
 
 function itemTarget(table: Table, valueBytes: number): Target {

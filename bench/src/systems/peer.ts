@@ -1,4 +1,4 @@
-/** What the other replicating stores have in common. They are used as Debian packages them. */
+/** What the other replicating stores have in common. They run as installed, with three replicas. */
 import { connect } from "node:net";
 import { delimiter, join } from "node:path";
 import { existsSync } from "node:fs";
@@ -6,16 +6,25 @@ import { KvorumError } from "@kvorum/client";
 import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
 import { Child, scratchFolder } from "../child.js";
 import { freePorts } from "../ports.js";
-import { rows } from "../rows.js";
+import { rows, type RowName } from "../rows.js";
 import { lookUntil } from "../until.js";
+import { orderOf, targetOfCall, type Order } from "./documents.js";
 import { filledOnce, serversOf, type System, type SystemOptions } from "./system.js";
 
-export type PeerName = "redis" | "nats" | "etcd";
+export type PeerName = "redis" | "nats" | "etcd" | "mongodb";
 
 /** What the benchmark needs from a store's client library. */
 export interface PeerClient {
   get(key: string): Promise<Uint8Array | null | undefined>;
   put(key: string, value: Buffer): Promise<unknown>;
+}
+
+/** The same for a store of documents. A read or a change resolves with the document. */
+export interface DocumentClient {
+  insert(key: string, order: Order): Promise<unknown>;
+  get(key: string): Promise<unknown>;
+  setStatus(key: string, status: string): Promise<unknown>;
+  addVisit(key: string): Promise<unknown>;
 }
 
 export interface Peer {
@@ -28,7 +37,7 @@ export interface Peer {
   readonly processes: number;
   /** The arguments of process `i`, with its files below `folder`. */
   args(i: number, base: number, folder: string): readonly string[] | Promise<readonly string[]>;
-  connect(base: number): Promise<PeerClient>;
+  connect(base: number): Promise<PeerClient | DocumentClient>;
 }
 
 const PATIENCE = { deadlineMs: 30_000, pauseMs: 50, pauseMsMax: 500 };
@@ -55,13 +64,39 @@ export async function startPeer(peer: Peer, options: SystemOptions): Promise<Sys
   }
   for (let i = 0; i < processes; i++)
     await lookUntil(`${name} listens on ${base + i}`, () => isOpen(base + i), PATIENCE);
-  const filled = filledOnce(name, targetOf(await peer.connect(base), options.valueBytes), options);
-  return {
-    name,
-    about,
-    servers: serversOf(children),
-    prepare: async (row) => (rows[row].isPlain ? filled() : undefined),
+  const client = await peer.connect(base);
+  const prepare = "insert" in client ? documentRowsOf(name, client, options) : plainRowsOf(name, client, options);
+  return { name, about, servers: serversOf(children), prepare };
+}
+
+function plainRowsOf(name: string, client: PeerClient, options: SystemOptions): System["prepare"] {
+  const filled = filledOnce(name, targetOf(client, options.valueBytes), options);
+  return async (row) => (rows[row].isPlain ? filled() : undefined);
+}
+
+function documentRowsOf(name: string, client: DocumentClient, options: SystemOptions): System["prepare"] {
+  const first = orderOf(options.valueBytes);
+  const insert = targetOfCall((key) => client.insert(key, first));
+  const filled = filledOnce(name, insert, options);
+  let step = 0;
+  const calls: Partial<Record<RowName, (key: string) => Promise<unknown>>> = {
+    "document-get": (key) => client.get(key),
+    "document-patch": (key) => client.setStatus(key, `step ${++step}`),
+    "document-increment": (key) => client.addVisit(key),
   };
+  return async (row) => {
+    const call = calls[row];
+    return call && filled().then(() => targetOfCall((key) => asked(call(key))));
+  };
+}
+
+/** The load generator counts only errors of this class as failed requests. */
+async function asked<T>(answer: Promise<T>): Promise<T> {
+  try {
+    return await answer;
+  } catch (error) {
+    throw new KvorumError("unreachable", error instanceof Error ? error.message : String(error));
+  }
 }
 
 /** Loads a client library. Its type is unknown here; each store casts it. */
@@ -70,13 +105,6 @@ export function load(library: string): Promise<unknown> {
 }
 
 function targetOf(client: PeerClient, valueBytes: number): Target {
-  const asked = async <T>(answer: Promise<T>): Promise<T> => {
-    try {
-      return await answer;
-    } catch (error) {
-      throw new KvorumError("unreachable", error instanceof Error ? error.message : String(error));
-    }
-  };
   const read = async (key: string): Promise<void> => {
     const value = await asked(client.get(key));
     if (value?.length !== valueBytes) throw new KvorumError("not-found", `${key} is not what was loaded`);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { lookUntil } from "../until.js";
 import { etcdClient } from "./etcd-client.js";
-import { load, type Peer, type PeerClient } from "./peer.js";
+import { load, type DocumentClient, type Peer, type PeerClient } from "./peer.js";
 
 const run = promisify(execFile);
 const PATIENCE = { deadlineMs: 60_000, pauseMs: 200, pauseMsMax: 1_000 };
@@ -122,4 +122,49 @@ async function leaderAmong(base: number): Promise<string | undefined> {
   return undefined;
 }
 
-export const peers: readonly Peer[] = [redis, nats, etcd];
+interface MongoCollection {
+  insertOne(document: object): Promise<unknown>;
+  findOne(filter: object): Promise<object | null>;
+  findOneAndUpdate(filter: object, update: object, options: object): Promise<object | null>;
+}
+interface MongoClient {
+  db(name: string): { command(command: object): Promise<unknown>; collection(name: string): MongoCollection };
+  close(): Promise<void>;
+}
+interface MongoLibrary {
+  readonly MongoClient: { connect(url: string, options: object): Promise<MongoClient> };
+}
+
+const mongodb: Peer = {
+  ...{ name: "mongodb", program: "mongod", library: "mongodb", processes: 3 },
+  about: "MongoDB, a replica set of 3; a write is in 2 journals, a read is a majority read at the primary",
+  async args(i, base, folder) {
+    const dir = join(folder, String(i));
+    await mkdir(dir);
+    const address = ["--bind_ip", "127.0.0.1", "--port", String(base + i), "--nounixsocket"];
+    // Under full load most requests would be logged as slow.
+    return [...address, "--dbpath", dir, "--replSet", "bench", "--slowms", "60000"];
+  },
+  async connect(base): Promise<DocumentClient> {
+    const library = (await load("mongodb")) as MongoLibrary;
+    const members = NODES.map((i) => ({ _id: i, host: `127.0.0.1:${base + i}` }));
+    const founder = await library.MongoClient.connect(`mongodb://127.0.0.1:${base}`, { directConnection: true });
+    await founder.db("admin").command({ replSetInitiate: { _id: "bench", members } });
+    await founder.close();
+    const client = await library.MongoClient.connect(`mongodb://${members.map(({ host }) => host).join()}`, {
+      ...{ replicaSet: "bench", serverSelectionTimeoutMS: PATIENCE.deadlineMs },
+      ...{ writeConcern: { w: "majority", journal: true }, readConcern: { level: "majority" } },
+    });
+    const orders = client.db("bench").collection("orders");
+    const change = async (_id: string, update: object): Promise<unknown> =>
+      (await orders.findOneAndUpdate({ _id }, update, { returnDocument: "after" })) ?? undefined;
+    return {
+      insert: (_id, order) => orders.insertOne({ _id, ...order }),
+      get: async (_id) => (await orders.findOne({ _id })) ?? undefined,
+      setStatus: (key, status) => change(key, { $set: { status } }),
+      addVisit: (key) => change(key, { $inc: { visits: 1 } }),
+    };
+  },
+};
+
+export const peers: readonly Peer[] = [redis, nats, etcd, mongodb];
