@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { parse, parseAllDocuments, stringify } from "yaml";
 import { checker } from "./support/checker.js";
+import { helmSteps } from "./support/guide.js";
 import { kvorum } from "./support/program.js";
 
 const path = (name: string): string => fileURLToPath(new URL(`../${name}`, import.meta.url));
@@ -186,9 +187,9 @@ it("a release of chart 0.1.0 can be upgraded with --reuse-values", async (contex
   ]);
 });
 
-it("each helm command of docs/guide/deployment.md, after the ones before, gives a valid release", async (context) => {
+it("each helm command of the manual, after the ones before, gives a valid release", async (context) => {
   const helm = checker("helm", context);
-  const page = (await readFile(path("docs/guide/deployment.md"), "utf8")).replaceAll("\\\n", " ");
+  const page = helmSteps().replaceAll("\\\n", " ");
   const commands = [...page.matchAll(/^helm (?:install|upgrade|upgrade --install) kvorum deploy\/helm (.*)$/gm)];
   expect(commands.length).toBeGreaterThan(5);
   let given: readonly string[] = [];

@@ -77,9 +77,9 @@ it("examples/shop: a name is given once, carts merge, the last lamps are sold on
   await shown.toMatchObject({ stock: { lamp: 0, pencil: 198 }, orders });
 });
 
-it("docs/guide/operating.md tells what to do about each alert", async () => {
+it("docs/guide/observability.md tells what to do about each alert", async () => {
   const [page, rules] = await Promise.all(
-    ["docs/guide/operating.md", "deploy/monitoring/alerts.yaml"].map((path) => readFile(join(root, path), "utf8")),
+    ["docs/guide/observability.md", "deploy/monitoring/alerts.yaml"].map((path) => readFile(join(root, path), "utf8")),
   );
   const alerts = [...String(rules).matchAll(/- alert: (\w+)/g)].map(([, name]) => name);
   expect([...String(page).matchAll(/^\| `(Kvorum\w+)` \|/gm)].map(([, name]) => name)).toEqual(alerts);

@@ -5,12 +5,12 @@
  */
 import { spawn } from "node:child_process";
 import { delimiter, dirname, join } from "node:path";
-import { readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished, vi, type TestContext } from "vitest";
 import { checker, installed } from "./support/checker.js";
 import { useCluster } from "./support/cluster.js";
-import { follow } from "./support/guide.js";
+import { follow, helmSteps } from "./support/guide.js";
 import { freePort } from "./support/node.js";
 import { until } from "./support/until.js";
 
@@ -75,8 +75,7 @@ async function startKubernetes(context: TestContext): Promise<Kubectl> {
 it("Kubernetes accepts each step of the guide, and tells a member the zone of its machine", async (context) => {
   const kubectl = await startKubernetes(context);
   const { http } = cluster().node(0);
-  const guide = await readFile(join(root, "docs/guide/deployment.md"), "utf8");
-  const page = String(guide.split("\n## ").find((part) => part.startsWith("Kubernetes\n")))
+  const page = helmSteps()
     .replaceAll(" deploy/helm ", ` ${join(root, "deploy/helm")} `)
     .replaceAll("kubectl exec kvorum-0 -- kvorum ", "kvorum ")
     .replace(" --cascade=orphan", "")

@@ -8,7 +8,6 @@ import { freePortBase } from "./support/node.js";
 /** A part that begins with nothing has a heading here. */
 it.each([
   ["operating.md", "# Running a cluster"],
-  ["operating.md", "## Cluster membership"],
   ["access.md", "# Authentication"],
   ["access.md", "## TLS"],
   ["links.md", "# Cross-cluster replication"],
@@ -16,9 +15,8 @@ it.each([
   const page = await readFile(new URL(`../docs/guide/${name}`, import.meta.url), "utf8");
   const [, part = ""] = page.split(heading);
   const base = await freePortBase(32);
-  const told = await follow(
-    part.split(/\n## (?:TLS|Cluster membership|Two data centers)/)[0] ?? "",
-    (port) => `127.0.0.1:${base + Number(port) - 7400}`,
-  );
+  // The hosts of two data centers are only examples.
+  const local = part.replace(/^```sh\n# In Frankfurt[^]*?^```$/m, "");
+  const told = await follow(local.split("\n## TLS")[0] ?? "", (port) => `127.0.0.1:${base + Number(port) - 7400}`);
   expectAsPromised(told);
 });

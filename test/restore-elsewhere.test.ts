@@ -146,7 +146,7 @@ it("the guide's two recipes work", async () => {
     .replaceAll("\\\n", "")
     .replaceAll(/ \/(?:mnt|var\/lib)\//g, ` ${cluster.folder}/`)
     .replaceAll(/^.*s3:.*$/gm, "");
-  const [, undo = "", lost = ""] = local.split("\n## ");
+  const [undo = "", lost = ""] = local.split("\n## ").filter((part) => part.startsWith("Restore "));
   const address = (port: string): string => {
     const { httpPort, peerPort } = cluster.node(Number(port[2])).options;
     return `127.0.0.1:${port.endsWith("0") ? httpPort : peerPort}`;

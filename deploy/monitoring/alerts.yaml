@@ -1,5 +1,5 @@
 # Alert rules for Prometheus: load them with `rule_files`. `page` needs a person now, `ticket` within some days.
-# What to do about each is in docs/guide/operating.md.
+# What to do about each is in docs/guide/observability.md#monitoring-and-alerts.
 # Each cluster needs a job of its own. With "kvorum" in the job's name, members are missed even if Prometheus has never reached them.
 groups:
   - name: kvorum

@@ -391,7 +391,7 @@ function metrics(): string[] {
     "# Metrics",
     "Every node serves these Prometheus metrics at `/metrics`, along with the standard Node.js metrics " +
       "`process_*` and `nodejs_*`. A node that runs with `--engine lmdb` has no `kvorum_store_*` metrics.\nFor " +
-      "recommended alerts, see [Running Kvorum](../guide/operating.md#monitoring-and-alerts).",
+      "recommended alerts, see [Monitoring](../guide/observability.md#monitoring-and-alerts).",
     table(["metric", "type", "meaning"], rows),
   ];
 }
@@ -428,7 +428,7 @@ const exits: Readonly<Record<keyof typeof exitCodes, string>> = {
   notFound: "Not found",
   siblings: "The key has concurrent versions (siblings)",
   storage:
-    "The [data directory](../guide/operating.md#exit-code-5-the-data-directory-is-rejected) was rejected, or its " +
+    "The [data directory](runbooks.md#exit-code-5-the-data-directory-is-rejected) was rejected, or its " +
     "storage failed",
   partial:
     "A [backup](../guide/backups.md#backup-states) is missing nodes or is torn (it may contain " +

@@ -48,7 +48,7 @@ export const SEARCH_TERMS: readonly (readonly [term: string, pages: readonly str
   ["backup", ["guide/backups"]],
   ["restore", ["guide/backups"]],
   ["LMDB backup", ["guide/backups"]],
-  ["monitoring", ["guide/operating", "guide/observability"]],
+  ["monitoring", ["guide/observability"]],
   ["tracing", ["guide/observability"]],
   ["add a node", ["guide/sizing", "guide/operating"]],
   ["capacity planning", ["guide/sizing"]],

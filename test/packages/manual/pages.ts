@@ -29,8 +29,10 @@ const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
       .replaceAll("\\\n", "")
       .replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./")
       .replaceAll(/^.*(?: --every |s3:|AWS_|kvorum start | --key .*--rehearse).*$/gm, ""),
-  // test/telemetry.test.ts loads the file for nodes. The short program for operators has no types.
-  "docs/guide/observability.md": (text) => text.replace("```cjs", "```text").replace("```js\n", "$&// @ts-nocheck\n"),
+  // test/telemetry.test.ts loads the file for nodes.
+  "docs/guide/observability.md": (text) => text.replace("```cjs", "```text"),
+  // The short program for operators has no types.
+  "docs/reference/tracing.md": (text) => text.replace("```js\n", "$&// @ts-nocheck\n"),
 };
 
 export interface Program {
@@ -50,6 +52,7 @@ export interface Page {
 export function pagePaths(): string[] {
   const guides = readdirSync(join(root, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
   const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
+  paths.push("docs/reference/inbox.md", "docs/reference/tracing.md");
   return paths.filter((path) => readFileSync(join(root, path), "utf8").includes("```"));
 }
 

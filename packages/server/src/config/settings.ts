@@ -74,7 +74,7 @@ export const settings = {
   },
   processes: {
     argument: "<count>",
-    help: "run this many nodes on this machine, or auto for one per CPU core (docs/guide/operating.md)",
+    help: "run this many nodes on this machine, or auto for one per CPU core (docs/guide/sizing.md)",
     own: true,
   },
   partitions: {

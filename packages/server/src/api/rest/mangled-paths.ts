@@ -7,7 +7,7 @@ import { ProblemError } from "./problem.js";
 import { decodeSegment, parseTarget } from "./target.js";
 
 const PROXY =
-  "a proxy must pass the path on unchanged (in nginx: proxy_pass without a path); see docs/guide/deployment.md#proxies-and-load-balancers";
+  "a proxy must pass the path on unchanged (in nginx: proxy_pass without a path); see docs/guide/deployment.md#the-http-api-and-the-console";
 
 /** For a path without a route. @throws ProblemError if it was meant for a key */
 export function refuseMangledKey(path: readonly string[]): void {

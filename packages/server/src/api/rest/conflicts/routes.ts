@@ -1,6 +1,6 @@
 /**
  * The conflict inbox over HTTP: list, compare, resolve, undo, postpone, assign, and resolve many at once
- * (docs/guide/console.md#conflicts).
+ * (docs/reference/inbox.md).
  */
 import {
   conflictOrders,
