@@ -234,6 +234,7 @@ export class Dispatcher {
         return this.#options.hashLists.handle(message, fencingStrays(buckets, message, answer));
       case "range":
       case "names":
+      case "items":
         return this.#options.rangeService.handle(message, answer);
       case "candidates":
         return this.#options.ownIndexes.handle(message, answer);

@@ -113,6 +113,15 @@ export interface AskNames extends Omit<AskRange, "kind"> {
   readonly jumps: boolean;
 }
 
+/** The same for those items of the span that have one of these ids. */
+export interface AskItems extends Omit<AskRange, "kind"> {
+  readonly kind: "items";
+  readonly ids: readonly Uint8Array[];
+}
+
+/** What *range-said* answers. */
+export type AskPage = AskRange | AskNames | AskItems;
+
 /** `unknown`: the owner may lack items. `sorting`: it is building its order. `too-large`: only from release 0.2. */
 export const rangeRefusals = ["unknown", "sorting", "too-large"] as const;
 const rangeStatuses = ["ok", "fenced", ...rangeRefusals] as const;
@@ -181,7 +190,7 @@ function readAsked(reader: Reader): Asked {
   return { from: reader.blob(), to: reader.blob(), reverse: readFlags(reader, 1)(0), limit: reader.uvarint() };
 }
 
-function checkRange({ prefix, parts, limit }: AskRange | AskNames, valid: ValueChecks): string | undefined {
+function checkRange({ prefix, parts, limit }: AskPage, valid: ValueChecks): string | undefined {
   return (
     valid.idPrefix(prefix) ??
     valid.count(limit, "listLimitMax") ??
@@ -189,7 +198,7 @@ function checkRange({ prefix, parts, limit }: AskRange | AskNames, valid: ValueC
   );
 }
 
-function writeRange(writer: Writer, message: AskRange | AskNames): void {
+function writeRange(writer: Writer, message: AskPage): void {
   writeAsked(writer, message);
   writer.blob(message.prefix);
   writer.uvarint(message.bytesMax);
@@ -342,6 +351,18 @@ export const rangeMessages = {
       writeFlags(writer, message.jumps);
     },
     read: (reader) => ({ ...readRange(reader), kind: "names", jumps: readFlags(reader, 1)(0) }),
+  }),
+  items: request<AskItems>({
+    number: 169,
+    protocol: 5,
+    size: "list",
+    carries: "no-state",
+    check: (message, valid) => checkRange(message, valid) ?? valid.ids(message.ids.map((id) => ({ id }))),
+    write(writer, message) {
+      writeRange(writer, message);
+      writeList(writer, message.ids, (id) => writer.blob(id));
+    },
+    read: (reader) => ({ ...readRange(reader), kind: "items", ids: readList(reader, () => reader.blob()) }),
   }),
   "range-said": reply<RangeSaid>({
     number: 163,

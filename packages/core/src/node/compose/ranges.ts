@@ -56,6 +56,8 @@ export function composeRanges(
       request.leave();
     });
   };
+  const allSpeak = (protocol: number) => (): boolean =>
+    membership.memberTable.members().every(({ name }) => parts.releases.protocolOf(name) >= protocol);
   const reading = {
     environment,
     deadlines,
@@ -76,7 +78,8 @@ export function composeRanges(
     own,
     configuredIndexes: parts.configuredIndexes,
     indexesOf: parts.configuredIndexes.definitionsOf,
-    mayBindCursors: () => membership.memberTable.members().every(({ name }) => parts.releases.protocolOf(name) >= 4),
+    mayBindCursors: allSpeak(4),
+    mayNameItems: allSpeak(5),
   };
   const indexes = new Indexes(reading);
   return {

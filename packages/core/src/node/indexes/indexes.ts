@@ -34,21 +34,32 @@ import type { RequestOptions } from "../api/request.js";
 import { shownValues } from "../order/indexed-values.js";
 import { boundsOf, takePage, type PageIntakeParts, type PagePlan } from "../ranges/page-intake.js";
 import type { PageRead, Source } from "../ranges/page-read.js";
+import type { Item } from "../ranges/item.js";
+import { readNamed } from "../ranges/named-items.js";
+import type { WalkParts } from "../ranges/walk.js";
 import { Cover, NOT_BUILT, type Answers, type CoverParts } from "./cover.js";
 import { askWitnesses } from "./witnesses.js";
 
-export interface IndexesParts extends CoverParts, Omit<PageIntakeParts, "membership"> {
+export interface IndexesParts
+  extends Omit<CoverParts, "membership">, Omit<PageIntakeParts, "membership">, Omit<WalkParts, "membership"> {
+  readonly membership: CoverParts["membership"] & WalkParts["membership"];
   readonly indexesOf: IndexesOf;
+  /** Whether every member knows the message *items*. */
+  readonly mayNameItems: () => boolean;
 }
 
 interface Candidate {
   readonly position: Uint8Array;
   readonly id: Uint8Array;
+  /** The item, if it was read together with others and has this index key. */
+  item: Item | undefined;
 }
 
 const NO_PAGE = ok({ items: [], cursor: null });
 /** Most of the own candidates may be the work of other members, so a page looks at no more than these. */
 const OWN_CANDIDATES = 512;
+/** So many of the longest ids fit into one message. */
+const TOGETHER_MAX = 256;
 
 export class Indexes implements IndexReads {
   constructor(readonly parts: IndexesParts) {}
@@ -169,12 +180,13 @@ export class Indexes implements IndexReads {
       if (!outcome.ok) return read.fail(outcome);
       const answers = outcome.value;
       const { positions, cut } = this.#merge(span, [...answers.values()]);
-      const candidates = positions.map((position) => ({ position, id: idAt(read, position) }));
+      const candidates = positions.map((position) => ({ position, id: idAt(read, position), item: undefined }));
       const membersThatNamed = (position: Uint8Array): string[] =>
         [...answers]
           .filter(([, said]) => said.positions.some((each) => equalBytes(each, position)))
           .map(([name]) => name);
-      read.take({ candidates, cut: cut ?? (span.reverse ? span.from : span.to), membersThatNamed }, source, next);
+      const named = { candidates, cut: cut ?? (span.reverse ? span.from : span.to), membersThatNamed };
+      read.take(named, this.#together(read, source, answers), next);
     };
     if (own !== undefined)
       return this.parts.own.handle(askOf(query, span, OWN_CANDIDATES), (said) =>
@@ -185,6 +197,33 @@ export class Indexes implements IndexReads {
     new Cover(this.parts, read, askOf(query, span, limit), waits, take).start(
       key === undefined ? undefined : this.#keyOf(read, key).partition,
     );
+  }
+
+  /** The source for one round's candidates, which reads those that the page needs next with one message to each member. */
+  #together(read: PageRead, source: Source<Candidate>, answers: Answers): Source<Candidate> {
+    if (!this.parts.mayNameItems()) return source;
+    let tried = 0;
+    return {
+      ...source,
+      known: (candidate) => candidate.item ?? source.known(candidate),
+      prepare: (candidates, from, wanted, done) => {
+        const asked: Candidate[] = [];
+        // After misses, the candidates are probably out of date, and only reading them alone repairs that.
+        if (from < tried || read.misses > 0) return done();
+        for (tried = from; tried < candidates.length && asked.length < Math.min(wanted, TOGETHER_MAX); tried++)
+          if (source.known(candidates[tried] as Candidate) === undefined) asked.push(candidates[tried] as Candidate);
+        if (asked.length < 2) return done();
+        const ids = asked.map(({ id }) => id);
+        const hasAnswered = (member: string): boolean => answers.has(member);
+        readNamed(this.parts, read, ids, hasAnswered, (items) => {
+          asked.forEach((candidate, at) => {
+            const item = items[at];
+            if (item !== undefined && source.confirms(candidate, item)) candidate.item = item;
+          });
+          done();
+        });
+      },
+    };
   }
 
   /** Up to the first cut: behind it, a member has not named all its candidates. */

@@ -7,7 +7,15 @@ import { compareBytes, startsWith } from "../../base/bytes.js";
 import { hashOfId, isItem, sortStartOf } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import { ItemSpace } from "../../ordering/item-entries.js";
-import { behindKey, groupAt, idAt, positionIn, positionOf, spanOfPart } from "../../ordering/item-positions.js";
+import {
+  behindKey,
+  groupAt,
+  idAt,
+  isUnder,
+  positionIn,
+  positionOf,
+  spanOfPart,
+} from "../../ordering/item-positions.js";
 import { bucketEntry, idInBucketEntry, spaces } from "../../ordering/spaces.js";
 import { contains, cutBehind, endOf, restOf, spanUnder, within, type Span } from "../../ordering/span.js";
 
@@ -27,6 +35,21 @@ const ENTRIES_AT_ONCE = { first: 32, max: 1_024 };
 const SEEK_WORK = 16;
 /** For each of the two ways. */
 const WORK_MAX = 32_768;
+
+export type Positions = Pick<OwnPositions, "next" | "isSpent">;
+
+/** The positions of these ids, in place of those that the order has. */
+export function namedPositions(primitives: Primitives, prefix: Uint8Array, ids: readonly Uint8Array[]): Positions {
+  const all = ids
+    .filter((id) => isUnder(id, prefix))
+    .map((id) => positionOf(hashOfId(primitives, id), id))
+    .sort(compareBytes)
+    .filter((position, at, sorted) => at === 0 || compareBytes(position, sorted[at - 1] as Uint8Array) !== 0);
+  return {
+    isSpent: false,
+    next: (rest, _, done) => done({ positions: all.filter((position) => contains(rest, position)), cut: rest.to }),
+  };
+}
 
 export class OwnPositions {
   readonly #space: ItemSpace;

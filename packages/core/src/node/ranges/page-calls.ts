@@ -8,7 +8,7 @@ import { limits } from "../../base/limits.js";
 import { spanOfPart } from "../../ordering/item-positions.js";
 import { isSound, unpack, type OwnerPage, type PackedPage } from "../../ordering/owner-page.js";
 import { within } from "../../ordering/span.js";
-import type { AskNames, AskRange, Message, PartSaid } from "../../wire/messages.js";
+import type { AskItems, AskNames, AskPage, AskRange, Message, PartSaid } from "../../wire/messages.js";
 import type { Fence } from "../membership/fence.js";
 import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
@@ -30,11 +30,18 @@ export interface MemberPage extends OwnerPage {
 /** `moved`: the partition has another assignment by now. */
 export type Pages = Outcome<readonly MemberPage[] | "moved">;
 
-export type Send = (member: string, ask: AskRange | AskNames, hear: (reply: Message | NoReply) => void) => void;
+export type Send = (member: string, ask: AskPage, hear: (reply: Message | NoReply) => void) => void;
+
+/** Each member is told only the ids in the partitions that it is asked for. */
+export interface ItemsAsked extends Omit<AskItems, "parts" | "ids"> {
+  readonly ids: ReadonlyMap<number, readonly Uint8Array[]>;
+}
 
 /** What the owners are asked in one round. */
 export interface Asking {
-  readonly ask: Omit<AskRange, "parts"> | Omit<AskNames, "parts">;
+  readonly ask: Omit<AskRange, "parts"> | Omit<AskNames, "parts"> | ItemsAsked;
+  /** These members are asked before the others. */
+  readonly prefers?: (member: string) => boolean;
   /** In place of the usual message. */
   readonly send?: Send;
 }
@@ -73,6 +80,9 @@ export class PageCalls {
     readonly asking: Asking,
     partitions: readonly number[],
   ) {
+    const { prefers } = asking;
+    const preferred = (members: string[]): string[] =>
+      prefers === undefined ? members : members.sort((a, b) => Number(prefers(b)) - Number(prefers(a)));
     this.#questions = partitions.map((partition) => {
       const placement = parts.placements.of(partition);
       const needed = read.neededOf(placement);
@@ -80,7 +90,7 @@ export class PageCalls {
         partition,
         epoch: placement.epoch,
         needed: needed.ok ? needed.value : 0,
-        unasked: read.ranked(placement.reads),
+        unasked: preferred(read.ranked(placement.reads)),
         pages: [],
         asked: 0,
         waiting: 0,
@@ -136,7 +146,7 @@ export class PageCalls {
 
   /** Any quorum includes the first owner or one that was asked later, so these send their states. */
   #queue(question: PageQuorum, member: string): void {
-    const withStates = this.asking.ask.kind === "range" && (question.asked === 0 || question.asked >= question.needed);
+    const withStates = this.asking.ask.kind !== "names" && (question.asked === 0 || question.asked >= question.needed);
     question.asked++;
     question.waiting++;
     const queued = this.#queued.get(member);
@@ -175,10 +185,8 @@ export class PageCalls {
   #send(member: string, asked: readonly { readonly question: PageQuorum; readonly withStates: boolean }[]): void {
     const { environment, peers, service } = this.parts;
     const { ask, send } = this.asking;
-    const { from, to, reverse, limit, prefix, bytesMax } = ask;
     const parts = asked.map(({ question: { partition, epoch }, withStates }) => ({ partition, epoch, withStates }));
-    const message: AskRange | AskNames =
-      ask.kind === "names" ? { ...ask, parts } : { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
+    const message = messageOf(ask, parts);
     const hear = (reply: Message | NoReply): void => {
       if (this.#isOver) return;
       const said = reply.kind === "range-said" ? reply.parts : [];
@@ -267,6 +275,14 @@ export class PageCalls {
     if (member === environment.self) later(false);
     else fence.reconcile(member, partition, { kind: "fenced", records }, later);
   }
+}
+
+function messageOf(ask: Asking["ask"], parts: AskPage["parts"]): AskPage {
+  if (ask.kind === "names") return { ...ask, parts };
+  if (ask.kind === "items")
+    return { ...ask, parts, ids: parts.flatMap(({ partition }) => ask.ids.get(partition) ?? []) };
+  const { from, to, reverse, limit, prefix, bytesMax } = ask;
+  return { kind: "range", from, to, reverse, limit, prefix, bytesMax, parts };
 }
 
 function failureOf({ partition, needed, pages, obstacle, waiting }: PageQuorum): Outcome<never> {

@@ -55,6 +55,8 @@ export interface PageOrder {
 
 export interface Source<Candidate> {
   idOf(candidate: Candidate): Uint8Array;
+  /** May read the next candidates together, so that more of them are {@link known}. The page needs about `wanted` more. */
+  prepare?(candidates: readonly Candidate[], from: number, wanted: number, done: () => void): void;
   /** The item if it need not be read; null if it is known to be no part of the page. */
   known(candidate: Candidate): Item | null | undefined;
   /** Whether an item that was read belongs into the page. */
@@ -252,7 +254,7 @@ export class PageRead {
       if (at === candidates.length) return end(true);
       if (this.#isFull || (at > 0 && this.leftMs < this.#lateMs)) return end(false);
       advance(false);
-      this.#readNext(candidates, at, source, (outcome) => {
+      this.#prepareNext(candidates, at, source, (outcome) => {
         if (this.#isOver) return done(false);
         if (!outcome.ok) {
           this.fail(outcome);
@@ -279,6 +281,22 @@ export class PageRead {
     });
   }
 
+  /** How many more items will probably fit into the page; 0 while their size is unknown. */
+  get #fitting(): number {
+    return this.count === 0 ? 0 : Math.ceil((this.wantedBytes * this.count) / this.#bytes);
+  }
+
+  #prepareNext<Candidate>(
+    candidates: readonly Candidate[],
+    from: number,
+    source: Source<Candidate>,
+    done: Reply<readonly (Item | null)[]>,
+  ): void {
+    const readNext = (): void => (this.#isOver ? done(ok([])) : this.#readNext(candidates, from, source, done));
+    if (source.prepare === undefined) readNext();
+    else source.prepare(candidates, from, Math.min(this.wanted, this.#fitting || Infinity), readNext);
+  }
+
   /** Gives the items of some candidates from `from` on; null for each that has none. */
   #readNext<Candidate>(
     candidates: readonly Candidate[],
@@ -287,13 +305,12 @@ export class PageRead {
     done: Reply<readonly (Item | null)[]>,
   ): void {
     const { environment, states, readAlone } = this.parts;
-    const fitting = this.count === 0 ? 0 : Math.ceil((this.wantedBytes * this.count) / this.#bytes);
     const spare = Math.min(READS_AT_ONCE.dead, this.misses);
     const { isList = false } = this.order.query;
     let reads = Math.max(
       READS_AT_ONCE.first,
       spare,
-      Math.min(fitting, isList ? READS_AT_ONCE.list : READS_AT_ONCE.max),
+      Math.min(this.#fitting, isList ? READS_AT_ONCE.list : READS_AT_ONCE.max),
     );
     const items: (Item | null)[] = [];
     let failure: Outcome<never> | undefined;

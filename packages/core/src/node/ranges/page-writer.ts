@@ -9,7 +9,7 @@ import { PagePacker, type Holding, type PackedPage } from "../../ordering/owner-
 import { compareIn, cutBehind, isBeforeCut, isEmpty, restOf, within, type Span } from "../../ordering/span.js";
 import { bodyIn, digestIn, unlistedIn, votedIn } from "../../replication/record.js";
 import { STABLE } from "../../ring/assignment.js";
-import type { AskNames, AskRange } from "../../wire/messages.js";
+import type { AskPage } from "../../wire/messages.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
@@ -21,7 +21,7 @@ import type { Replica } from "../replica/replica.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
 import type { ChosenTombstones } from "./chosen-tombstones.js";
 import type { ExpiredValues } from "./expired-values.js";
-import { OwnPositions, type Stretch } from "./own-positions.js";
+import { namedPositions, OwnPositions, type Positions, type Stretch } from "./own-positions.js";
 
 export interface PageWriterParts {
   readonly environment: Environment;
@@ -36,7 +36,7 @@ export interface PageWriterParts {
   readonly expired: ExpiredValues;
 }
 
-type Part = AskRange["parts"][number];
+type Part = AskPage["parts"][number];
 
 const READS_AT_ONCE = { first: 4, max: 32 };
 /** An answer ends when it has passed so many dead records, read so many bytes, or taken so long. */
@@ -66,7 +66,7 @@ export class PageWriter {
   /** `served`: at least one of the partitions that are asked for, in their order. */
   constructor(
     readonly parts: PageWriterParts,
-    readonly ask: AskRange | AskNames,
+    readonly ask: AskPage,
     readonly served: readonly Part[],
   ) {
     PageWriter.#spare = undefined;
@@ -83,7 +83,11 @@ export class PageWriter {
     const { ask, served } = this;
     const { environment, order } = this.parts;
     const read = order.read.bind(order, order.base);
-    const own = new OwnPositions(environment.primitives, read, ask.prefix, this.#jumps);
+    const { primitives } = environment;
+    const own: Positions =
+      ask.kind === "items"
+        ? namedPositions(primitives, ask.prefix, ask.ids)
+        : new OwnPositions(primitives, read, ask.prefix, this.#jumps);
     let rest = within(ask, { from: this.#spanOf(served[0] as Part).from, to: this.#spanOf(served.at(-1) as Part).to });
     if (isEmpty(rest)) return done(this.#finish(rest));
     repeat((again) =>
@@ -241,7 +245,7 @@ export class PageWriter {
     this.#packer.add(position, holding, digest, withStates && holding === "value" ? body : undefined);
     this.#bytes -= position.length;
     if (holding === "tombstone") return this.#pass();
-    if (this.ask.kind === "range") this.#bytes -= body?.length ?? 0;
+    if (this.ask.kind !== "names") this.#bytes -= body?.length ?? 0;
     this.#items--;
     this.#deadInRow = 0;
     if (this.#jumps) this.#jumpedTo = behindKey(position);
@@ -250,7 +254,7 @@ export class PageWriter {
   /** The record has changed since its entry was read, or has replaced a damaged one, whose entries stay behind. */
   #passStale(key: KeyId): void {
     const { deleted, order } = this.parts;
-    if (!deleted.isUnswept(key.id)) order.mend(key, itemEntries(key));
+    if (this.ask.kind !== "items" && !deleted.isUnswept(key.id)) order.mend(key, itemEntries(key));
     this.#pass();
   }
 

@@ -2,7 +2,7 @@
 import { BucketNames, isRegister, sortStartOf } from "../../base/key-id.js";
 import { groupOfHash, groupsOf, partOfHash } from "../../ordering/item-positions.js";
 import { EMPTY_PAGE, type PackedPage } from "../../ordering/owner-page.js";
-import type { AskNames, AskRange, PartSaid, RangeSaid } from "../../wire/messages.js";
+import type { AskPage, PartSaid, RangeSaid } from "../../wire/messages.js";
 import type { VotingRights } from "../consensus/api.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Fence } from "../membership/fence.js";
@@ -16,8 +16,7 @@ export interface RangeServiceParts extends PageWriterParts {
   readonly stats: Pick<PartitionStats, "mayHave">;
 }
 
-type Ask = AskRange | AskNames;
-type Part = Ask["parts"][number];
+type Part = AskPage["parts"][number];
 
 const NO_ITEMS = saidOf(EMPTY_PAGE);
 const UNKNOWN: PartSaid = { status: "unknown" };
@@ -30,15 +29,17 @@ export class RangeService {
     this.#names = new BucketNames(parts.environment.primitives);
   }
 
-  handle(ask: Ask, answer: (said: RangeSaid) => void): void {
+  handle(ask: AskPage, answer: (said: RangeSaid) => void): void {
     const { order, expired } = this.parts;
     const say = (parts: readonly PartSaid[]): void => answer({ kind: "range-said", parts });
     const read = (): void => expired.check((isListed) => this.#read(ask, isListed && order.base.isBuilt, say));
     if (!isInOrder(ask)) say(ask.parts.map(() => UNKNOWN));
+    // Items that are named are found without the order.
+    else if (ask.kind === "items") this.#read(ask, true, say);
     else read();
   }
 
-  #read(ask: Ask, hasOrder: boolean, say: (parts: readonly PartSaid[]) => void): void {
+  #read(ask: AskPage, hasOrder: boolean, say: (parts: readonly PartSaid[]) => void): void {
     const counted = this.#names.countedAs(ask.prefix);
     const [bucket, doubted] = [new Set([counted]), this.#doubted(ask, counted)];
     const known = ask.parts.map((part) => {
@@ -63,7 +64,7 @@ export class RangeService {
   }
 
   /** The partitions in which the span has the place of a record that was damaged when the order was built. */
-  #doubted(ask: Ask, counted: string): Set<number> {
+  #doubted(ask: AskPage, counted: string): Set<number> {
     const { environment, order } = this.parts;
     const { first, last } = groupsOf(ask);
     const hashes = order.doubts(order.base, counted);
@@ -71,7 +72,7 @@ export class RangeService {
     return new Set(inSpan.map((hash) => partOfHash(hash, environment.identity.partitions)));
   }
 
-  #refusal({ prefix }: Ask, part: Part): PartSaid | undefined {
+  #refusal({ prefix }: AskPage, part: Part): PartSaid | undefined {
     const { placements, fence, votingRights, buckets } = this.parts;
     const { partition } = part;
     if (!fence.serves(partition, part)) return { status: "fenced", records: fence.refusal(partition).records };
@@ -82,7 +83,7 @@ export class RangeService {
 }
 
 /** Only the items of one key are read in reverse. */
-function isInOrder({ kind, reverse, prefix, parts }: Ask): boolean {
+function isInOrder({ kind, reverse, prefix, parts }: AskPage): boolean {
   if (reverse) return kind === "range" && sortStartOf(prefix) > 0 && parts.length === 1;
   return parts.every(({ partition }, at) => at === 0 || partition > (parts[at - 1] as Part).partition);
 }

@@ -109,23 +109,32 @@ export class Walk implements Source<PageEntry> {
     return idAt(position);
   }
 
-  known({ position, state, digest }: PageEntry): Item | null | undefined {
-    const { environment, states, deleted, membership, coordinator } = this.parts;
-    const { primitives, identity, clock } = environment;
-    const id = idAt(position);
-    if (state === undefined) return isUnder(id, this.read.order.prefix) ? undefined : null;
-    if (deleted.remainsOf(id, state) !== state) return undefined;
-    const agreeing = this.#agreeing;
-    const got = (): Got =>
-      coordinator.gotOf(keyAt(primitives, identity.partitions, position), { body: state, digest }, agreeing);
-    if (states.outline(state) === ONE_VALUE) return new Item(states, id, state, got);
-    // A read knows what to do while clocks disagree, and has a register's expired value deleted.
-    if (membership.clockDoubt !== undefined) return undefined;
-    if (states.liveCount(state, clock.wallMs()) === 0) return isRegister(id) ? undefined : null;
-    return Item.of(states, id, got());
+  known(entry: PageEntry): Item | null | undefined {
+    return agreedItem(this.parts, this.read, entry, this.#agreeing);
   }
 
   confirms(): boolean {
     return true;
   }
+}
+
+/** The item of an entry on which so many owners agree. Null if it shows no value, and undefined if only a read can tell. */
+export function agreedItem(
+  parts: WalkParts,
+  read: PageRead,
+  { position, state, digest }: PageEntry,
+  agreeing: number,
+): Item | null | undefined {
+  const { environment, states, deleted, membership, coordinator } = parts;
+  const { primitives, identity, clock } = environment;
+  const id = idAt(position);
+  if (state === undefined) return isUnder(id, read.order.prefix) ? undefined : null;
+  if (deleted.remainsOf(id, state) !== state) return undefined;
+  const got = (): Got =>
+    coordinator.gotOf(keyAt(primitives, identity.partitions, position), { body: state, digest }, agreeing);
+  if (states.outline(state) === ONE_VALUE) return new Item(states, id, state, got);
+  // A read knows what to do while clocks disagree, and has a register's expired value deleted.
+  if (membership.clockDoubt !== undefined) return undefined;
+  if (states.liveCount(state, clock.wallMs()) === 0) return isRegister(id) ? undefined : null;
+  return Item.of(states, id, got());
 }

@@ -139,6 +139,11 @@ export const replicaMessages = {
     ...{ prefix: bytes(), bytesMax: natural, jumps: fc.boolean() },
     parts: list(fc.record({ partition: u16, epoch: u32, withStates: fc.boolean() })),
   }),
+  items: fc.record({
+    ...{ kind: kind("items"), from: bytes(), to: bytes(), reverse: fc.boolean(), limit: natural },
+    ...{ prefix: bytes(), bytesMax: natural, ids: list(bytes()) },
+    parts: list(fc.record({ partition: u16, epoch: u32, withStates: fc.boolean() })),
+  }),
   "range-said": fc.record({
     kind: kind("range-said"),
     parts: list(

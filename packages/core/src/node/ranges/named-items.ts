@@ -1,0 +1,74 @@
+/**
+ * Reads the candidates of an index query together, with one message to each member (I1390). It is a range that names its
+ * items, so it trusts what a range trusts: a value on which a quorum of owners agree. Each other candidate is read alone.
+ */
+import { compareBytes } from "../../base/bytes.js";
+import { hashOfId, isRegister } from "../../base/key-id.js";
+import { repeat } from "../../base/repeat.js";
+import { groupAt, idAt, partitionOfGroup, positionOf, spanOfPart } from "../../ordering/item-positions.js";
+import { mergePages } from "../../ordering/owner-page.js";
+import { idProblem } from "../rpc/message-check.js";
+import type { Item } from "./item.js";
+import { PageCalls, type ItemsAsked } from "./page-calls.js";
+import type { PageRead } from "./page-read.js";
+import { agreedItem, type WalkParts } from "./walk.js";
+
+/** Members answer in the order of hashes, not of the index. While the items' size is unknown, most of a larger answer could be of no use to the page. */
+const FIRST_ANSWER_BYTES_MAX = 1024 * 1024;
+
+/** `prefers`: whether a member has just answered this page, so that one that is silent delays it only once. */
+export function readNamed(
+  parts: WalkParts,
+  read: PageRead,
+  ids: readonly Uint8Array[],
+  prefers: (member: string) => boolean,
+  done: (items: readonly (Item | undefined)[]) => void,
+): void {
+  const { environment, deadlines } = parts;
+  const { primitives, identity, clock } = environment;
+  const { prefix } = read.order;
+  const named = ids
+    .flatMap((id, place) => (idProblem(primitives, id) === undefined ? [{ id, place }] : []))
+    .map(({ id, place }) => ({ place, position: positionOf(hashOfId(primitives, id), id) }))
+    .sort((a, b) => compareBytes(a.position, b.position));
+  const byPartition = new Map<number, Uint8Array[]>();
+  for (const { position } of named) {
+    const partition = partitionOfGroup(groupAt(position), identity.partitions);
+    if (!byPartition.has(partition)) byPartition.set(partition, []);
+    byPartition.get(partition)?.push(idAt(position));
+  }
+  const partitions = [...byPartition.keys()];
+  const items: (Item | undefined)[] = [];
+  if (partitions.length === 0) return done(items);
+
+  const span = spanOfPart(0, 1);
+  const bytesMax = Math.min(read.wantedBytes, read.count === 0 ? FIRST_ANSWER_BYTES_MAX : Infinity);
+  const ask: ItemsAsked = { kind: "items", ...span, limit: named.length, prefix, bytesMax, ids: byPartition };
+  const calls = new PageCalls(parts, read, { ask, prefers }, partitions);
+  let isOver = false;
+  const end = (): void => {
+    if (isOver) return;
+    isOver = true;
+    timer.cancel();
+    calls.end();
+    done(items);
+  };
+  // Reading alone asks all owners at once, and needs the rest of the time.
+  const timer = deadlines.at(clock.monotonicMs() + read.patienceMs, end);
+  let [index, next] = [0, 0];
+  calls.start();
+  repeat((again) =>
+    calls.take(index, (outcome) => {
+      const pages = outcome.ok && outcome.value !== "moved" ? outcome.value : [];
+      const entries = pages.length === 0 ? [] : mergePages(span, pages, isRegister(prefix)).candidates;
+      for (const entry of entries)
+        for (let each; (each = named[next]) !== undefined; next++) {
+          const order = compareBytes(each.position, entry.position);
+          if (order > 0) break;
+          if (order === 0) items[each.place] = agreedItem(parts, read, entry, pages.length) ?? undefined;
+        }
+      if (++index < partitions.length) again();
+      else end();
+    }),
+  );
+}
