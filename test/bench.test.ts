@@ -55,29 +55,44 @@ test.concurrent("YCSB's workloads run on every system that is named, also in an 
 });
 
 test.concurrent("the rows of the matrix are printed in the order asked for, as a Markdown table", async () => {
-  const rows = ["down-put", "update", "document-get", "delete", "sibling-put", "expiry-read"].slice(0, count(3, 6));
+  const rows = [
+    "down-put",
+    "update",
+    "document-get",
+    "append",
+    "delete",
+    "sibling-put",
+    "expiry-read",
+    "often-patch",
+    "sum-update",
+  ].slice(0, count(4, 9));
   const { lines, machine, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum");
   expect(lines.map(({ row }) => row)).toEqual(rows);
   expect(stdout).toContain(machine.model);
-  expect(stdout).toContain("| request | system | ops/s | median, ms | p99, ms | server CPU, µs |");
-  expect(stdout).toMatch(/^\| `update`, default bucket \| Kvorum \| [\d,]+ \|/m);
+  expect(stdout).toContain("| request | system | load | ops/s | median, ms | p99, ms | server CPU, µs |");
+  expect(stdout).toMatch(/^\| `update`, default bucket \| Kvorum \| 8 in flight \| [\d,]+ \|/m);
 });
 
 test.concurrent("another checkout takes turns with this one, also for documents, registers and tables", async () => {
-  const rows = ["document-patch", "document-update", "consistent-put", "put-item"];
+  const rows = ["document-patch", "document-increment", "consistent-put", "put-item"];
   const checkout = fileURLToPath(new URL("..", import.meta.url));
   const { lines, stdout } = await bench("--rows", rows.join(), "--systems", "kvorum,kvorum-http", "--before", checkout);
   expect(lines.map(({ row, system }) => `${row} ${system}`)).toEqual([
     "document-patch kvorum",
     "document-patch before",
-    "document-update kvorum",
-    "document-update before",
+    "document-increment kvorum",
+    "document-increment before",
     "consistent-put kvorum",
     "consistent-put before",
     "put-item kvorum-http",
     "put-item before-http",
   ]);
   expect(stdout).toContain("| paired ratio to the other checkout |");
+});
+
+test.concurrent("frames: the simulator's counts are printed", async () => {
+  const { stdout } = await run("frames", "--members", "3");
+  expect(stdout).toMatch(/^\| get \| [45]\.\d \|$/m);
 });
 
 test.for([

@@ -2,10 +2,10 @@
 import { randomUUID } from "node:crypto";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createSecureContext } from "node:tls";
 import { bytes, connect, KvorumError, type Kvorum } from "@kvorum/client";
 import { oneOf, positive, subcommandFlags, whole } from "../arguments.js";
 import { Cluster, KVORUM } from "../cluster.js";
+import { startHealthChecks } from "../health-checks.js";
 import { markdown, type Cells } from "../output.js";
 import { BareCaller } from "../systems/bare-caller.js";
 import { putItemBody, Table } from "../systems/table.js";
@@ -28,7 +28,6 @@ const OPENING_MS = 300;
 const TIMEOUT_MS = 500;
 /** A request counts as unanswered after this time. */
 const PATIENCE_MS = 8_000;
-const PROBE_PAUSE_MS = 100;
 const KEYS = 20_000;
 const VALUE = "x".repeat(1_024);
 const anyKey = (): string => `k${Math.floor(Math.random() * KEYS)}`;
@@ -87,11 +86,10 @@ async function storm(load: Load, program: string): Promise<Cells> {
   const [isSecure, hasDynamodb] = [load === "tls", load === "dynamodb"];
   const cluster = await Cluster.start(3, { program, isSecure, hasDynamodb, onLog });
   if (load === "dynamodb") await new Table(cluster.dynamodbPorts).create();
-  const { token, tls } = cluster.credentials();
-  const context = tls && createSecureContext(tls as { ca: string });
+  const { token } = cluster.credentials();
   const authorization = token === undefined ? "" : `Authorization: Bearer ${token}\r\n`;
   const ports = load === "dynamodb" ? cluster.dynamodbPorts : cluster.urls.map((url) => Number(new URL(url).port));
-  const bareCaller = (number: number): BareCaller => new BareCaller(ports[number % 3] as number, context);
+  const bareCaller = (number: number): BareCaller => new BareCaller(ports[number % 3] as number, isSecure);
   const callerOf = (number: number): Caller => {
     if (load === "client") return typedCaller(cluster.seeds);
     if (load === "websocket") return typedCaller([cluster.urls[number % 3] as string]);
@@ -104,10 +102,16 @@ async function storm(load: Load, program: string): Promise<Cells> {
     return { ask, close: () => caller.close() };
   };
 
+  const path = load === "dynamodb" ? "/" : "/health/ready";
+  const longestCheckMs = await startHealthChecks({
+    ports,
+    isSecure,
+    request: request(`GET ${path}`),
+    patienceMs: PATIENCE_MS,
+  });
   const endMs = performance.now() + durationMs;
   const counts = { served: 0, refused: 0, "timed out": 0, failed: 0, unanswered: 0 };
   const times: number[] = [];
-  const checks: number[] = [];
   /** When each request was sent that still waits for its response. */
   const open = new Map<Caller, number>();
   const call = async (caller: Caller): Promise<void> => {
@@ -123,26 +127,16 @@ async function storm(load: Load, program: string): Promise<Cells> {
       if (ms < 1) await sleep(1);
     }
   };
-  const check = async (number: number): Promise<void> => {
-    const [caller, sentMs] = [bareCaller(number), performance.now()];
-    const asked = caller.send(request(load === "dynamodb" ? "GET /" : "GET /health/ready"));
-    const status = await Promise.race([asked, sleep(PATIENCE_MS)]);
-    checks.push(status === 200 ? performance.now() - sentMs : PATIENCE_MS);
-    caller.close();
-  };
 
   // A client of the peer port has a connection to each member.
   const callers = Array.from({ length: load === "client" ? connections / 3 : connections }, (_, n) => callerOf(n));
   const running = callers.map((caller, n) => sleep((n * OPENING_MS) / callers.length).then(() => call(caller)));
-  for (let n = 0; performance.now() < endMs; n++) {
-    running.push(check(n));
-    await sleep(PROBE_PAUSE_MS);
-  }
-  await Promise.race([Promise.all(running), sleep(PATIENCE_MS + PROBE_PAUSE_MS)]);
+  await Promise.race([Promise.all(running), sleep(durationMs + PATIENCE_MS)]);
   for (const sentMs of open.values()) times.push(performance.now() - sentMs);
   counts.unanswered += open.size;
   open.clear();
   for (const caller of callers) caller.close();
+  const checkMs = await longestCheckMs();
 
   await cluster.stop(cluster.names, "SIGKILL");
   times.sort((a, b) => a - b);
@@ -150,7 +144,7 @@ async function storm(load: Load, program: string): Promise<Cells> {
   return {
     ...counts,
     ...{ "median, ms": within(0.5), "p99, ms": within(0.99), "longest, ms": within(1) },
-    "longest health check, ms": Math.round(Math.max(...checks)),
+    "longest health check, ms": Math.round(checkMs),
     "declared down": declaredDown,
   };
 }

@@ -1,6 +1,12 @@
 /** One HTTP connection with one request at a time. It reads only the status and the length of a response, so thousands of them cost little CPU. */
 import { connect, type Socket } from "node:net";
-import { connect as connectSecurely, type SecureContext } from "node:tls";
+import { connect as connectSecurely, createSecureContext } from "node:tls";
+
+/**
+ * It offers only the cheapest key exchange, and does not verify the benchmark's own certificates. Parsing them would take
+ * the callers' one process longer than the handshakes take all three servers.
+ */
+const LEAN_TLS = { secureContext: createSecureContext({ ecdhCurve: "X25519", ca: [] }), rejectUnauthorized: false };
 
 export class BareCaller {
   #socket: Socket | undefined;
@@ -11,7 +17,7 @@ export class BareCaller {
 
   constructor(
     readonly port: number,
-    readonly secureContext?: SecureContext,
+    readonly isSecure: boolean,
   ) {}
 
   /** Connects if necessary. Resolves with the response's status, or with 0 if the connection has ended without one. */
@@ -24,15 +30,14 @@ export class BareCaller {
 
   /** A reset leaves no port in TIME_WAIT, of which a connection for each request would soon need too many. */
   close(): void {
-    if (this.secureContext === undefined) this.#socket?.resetAndDestroy();
-    else this.#socket?.destroy();
+    if (this.isSecure) this.#socket?.destroy();
+    else this.#socket?.resetAndDestroy();
     this.#socket = undefined;
   }
 
   #connect(): Socket {
-    const { port, secureContext } = this;
-    const to = { host: "127.0.0.1", port };
-    const socket = secureContext === undefined ? connect(to) : connectSecurely({ ...to, secureContext });
+    const to = { host: "127.0.0.1", port: this.port };
+    const socket = this.isSecure ? connectSecurely({ ...to, ...LEAN_TLS }) : connect(to);
     socket.setNoDelay().on("data", (chunk: Buffer) => this.#read(chunk));
     socket.on("error", () => {});
     return socket.on("close", () => {

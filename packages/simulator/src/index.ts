@@ -6,6 +6,7 @@ export * from "./check/consistent/calls.js";
 export * from "./check/judge.js";
 export * from "./excuses.js";
 export * from "./faults/all.js";
+export * from "./frames.js";
 export * from "./history.js";
 export * from "./saved-run.js";
 export * from "./run/config.js";

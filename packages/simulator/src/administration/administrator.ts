@@ -3,11 +3,11 @@
  * knows exactly what each must hold in the end, and a difference shows an attempt that has run after its call had ended.
  */
 import { json } from "@kvorum/client";
-import { ClientSession, Kvorum, KvorumError, RawClient, stackOver } from "@kvorum/client/internal";
+import { KvorumError, type Kvorum } from "@kvorum/client/internal";
 import { Hangup, TOKEN_BYTES, tokenText, type Node, type Reply, type Requester, type Rng } from "@kvorum/core";
 import { sleep } from "../applications/virtual-time.js";
 import type { Site } from "../sites/site.js";
-import { SimSocket } from "./socket.js";
+import { connectOver, type Connected, type SimSocket } from "./socket.js";
 
 /** What a bucket must hold. */
 interface Expected {
@@ -34,7 +34,7 @@ export class Administrator {
   readonly counts = { acknowledged: 0, unknown: 0 };
   readonly #buckets: Expected[] = [];
   readonly #rng: Rng;
-  #connected: { readonly kv: Kvorum; readonly transport: ReturnType<typeof stackOver> } | undefined;
+  #connected: Connected | undefined;
   #number = 0;
 
   constructor(
@@ -46,16 +46,7 @@ export class Administrator {
   }
 
   async connect(): Promise<void> {
-    const { site, name } = this;
-    const dial = (address: string): SimSocket => {
-      const socket = new SimSocket(site.network, name, address);
-      this.sockets.push(socket);
-      return socket;
-    };
-    const seeds = site.names.map((member) => site.member(member).address);
-    const session = new ClientSession(site.primitives, { seeds, hasUrls: false, dial }, {});
-    const transport = stackOver(await RawClient.over(session));
-    this.#connected = { kv: new Kvorum(transport), transport };
+    this.#connected = await connectOver(this.site, this.name, this.sockets);
   }
 
   async work(untilMs: number): Promise<void> {

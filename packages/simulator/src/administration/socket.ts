@@ -1,9 +1,28 @@
 /** A socket of the client that ships, over the simulated network. So its greetings, deadlines and retries are the real ones. */
 import { EventEmitter } from "node:events";
-import type { FrameSocket } from "@kvorum/client/internal";
+import { ClientSession, Kvorum, RawClient, stackOver, type FrameSocket } from "@kvorum/client/internal";
 import { allMessages, encodeFrame, FrameParser, Writer } from "@kvorum/core";
+import type { Site } from "../sites/site.js";
 import type { SimNetwork } from "../world/network.js";
 import { SimPipe } from "../world/pipe.js";
+
+export interface Connected {
+  readonly kv: Kvorum;
+  readonly transport: ReturnType<typeof stackOver>;
+}
+
+/** A client with all members as its seeds. It adds each socket that it opens to `sockets`. */
+export async function connectOver(site: Site, name: string, sockets: SimSocket[] = []): Promise<Connected> {
+  const dial = (address: string): SimSocket => {
+    const socket = new SimSocket(site.network, name, address);
+    sockets.push(socket);
+    return socket;
+  };
+  const seeds = site.names.map((member) => site.member(member).address);
+  const session = new ClientSession(site.primitives, { seeds, hasUrls: false, dial }, {});
+  const transport = stackOver(await RawClient.over(session));
+  return { kv: new Kvorum(transport), transport };
+}
 
 export class SimSocket extends EventEmitter implements FrameSocket {
   readonly connecting = false;

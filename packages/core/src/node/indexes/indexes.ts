@@ -181,10 +181,7 @@ export class Indexes implements IndexReads {
       const answers = outcome.value;
       const { positions, cut } = this.#merge(span, [...answers.values()]);
       const candidates = positions.map((position) => ({ position, id: idAt(read, position), item: undefined }));
-      const membersThatNamed = (position: Uint8Array): string[] =>
-        [...answers]
-          .filter(([, said]) => said.positions.some((each) => equalBytes(each, position)))
-          .map(([name]) => name);
+      const membersThatNamed = (position: Uint8Array): string[] => namersOf(answers, position);
       const named = { candidates, cut: cut ?? (span.reverse ? span.from : span.to), membersThatNamed };
       read.take(named, this.#together(read, source, answers), next);
     };
@@ -201,23 +198,30 @@ export class Indexes implements IndexReads {
 
   /** The source for one round's candidates, which reads those that the page needs next with one message to each member. */
   #together(read: PageRead, source: Source<Candidate>, answers: Answers): Source<Candidate> {
-    if (!this.parts.mayNameItems()) return source;
+    const { placements, mayNameItems } = this.parts;
+    if (!mayNameItems()) return source;
+    const isNamedByQuorum = ({ id, position }: Candidate): boolean => {
+      const needed = read.neededOf(placements.of(placements.keyOf(id).partition));
+      return needed.ok && namersOf(answers, position).length >= needed.value;
+    };
     let tried = 0;
     return {
       ...source,
       known: (candidate) => candidate.item ?? source.known(candidate),
       prepare: (candidates, from, wanted, done) => {
-        const asked: Candidate[] = [];
-        // After misses, the candidates are probably out of date, and only reading them alone repairs that.
         if (from < tried || read.misses > 0) return done();
-        for (tried = from; tried < candidates.length && asked.length < Math.min(wanted, TOGETHER_MAX); tried++)
-          if (source.known(candidates[tried] as Candidate) === undefined) asked.push(candidates[tried] as Candidate);
-        if (asked.length < 2) return done();
+        const asked: Candidate[] = [];
+        let at = from;
+        for (; at < candidates.length && asked.length < Math.min(wanted, TOGETHER_MAX); at++)
+          if (source.known(candidates[at] as Candidate) === undefined) asked.push(candidates[at] as Candidate);
+        // An owner that has missed writes may name many candidates in a row, and each would be read twice (I1106).
+        if (asked.length < 2 || !isNamedByQuorum(asked[0] as Candidate)) return done();
+        tried = at;
         const ids = asked.map(({ id }) => id);
         const hasAnswered = (member: string): boolean => answers.has(member);
         readNamed(this.parts, read, ids, hasAnswered, (items) => {
-          asked.forEach((candidate, at) => {
-            const item = items[at];
+          asked.forEach((candidate, place) => {
+            const item = items[place];
             if (item !== undefined && source.confirms(candidate, item)) candidate.item = item;
           });
           done();
@@ -275,6 +279,12 @@ export class Indexes implements IndexReads {
       },
     };
   }
+}
+
+function namersOf(answers: Answers, position: Uint8Array): string[] {
+  return [...answers]
+    .filter(([, said]) => said.positions.some((each) => equalBytes(each, position)))
+    .map(([name]) => name);
 }
 
 function idAt({ order }: PageRead, position: Uint8Array): Uint8Array {
