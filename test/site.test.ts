@@ -84,7 +84,14 @@ it("each link leads to a file and a heading that exist, and nothing is loaded fr
 it("the navigation has the manual's parts in their order, and every page of the repository", async () => {
   const [navigation = ""] = /<header class="VPNav".*?<\/aside>/s.exec(pages.get("/index.html") ?? "") ?? [];
   const parts = [...navigation.matchAll(/<h2 class="text"[^>]*>(.*?)</g)].map(([, text]) => text);
-  expect(parts).toEqual(["Start", "Build an application", "Operate a cluster", "Reference", "Design and internals"]);
+  expect(parts).toEqual([
+    "Your first application",
+    "As your application grows",
+    "The Dynamo beneath",
+    "Operate a cluster",
+    "Reference",
+    "Design and internals",
+  ]);
   const listed = new Set(targetsIn("/", navigation).map(({ file }) => file));
   const { stdout } = await run("git", ["ls-files", "*.md", ":!site"], { cwd: root });
   const unlisted = stdout

@@ -21,6 +21,7 @@ import { DEADLINE_MS } from "../support/until.js";
 import type { Props } from "./probe.js";
 
 const GUIDE = "docs/guide/browsers.md";
+const DETAILS = "docs/reference/browser-details.md";
 
 useBrowser();
 
@@ -203,12 +204,12 @@ it("the code of the guide compiles strictly, and works in React and in Vue", asy
   mkdirSync(join(root, "node_modules/.cache"), { recursive: true });
   const folder = mkdtempSync(join(root, "node_modules/.cache/react-guide-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const codeOf = (language: string) =>
-    blockOf(GUIDE, language).replace("http://127.0.0.1:7400", String(cluster.urls[0]));
+  const codeOf = (page: string, language: string) =>
+    blockOf(page, language).replace("http://127.0.0.1:7400", String(cluster.urls[0]));
   const files = {
     "package.json": '{ "type": "module" }',
-    "with-react.tsx": codeOf("tsx"),
-    "with-vue.ts": codeOf("ts"),
+    "with-react.tsx": codeOf(GUIDE, "tsx"),
+    "with-vue.ts": codeOf(DETAILS, "ts"),
     "page.ts": `import { createApp, h } from "vue"; import "./with-react.js"; import { useList } from "./with-vue.js";
       createApp({ setup() {
         const { editor, all } = useList("a");

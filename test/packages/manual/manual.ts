@@ -11,9 +11,9 @@ import { Dev } from "../../support/dev.js";
 import { freePortBase } from "../../support/node.js";
 import { kvorum } from "../../support/program.js";
 import { until } from "../../support/until.js";
-import { readInBrowser } from "./in-browser.js";
 import { pagePaths, parsePage, promisedBy, readPage, root, TESTED_ELSEWHERE, type Program } from "./pages.js";
 import { Reader } from "./reader.js";
+import { describeTutorial } from "./tutorial.js";
 
 const BROWSERS = "docs/guide/browsers.md";
 const CLIENT = "packages/client/README.md";
@@ -56,7 +56,6 @@ export function describeManual(tarball: string, installed: () => Installed): voi
 
     it.each(paths.filter((path) => path !== BROWSERS))("%s", (path) => reader.read(readPage(path)));
     it(CLIENT, () => clientReader.read(readPage(CLIENT)));
-    it(BROWSERS, () => readInBrowser(reader, readPage(BROWSERS)));
 
     it("has only commands of npm that exist", () => {
       const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { scripts: object };
@@ -104,10 +103,13 @@ export function describeManual(tarball: string, installed: () => Installed): voi
       expect((await running).stdout).toBe(`${promisedBy(recipe).join("\n")}\n`);
     });
 
-    // The last test, because the node stays dead.
+    // The last test on this cluster, because the node stays dead.
     it("README.md also works after kill -9 of the node that its commands and its program ask first", async () => {
       process.kill(dev.pidOf("n1"), "SIGKILL");
       await reader.read(readPage("README.md"));
     });
+
+    // It has a cluster of its own, because it needs authentication.
+    describeTutorial(tarball, () => reader);
   });
 }

@@ -11,6 +11,7 @@ export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "links.md": "test/guide-operators.test.ts",
   "operating.md": "test/guide-operators.test.ts",
   "deployment.md": "test/guide-kubernetes.test.ts",
+  "tutorial.md": "test/packages/manual/tutorial.ts",
   "yjs.md": "test/guide-yjs.test.ts",
 };
 
@@ -29,6 +30,8 @@ const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
       .replaceAll("\\\n", "")
       .replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./")
       .replaceAll(/^.*(?: --every |s3:|AWS_|kvorum start | --key .*--rehearse).*$/gm, ""),
+  // test/react/react.test.ts runs the block for React.
+  "docs/guide/browsers.md": (text) => text.replace("```tsx", "```text"),
   // test/telemetry.test.ts loads the file for nodes.
   "docs/guide/observability.md": (text) => text.replace("```cjs", "```text"),
   // The short program for operators has no types.
@@ -52,7 +55,7 @@ export interface Page {
 export function pagePaths(): string[] {
   const guides = readdirSync(join(root, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
   const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
-  paths.push("docs/reference/inbox.md", "docs/reference/tracing.md");
+  paths.push("docs/reference/inbox.md", "docs/reference/testing-details.md", "docs/reference/tracing.md");
   return paths.filter((path) => readFileSync(join(root, path), "utf8").includes("```"));
 }
 
