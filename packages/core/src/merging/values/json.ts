@@ -140,7 +140,14 @@ export function printJsonWithin(charsMax: number, value: Json, like = ""): strin
     return fits && add(names.length === 0 ? "{}" : `${margin}}`);
   };
   const end = like.endsWith("\r\n") ? "\r\n" : like.endsWith("\n") ? "\n" : "";
-  return add(like.startsWith("\ufeff") ? "\ufeff" : "") && print(value, lineEnd) && add(end)
-    ? pieces.join("")
-    : undefined;
+  const printAll = (): boolean =>
+    indent === "" && !hasDigits(value) ? add(JSON.stringify(value)) : print(value, lineEnd);
+  return add(like.startsWith("\ufeff") ? "\ufeff" : "") && printAll() && add(end) ? pieces.join("") : undefined;
+}
+
+/** Whether the value has a number that `JSON.stringify` cannot write. */
+function hasDigits(value: Json): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  if (value instanceof JsonNumber) return true;
+  return (isJsonList(value) ? value : Object.values(value)).some(hasDigits);
 }
