@@ -21,7 +21,18 @@ const NONE: readonly never[] = [];
  * writes with and without an operation in turn would make each next write larger.
  */
 const FALLBACK_PASSES_MAX = 64;
-const PASSED_ON_MAX = 256;
+export const PASSED_ON_MAX = 256;
+
+/** What the version of a function says of operations, apart from its own. */
+export interface Receipting {
+  /**
+   * The write's name, if the version only carries its receipt, and has no operation. Its attempts then stay different
+   * versions, which they must if they may have started from different values.
+   */
+  readonly receipt?: Operation | undefined;
+  /** Lowers {@link PASSED_ON_MAX}. */
+  readonly passedOnMax?: number | undefined;
+}
 
 /**
  * How many steps the search for duplicates may take. A thousand siblings need less. A state that a faulty member has made up could need hours; then some
@@ -42,12 +53,17 @@ export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly
 /**
  * The operations that a new version must carry: those of the versions it replaces, also old ones. An owner that was
  * away for hours may hold a duplicate of each. A replaced version without an operation passes on those that it carried
- * itself, except operations too old to be retried, and never more than the newest {@link PASSED_ON_MAX}.
+ * itself, except operations too old to be retried, and never more than the newest `passedOnMax`.
  *
  * `all`: passes on all. A fallback does that, because the owners, which would remember them, have not seen its versions
  * yet. Other members may hold duplicates of any of these writes.
  */
-export function operationsReplaced(replaced: readonly Sibling[], stamp: Stamp, all: boolean): readonly PastOperation[] {
+export function operationsReplaced(
+  replaced: readonly Sibling[],
+  stamp: Stamp,
+  all: boolean,
+  passedOnMax = PASSED_ON_MAX,
+): readonly PastOperation[] {
   const own: PastOperation[] = [];
   const passedOn: PastOperation[] = [];
   for (const { operation, dot, stamp: writtenAt, replaced: earlier } of replaced) {
@@ -57,7 +73,7 @@ export function operationsReplaced(replaced: readonly Sibling[], stamp: Stamp, a
   if (all) return [...own, ...passedOn.slice(0, FALLBACK_PASSES_MAX)];
   const sinceMs = stampMs(stamp) - limits.operationMemoryMs;
   const recent = passedOn.filter((past) => stampMs(past.stamp) >= sinceMs);
-  return [...own, ...recent.slice(0, PASSED_ON_MAX)];
+  return [...own, ...recent.slice(0, passedOnMax)];
 }
 
 /**

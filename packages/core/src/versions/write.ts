@@ -14,13 +14,13 @@ import type { ConflictMode, KeyState } from "./key-state.js";
 import { normalize } from "./merge.js";
 import { compareOperations, type Operation } from "./operation.js";
 import { encodePast, type PastOperation } from "./past-operation.js";
-import { operationsOf, operationsReplaced } from "./retries.js";
+import { operationsOf, operationsReplaced, type Receipting } from "./retries.js";
 import { boundVector } from "./retire.js";
 import { compareSiblings, valueStamp } from "./sibling.js";
 import type { Extension, Origin, Sibling } from "./sibling.js";
 import type { VersionVector } from "./version-vector.js";
 
-export interface WriteRequest extends Extension {
+export interface WriteRequest extends Extension, Receipting {
   readonly mode: ConflictMode;
   /** The instance of the coordinator's data folder. */
   readonly instance: number;
@@ -118,8 +118,9 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
     isCurrentInstance: request.isCurrentInstance,
   });
   const boundedClock = clock.maskedBy(bounded.vector);
-  const { missing = [] } = request;
-  const replaced = [...missing, ...operationsReplaced(held, request.stamp, request.origin.fallback)];
+  const { missing = [], receipt, stamp, origin, passedOnMax } = request;
+  const replaced = [...missing, ...operationsReplaced(held, stamp, origin.fallback, passedOnMax)];
+  if (receipt !== undefined) replaced.unshift({ operation: receipt, dot, stamp });
   const written = siblingOf(request, dot, boundedClock, replaced);
   const siblings = [...kept, written].sort(compareSiblings);
   return {

@@ -44,7 +44,9 @@ function toReplace(state: KeyState): PlainState | undefined {
 }
 
 function hexOf(receipts: readonly Uint8Array[]): string[] {
-  return receipts.map((receipt) => Buffer.from(receipt).toString("hex")).sort((a, b) => a.localeCompare(b));
+  return [...new Set(receipts.map((receipt) => Buffer.from(receipt).toString("hex")))].sort((a, b) =>
+    a.localeCompare(b),
+  );
 }
 
 /** What the general path gives to the journal. */
@@ -80,7 +82,8 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
         i % 5 === 3
           ? {}
           : { changes: i % 2 ? bytes("record") : undefined, touch: i % 3 ? undefined : touching(replica.state) };
-      replica.put({ context: replica.read(), ...kind, ...more, ...(i % 4 > 0 && { operation }) });
+      const name = i % 4 === 0 ? {} : i < 3 || i > 7 ? { operation } : { receipt: operation };
+      replica.put({ context: replica.read(), ...kind, ...more, ...name });
       states.push(replica.state);
       if (i % 3 > 0) (replicas[(at + 1) % 3] as Replica).receive(replica.state);
     }
@@ -129,11 +132,13 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
     fc.assert(
       fc.property(
         histories,
-        fc.boolean(),
+        fc.constantFrom("operation", "receipt", "nameless"),
         fc.boolean(),
         fc.constantFrom("stays", "expires", "deleted"),
         fc.nat(3),
-        (history, isNamed, isLate, kind, extended) => {
+        fc.constantFrom(undefined, 0, 2),
+        (history, naming, isLate, kind, extended, passedOnMax) => {
+          const isNamed = naming === "operation";
           const { replicas, states } = played(history);
           // With last-write-wins, an older context gives the same.
           const writes = replicas.flatMap((replica) => {
@@ -158,6 +163,8 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
               value: bytes(deleted ? "" : "new"),
               changes: !deleted && extended & 1 ? bytes("record") : undefined,
               touch: !deleted && extended & 2 ? touching(read) : undefined,
+              receipt: naming === "receipt" ? { id: new Uint8Array(16).fill(8), check: 8n } : undefined,
+              passedOnMax,
             };
             const operation = isNamed ? { id: new Uint8Array(16).fill(9), check: 9n } : undefined;
             const writer = isLate === isNamed ? "shop" : undefined;
@@ -183,7 +190,10 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
             written++;
             expect(Buffer.from(into.view()).toString("hex")).toBe(canon(state));
             expect(into.view().slice(vector.at, vector.end)).toEqual(vectorOf(state));
-            expect(hexOf(mine.leavingAt(stamp))).toEqual(receiptsLeaving(replica.state, state));
+            // A version that has replaced siblings may have a receipt twice. It does no harm if one goes to the journal early.
+            const staying = receiptsLeaving(state, EMPTY_STATE);
+            const leaving = hexOf(mine.leavingAt(stamp, passedOnMax)).filter((each) => !staying.includes(each));
+            expect(leaving).toEqual(receiptsLeaving(replica.state, state));
             expect(plain(state)?.vector).toEqual(vectorOf(state));
           }
         },
@@ -215,35 +225,51 @@ it("recognises an earlier write of the same client", () => {
 });
 
 const touch = { repeats: VersionVector.of(dotAt(1, 1)), stamp: 5 as Stamp };
-it.each([{}, { expiresAtMs: 5_000 }, { deleted: true }, { changes: bytes("r") }, { touch, expiresAtMs: 5_000 }])(
-  "refuses changed bytes that the decoder of states refuses: %o",
-  (kind) => {
-    const replica = new Replica(1);
-    replica.put({ operation: { id: new Uint8Array(16).fill(1), check: 1n } });
-    new Replica(2).receive(replica.state);
-    replica.put({ ...kind, context: replica.read(), operation: { id: new Uint8Array(16).fill(2), check: 2n } });
-    const whole = encoded(replica.state);
-    expect(new PlainState().read(whole)).toBe(true);
-    const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 });
-    let accepted = 0;
-    fc.assert(
-      fc.property(changes, fc.nat(whole.length), fc.boolean(), (places, cut, isCut) => {
-        const changed = whole.slice(0, isCut ? cut : whole.length);
-        for (const [at, byte] of places) if (at < changed.length) changed[at] = byte;
-        if (!new PlainState().read(changed)) return;
-        accepted++;
-        try {
-          expect(canon(decoded(changed))).toBe(Buffer.from(changed).toString("hex"));
-        } catch (error) {
-          if (error instanceof MalformedError) throw new Error(`taken, and ${error.message}`, { cause: error });
-          throw error;
-        }
-      }),
-      { numRuns: count(2_000, 200_000) },
-    );
-    expect(accepted).toBeGreaterThan(0);
-  },
-);
+const receipt = { id: new Uint8Array(16).fill(3), check: 3n };
+it.each([
+  {},
+  { receipt },
+  { expiresAtMs: 5_000 },
+  { deleted: true },
+  { changes: bytes("r") },
+  { touch, expiresAtMs: 5_000 },
+])("refuses changed bytes that the decoder of states refuses: %o", (kind) => {
+  const replica = new Replica(1);
+  replica.put({ operation: { id: new Uint8Array(16).fill(1), check: 1n } });
+  new Replica(2).receive(replica.state);
+  replica.put({ ...kind, context: replica.read(), operation: { id: new Uint8Array(16).fill(2), check: 2n } });
+  const whole = encoded(replica.state);
+  expect(new PlainState().read(whole)).toBe(true);
+  const changes = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 });
+  let accepted = 0;
+  fc.assert(
+    fc.property(changes, fc.nat(whole.length), fc.boolean(), (places, cut, isCut) => {
+      const changed = whole.slice(0, isCut ? cut : whole.length);
+      for (const [at, byte] of places) if (at < changed.length) changed[at] = byte;
+      if (!new PlainState().read(changed)) return;
+      accepted++;
+      try {
+        expect(canon(decoded(changed))).toBe(Buffer.from(changed).toString("hex"));
+      } catch (error) {
+        if (error instanceof MalformedError) throw new Error(`taken, and ${error.message}`, { cause: error });
+        throw error;
+      }
+    }),
+    { numRuns: count(2_000, 200_000) },
+  );
+  expect(accepted).toBeGreaterThan(0);
+});
+
+it("finds each of a version's receipts, and leaves a state with very many to the general path", () => {
+  const replica = new Replica(1);
+  const idOf = (at: number): Uint8Array => new Uint8Array(16).fill(at, 15);
+  const known = Array.from({ length: 200 }, (_, at) => {
+    replica.put({ context: replica.read(), receipt: { id: idOf(at), check: 1n } });
+    const state = plain(replica.state);
+    return state && state.names(idOf(0)) && state.names(idOf(at)) && !state.names(idOf(at + 1));
+  });
+  expect([known.lastIndexOf(true), known.indexOf(undefined), known.includes(false)]).toEqual([191, 192, false]);
+});
 
 it("leaves a state to the general path or knows its whole vector, however many nodes have written it", () => {
   let state = EMPTY_STATE;

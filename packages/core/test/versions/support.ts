@@ -52,6 +52,7 @@ export function touching(state: KeyState): Extension["touch"] {
 export const dotsOf = (state: KeyState): string[] => state.siblings.map((sibling) => formatDot(sibling.dot)).sort();
 
 export interface PutOptions extends Extension {
+  readonly receipt?: Operation;
   readonly context?: CausalContext;
   readonly value?: string;
   readonly deleted?: boolean;
@@ -99,6 +100,7 @@ export class Replica {
       value: bytes(options.value ?? `${this.instance}-${now}`),
       changes: options.changes,
       touch: options.touch,
+      receipt: options.receipt,
       origin: {
         ...{ node: `n${this.instance}`, fallback: options.isFallback ?? false, context: !context.vector.isEmpty },
         ...(options.writer !== undefined && { writer: options.writer }),

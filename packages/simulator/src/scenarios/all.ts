@@ -15,6 +15,7 @@ import { lostVotes } from "./lost-votes.js";
 import { order } from "./order.js";
 import { ordinaryEdits } from "./ordinary-edits.js";
 import { outsiders } from "./outsiders.js";
+import { patches } from "./patches.js";
 import { plannedChanges } from "./planned-changes.js";
 import { ranges } from "./ranges.js";
 import { reaping } from "./reaping.js";
@@ -54,6 +55,7 @@ export const scenarios: readonly Scenario[] = [
   ...reaping,
   ...receipts,
   ...documents,
+  ...patches,
   ...ordinaryEdits,
   ...plannedChanges,
   ...registerReceipts,

@@ -6,14 +6,14 @@ import { PATCHED } from "../world/world.js";
 import type { Scenario } from "./scenario.js";
 import { type Scene, WaitedInVain } from "./scene.js";
 
-function ask(scene: Scene, node: string, command: GetCommand | PutCommand): Message | undefined {
+export function ask(scene: Scene, node: string, command: GetCommand | PutCommand): Message | undefined {
   const replies: (Message | undefined)[] = [];
   scene.world.request("editor", node, command, 5_000, (reply) => replies.push(reply));
   scene.until("an answer", () => replies.length > 0);
   return replies[0];
 }
 
-const bytesOf = (json: string): Uint8Array => Uint8Array.from(json, (ascii) => ascii.charCodeAt(0));
+export const bytesOf = (json: string): Uint8Array => Uint8Array.from(json, (ascii) => ascii.charCodeAt(0));
 
 export function read(scene: Scene, node: string, r: "one" | "all" = "all"): Got {
   const { id } = scene.world.keyOf(PATCHED, "k");

@@ -2,6 +2,7 @@
 import type { Outcome } from "../../base/failure.js";
 import type { PutParts, ReadParts } from "../requests/collaborators.js";
 import { Coordinator } from "../requests/coordinator.js";
+import { ConfirmedStates } from "../requests/functions/confirmed-states.js";
 import { MergedUpdates } from "../requests/functions/merged-updates.js";
 import { Intake } from "../requests/intake.js";
 import { ReplicaService } from "../requests/replica-service.js";
@@ -143,6 +144,8 @@ function coordinatorOf(
     replica,
     replicaService,
     mergedUpdates,
+    confirmedStates: new ConfirmedStates(clock),
+    linkHolds: parts.linkHolds,
     linkFacts: parts.linkFacts,
     dotSearch: parts.receipts.dotSearch,
     noEffect: parts.receipts.noEffect,

@@ -5,12 +5,14 @@
  */
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
+import type { KeyId } from "../../base/key-id.js";
 import { bodyIn, lifetimeIn } from "../../replication/record.js";
 import type { CausalContext } from "../../versions/context.js";
 import { EMPTY_STATE, type ConflictMode, type KeyState } from "../../versions/key-state.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
+import type { Receipting } from "../../versions/retries.js";
 import type { Extension } from "../../versions/sibling.js";
-import type { PutCommand } from "../../wire/messages.js";
+import type { OperationTag, PutCommand } from "../../wire/messages.js";
 import type { Request } from "../api/request.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
@@ -32,7 +34,8 @@ export interface FastWritesOptions {
 }
 
 /** What the new version has, apart from its expiry and its extension. */
-interface Version extends Pick<PutCommand, "value" | "contentType" | "writer" | "operation"> {
+interface Version extends Pick<PutCommand, "value" | "contentType" | "writer" | "operation">, Receipting {
+  readonly receipt?: OperationTag | undefined;
   readonly mode: ConflictMode;
   readonly followsRead: boolean;
   readonly replacesOwn: boolean;
@@ -71,11 +74,9 @@ export class FastWrites {
     const record = replica.glance(key);
     if (record === undefined || !this.#readReplaced(record, version, context)) return undefined;
     const before = this.#held;
-    const { operation } = version;
+    const { operation, receipt, passedOnMax } = version;
     // Even a first attempt may arrive twice.
-    if (operation !== undefined && (before.names(operation.id) || this.#options.dotSearch.mayHave(key, operation)))
-      return undefined;
-    if (operation?.alias !== undefined && before.names(operation.alias.id)) return undefined;
+    if (this.#mayBeDone(key, operation) || this.#mayBeDone(key, receipt)) return undefined;
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
     const stamp = membership.stamp(Math.max(before.stamp, context.stamp, buckets.floorOf(key.id)) as Stamp);
@@ -95,6 +96,8 @@ export class FastWrites {
       value: version.value,
       expiresAtMs,
       operation,
+      receipt,
+      passedOnMax,
       changes: extension?.changes,
       touch: extension?.touch,
     });
@@ -103,7 +106,15 @@ export class FastWrites {
     const body = this.#copies.copy(writer.view());
     const sealed = wantsContext ? states.sealEncoded(key, stamp, body.subarray(vector.at, vector.end)) : NO_CONTEXT;
     const hasValue = version.value !== undefined;
-    return { record, body, lifetime, receipts: before.leavingAt(stamp), context: sealed, hasValue, expiresAtMs };
+    const receipts = before.leavingAt(stamp, passedOnMax);
+    return { record, body, lifetime, receipts, context: sealed, hasValue, expiresAtMs };
+  }
+
+  /** Whether the state that was just read, or the journal, may have a receipt of this write. */
+  #mayBeDone(key: KeyId, name: OperationTag | undefined): boolean {
+    if (name === undefined) return false;
+    const isInState = this.#held.names(name.id) || (name.alias !== undefined && this.#held.names(name.alias.id));
+    return isInState || this.#options.dotSearch.mayHave(key, name);
   }
 
   /** Reads the record's state, and returns whether it is plain and the write replaces all of it. */

@@ -4,7 +4,8 @@
  * decoding, merging or encoding. All other states take the general path in replica.ts.
  */
 import { bodyIn, lifetimeIn } from "../../replication/record.js";
-import { NO_RECEIPTS, PlainState } from "../../versions/plain/plain-state.js";
+import { NO_RECEIPTS } from "../../versions/plain/plain-receipts.js";
+import { PlainState } from "../../versions/plain/plain-state.js";
 import type { Actors } from "./actors.js";
 import type { Replacement } from "./held.js";
 

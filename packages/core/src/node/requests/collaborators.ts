@@ -32,6 +32,7 @@ import type { FastWrites } from "../fast-path/fast-writes.js";
 import type { StableOwners } from "../fast-path/stable-owners.js";
 import type { SharedStores } from "../fast-path/shared-stores.js";
 import type { Notes } from "../tombstones/notes.js";
+import type { ConfirmedStates } from "./functions/confirmed-states.js";
 import type { MergedUpdates } from "./functions/merged-updates.js";
 import type { ReadRepair } from "./read-repair.js";
 import type { KnownBuckets } from "./known-buckets.js";
@@ -129,6 +130,8 @@ export interface FunctionParts
   readonly noEffect: NoEffect;
   readonly replica: Pick<Replica, "hold" | "glance">;
   readonly mergedUpdates: MergedUpdates;
+  readonly confirmedStates: ConfirmedStates;
+  readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
   readonly states: States;
 }

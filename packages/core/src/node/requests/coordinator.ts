@@ -68,7 +68,7 @@ export class Coordinator {
     this.#writes = new Writes(node.writing, (order, done) => this.#read(order, done));
     this.permits = new Permits(node.permitting);
     this.#rounds = new Rounds(node.running, this.#writes, this.permits);
-    this.#conditional = new ConditionalUpdates(node.running, this.#writes, this.permits, this.#showBody);
+    this.#conditional = new ConditionalUpdates(this.#rounds, this.#showBody);
     this.functions = new AvailableFunctions(node.running, this.#rounds, this.#forwarding);
     this.#fastReads = new FastReads<ReadOrder>(node.fastPath, {
       read: (order, done) => readKey(node.reading, order, done),

@@ -3,14 +3,17 @@ import type { QuorumArg } from "../../base/quorum-arg.js";
 import type { DocumentEdit } from "../../merging/write/document-edits.js";
 import type { SentPatch } from "../../merging/write/patching.js";
 import type { ConflictMode } from "../../versions/key-state.js";
+import type { Receipting } from "../../versions/retries.js";
 import type { OperationTag, PutCommand } from "../../wire/messages.js";
 import type { DocumentWrite } from "../../wire/put-messages.js";
 
 export type WritePlan = PutPlan | PatchPlan | DocumentPlan | RegisterPlan;
 
 /** One new version of an available key. Both ways to compute a state, in writes.ts and fast-writes.ts, must honour each field. */
-export interface VersionPlan extends Pick<PutCommand, "value" | "contentType" | "writer" | "expiresAtMs" | "touch"> {
+export interface VersionPlan
+  extends Pick<PutCommand, "value" | "contentType" | "writer" | "expiresAtMs" | "touch">, Receipting {
   readonly operation: OperationTag | undefined;
+  readonly receipt?: OperationTag | undefined;
   readonly mode: ConflictMode;
   /** The TTL from which the value's expiry follows, the bucket's if the write has none; undefined if it has no use for one. */
   readonly ttlSeconds: number | undefined;

@@ -364,6 +364,8 @@ export class Writes {
       touch: extension?.touch,
       origin: originOf(self, plan, !this.node.placements.isOwner(order.request.key.partition)),
       operation: plan.operation && { id: plan.operation.id, check: plan.operation.check },
+      receipt: plan.receipt,
+      passedOnMax: plan.passedOnMax,
       missing: operationsMissing(order.found ?? [], context.vector, state.vector),
       // Another site's members are unknown here, and that site may still hold what a departed member wrote (I660).
       isCurrentInstance: (instance) =>

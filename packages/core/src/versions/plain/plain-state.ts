@@ -6,31 +6,30 @@
  * All other states are handled by write.ts and merge.ts, the general path. Tests compare both ways (decision 36;
  * docs/formats/key-state.md has the layout).
  */
-import { assert } from "../../base/assert.js";
 import { Writer } from "../../base/bytes.js";
 import { Cursor } from "./cursor.js";
 import { STAMP_MAX, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
-import { COUNTER_MAX, type Lifetime } from "../actor.js";
+import type { Lifetime } from "../actor.js";
 import { OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES, type Operation } from "../operation.js";
+import { OPERATION_BYTES, PlainReceipts } from "./plain-receipts.js";
 import { PlainVector } from "./plain-vector.js";
+import { PASSED_ON_MAX, type Receipting } from "../retries.js";
 import type { Extension } from "../sibling.js";
 import { stateLayout } from "../state-codec.js";
 import type { VersionVector } from "../version-vector.js";
 
 const TEXT_BYTES_MAX = 64;
-const OPERATION_BYTES = OPERATION_ID_BYTES + 8;
 const { extension, flag, FORMAT } = stateLayout;
 const PLAIN_FLAGS = flag.BY_FALLBACK | flag.WITH_CONTEXT | flag.WITH_OPERATION | flag.WITH_WRITER | flag.WITH_REPLACED;
 /** The flags that must agree with the header. */
 const HEADER_FLAGS = flag.DELETED | flag.WITH_EXPIRY;
 const NOTHING = new Uint8Array();
-export const NO_RECEIPTS: readonly Uint8Array[] = [];
 const scratch = /* @__PURE__ */ new Writer(noText);
 
 /** A write that replaces everything that its coordinator has, or creates the key. */
-export interface ReplacingWrite extends Extension {
+export interface ReplacingWrite extends Extension, Receipting {
   readonly instance: number;
   readonly lifetime: Lifetime;
   readonly stamp: Stamp;
@@ -56,11 +55,9 @@ export class PlainState {
   #vectorEnd = 0;
   /** The index of the lifetime that wrote the version. Its last event is the version's dot. */
   #writer = 0;
-  /** The offsets of the version's operation and of the one that it replaced; 0 if it has none. */
+  /** The offset of the version's operation; 0 if it has none. */
   #operationAt = 0;
-  #replacedAt = 0;
-  #replacedEnd = 0;
-  #replacedStamp = 0 as Stamp;
+  readonly #past = new PlainReceipts();
   /** When the value was set: before {@link stamp} if the version is a touch. */
   #valueStamp = 0;
   /** When the version was written; 0 if the key does not exist. */
@@ -112,14 +109,14 @@ export class PlainState {
   get reapableFromMs(): number {
     const expiredMs = this.isDeleted ? 0 : this.expiresAtMs + limits.clockSkewMaxMs;
     const ownMs = this.#operationAt === 0 ? 0 : stampMs(this.stamp) + limits.operationMemoryMs;
-    return Math.max(expiredMs, ownMs, this.hasPast ? stampMs(this.#replacedStamp) + limits.operationMemoryMs : 0);
+    return Math.max(expiredMs, ownMs, this.#past.size > 0 ? stampMs(this.#past.newest) + limits.operationMemoryMs : 0);
   }
 
   /** Represents a key that does not exist. */
   clear(): void {
     this.#vector.size = 0;
     this.#operationAt = 0;
-    this.#replacedAt = 0;
+    this.#past.size = 0;
     this.stamp = 0 as Stamp;
     this.#valueStamp = 0;
   }
@@ -134,14 +131,9 @@ export class PlainState {
     return this.#vector.instanceAt(this.#writer);
   }
 
-  /** The operation that the version replaced, encoded by past-operation.ts; undefined if it replaced no named one. */
-  get replaced(): Uint8Array | undefined {
-    return this.#replacedAt === 0 ? undefined : this.#cursor.bytes.subarray(this.#replacedAt, this.#replacedEnd);
-  }
-
-  /** Whether the version, or the one that it replaced, was written by the operation with this id. */
+  /** Whether the version has the operation with this id, or a receipt of it. */
   names(id: Uint8Array): boolean {
-    return this.#isAt(this.#operationAt, id) || this.#isAt(this.#replacedAt, id);
+    return this.#isAt(this.#operationAt, id) || this.#past.names(id);
   }
 
   /** Whether the version is an earlier write of the client that sends `operation`. */
@@ -173,11 +165,6 @@ export class PlainState {
     return isNews && this.#vector.covers(held.#vector);
   }
 
-  /** Whether the version names operations that it has replaced. */
-  get hasPast(): boolean {
-    return this.#replacedAt !== 0;
-  }
-
   /** Whether both states have seen the same events of this lifetime. */
   agreesOn(other: PlainState, instance: number, lifetime: Lifetime): boolean {
     return this.#vector.eventsOf(instance, lifetime) === other.#vector.eventsOf(instance, lifetime);
@@ -206,8 +193,8 @@ export class PlainState {
     const at = into.length - start;
     this.#vector.writeNext(into, place, instance, lifetime);
     const end = into.length - start;
-    const isNamed = this.#operationAt !== 0;
-    const passedOn = isNamed ? undefined : this.#passedOnAt(stamp);
+    const n = isKnown ? this.#vector.counterAt(place) + 1 : 1;
+    this.#writeReceipts(write, n);
     into.u8(1);
     into.u8(
       (value === undefined ? flag.DELETED : 0) |
@@ -215,18 +202,20 @@ export class PlainState {
         (write.withContext ? flag.WITH_CONTEXT : 0) |
         (operation === undefined ? 0 : flag.WITH_OPERATION) |
         (writer === undefined ? 0 : flag.WITH_WRITER) |
-        (isNamed || passedOn !== undefined ? flag.WITH_REPLACED : 0),
+        (scratch.length > 0 ? flag.WITH_REPLACED : 0),
     );
     into.u8(place);
     into.u8(0);
-    into.uvarint(isKnown ? this.#vector.counterAt(place) + 1 : 1);
+    into.uvarint(n);
     into.uvarint(stamp);
     if (operation !== undefined) {
       into.raw(operation.id);
       into.u64(operation.check);
     }
-    if (isNamed) this.#writePast(into);
-    if (passedOn !== undefined) into.blob(passedOn);
+    if (scratch.length > 0) {
+      into.uvarint(scratch.length);
+      into.part(scratch.buffer, 0, scratch.length);
+    }
     if (expiresAtMs !== undefined) into.uvarint(expiresAtMs);
     into.string(write.node);
     if (writer !== undefined) into.string(writer);
@@ -236,49 +225,38 @@ export class PlainState {
     return { at, end };
   }
 
-  /** The receipts that a {@link write} with this stamp takes out of the state. They are views of its bytes. */
-  leavingAt(stamp: Stamp): readonly Uint8Array[] {
-    const isPassedOn = this.#operationAt === 0 && this.#passedOnAt(stamp) !== undefined;
-    return isPassedOn || !this.hasPast ? NO_RECEIPTS : [this.replaced as Uint8Array];
+  /** The receipts that a {@link write} with these fields takes out of the state. They are views of its bytes. */
+  leavingAt(stamp: Stamp, passedOnMax = PASSED_ON_MAX): readonly Uint8Array[] {
+    return this.#past.select("leaving", stamp, this.#operationAt === 0 ? passedOnMax : 0);
   }
 
   /** The receipts that this state has and `next` lacks. Usually that is the one which this version has replaced. */
   leavingFor(next: PlainState): readonly Uint8Array[] {
-    const isKept = !this.hasPast || next.#hasReplaced(this.#cursor.bytes, this.#replacedAt, this.#replacedEnd);
-    const leaving = isKept ? NO_RECEIPTS : [this.replaced as Uint8Array];
+    const leaving = this.#past.without(next.#past);
     if (this.#operationAt === 0) return leaving;
     scratch.reset();
-    this.#writePast(scratch);
-    return next.#hasReplaced(scratch.buffer, 1, scratch.length) ? leaving : [...leaving, scratch.take(1)];
+    this.#writeOwnOperation();
+    return next.#past.includes(scratch.buffer, 0, scratch.length) ? leaving : [...leaving, scratch.take()];
   }
 
-  /** Whether {@link replaced} equals this range of `bytes`. Making views to compare them would take longer. */
-  #hasReplaced(bytes: Uint8Array, from: number, end: number): boolean {
-    if (!this.hasPast || this.#replacedEnd - this.#replacedAt !== end - from) return false;
-    const own = this.#cursor.bytes;
-    for (let at = from, ownAt = this.#replacedAt; at < end; at++) if (own[ownAt++] !== bytes[at]) return false;
-    return true;
+  /** Leaves the past operations of the new version in `scratch`. `n`: the number of its dot. */
+  #writeReceipts({ receipt, stamp, instance, lifetime, passedOnMax = PASSED_ON_MAX }: ReplacingWrite, n: number): void {
+    scratch.reset();
+    if (receipt !== undefined) {
+      scratch.raw(receipt.id);
+      scratch.u64(receipt.check);
+      writePlace(stamp, instance, lifetime.boot, lifetime.birth, n);
+    }
+    if (this.#operationAt !== 0) this.#writeOwnOperation();
+    else for (const each of this.#past.select("passed on", stamp, passedOnMax)) scratch.raw(each);
   }
 
-  /** A version without an operation passes on the one that it replaced, as long as that may be retried. */
-  #passedOnAt(stamp: Stamp): Uint8Array | undefined {
-    return stampMs(this.#replacedStamp) >= stampMs(stamp) - limits.operationMemoryMs ? this.replaced : undefined;
-  }
-
-  /** Writes the version's operation in the form in which later versions contain it. The version must have one. */
-  #writePast(into: Writer): void {
-    const start = into.length;
-    into.u8(0);
-    into.part(this.#cursor.bytes, this.#operationAt, this.#operationAt + OPERATION_BYTES);
-    into.uvarint(this.stamp);
-    into.u48(this.#vector.instanceAt(this.#writer));
-    into.uvarint(this.#vector.bootAt(this.#writer));
-    into.uvarint(this.#vector.birthAt(this.#writer));
-    into.u8(0);
-    into.uvarint(this.#vector.counterAt(this.#writer));
-    const size = into.length - start - 1;
-    assert(size < 0x80, "the length of one operation takes one byte");
-    into.patchU8(start, size);
+  /** Appends the version's operation to `scratch`, in the form in which later versions contain it. The version must have one. */
+  #writeOwnOperation(): void {
+    const vector = this.#vector;
+    const at = this.#writer;
+    scratch.part(this.#cursor.bytes, this.#operationAt, this.#operationAt + OPERATION_BYTES);
+    writePlace(this.stamp, vector.instanceAt(at), vector.bootAt(at), vector.birthAt(at), vector.counterAt(at));
   }
 
   #readVersion(cursor: Cursor, allowedFlags: number): boolean {
@@ -295,7 +273,7 @@ export class PlainState {
     const stamp = cursor.uvarint();
     if ((flags & flag.OWN_CLOCK) !== 0 && !this.#clock.read(cursor)) return false;
     if ((flags & flag.WITH_OPERATION) !== 0) this.#operationAt = cursor.skip(OPERATION_BYTES);
-    if ((flags & flag.WITH_REPLACED) !== 0 && !this.#readReplaced(cursor)) return false;
+    if ((flags & flag.WITH_REPLACED) !== 0 && !this.#past.read(cursor)) return false;
     if (isExpiring && cursor.uvarint() !== this.expiresAtMs) return false;
     cursor.skipAscii(TEXT_BYTES_MAX);
     if ((flags & flag.WITH_WRITER) !== 0 && cursor.skipAscii(TEXT_BYTES_MAX) === 0) return false;
@@ -319,31 +297,21 @@ export class PlainState {
     return this.#valueStamp <= STAMP_MAX && this.#clock.read(cursor);
   }
 
-  /**
-   * Reads exactly one operation. A version that replaced several siblings takes the general path until it is replaced
-   * itself.
-   */
-  #readReplaced(cursor: Cursor): boolean {
-    const size = cursor.uvarint();
-    const start = cursor.skip(OPERATION_BYTES);
-    const stamp = cursor.uvarint();
-    cursor.u48();
-    const boot = cursor.uvarint();
-    const birth = cursor.uvarint();
-    const chain = cursor.uvarint();
-    const n = cursor.uvarint();
-    this.#replacedAt = start;
-    this.#replacedEnd = cursor.at;
-    this.#replacedStamp = stamp as Stamp;
-    const isDot = boot <= COUNTER_MAX && birth <= COUNTER_MAX && chain < limits.chainsMax && n > 0 && n <= COUNTER_MAX;
-    return isDot && stamp <= STAMP_MAX && cursor.at >= 0 && cursor.at - start === size;
-  }
-
   #isAt(at: number, id: Uint8Array): boolean {
     if (at === 0) return false;
     for (let i = 0; i < id.length; i++) if (this.#cursor.bytes[at + i] !== id[i]) return false;
     return true;
   }
+}
+
+/** Appends the stamp and the dot of a past operation to `scratch`. */
+function writePlace(stamp: Stamp, instance: number, boot: number, birth: number, n: number): void {
+  scratch.uvarint(stamp);
+  scratch.u48(instance);
+  scratch.uvarint(boot);
+  scratch.uvarint(birth);
+  scratch.u8(0);
+  scratch.uvarint(n);
 }
 
 function isPlainText(text: string): boolean {

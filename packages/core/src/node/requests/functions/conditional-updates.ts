@@ -12,13 +12,14 @@ import { ok } from "../../../base/failure.js";
 import { nestingProblem } from "../../../base/json-text.js";
 import type { KeyId } from "../../../base/key-id.js";
 import type { DocumentEdit } from "../../../merging/write/document-edits.js";
-import { receiptsIn } from "../../../merging/record/codec.js";
+import { hasReceipt } from "../../../merging/record/codec.js";
+import { startIn } from "../../../merging/write/derived.js";
 import { RECORD_CHANGES } from "../../../merging/write/patching.js";
 import { recordChanges } from "../../../merging/write/recording.js";
 import { withReleases } from "../../../merging/record/release-0.2.js";
 import { RulesAt } from "../../../merging/values/rules.js";
 import { contentOf } from "../../../merging/record/contents.js";
-import { bodyIn } from "../../../replication/record.js";
+import { bodyIn, digestIn } from "../../../replication/record.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
 import type { Reply } from "../../api/api.js";
 import type { FunctionParts } from "../collaborators.js";
@@ -27,6 +28,8 @@ import type { WriteOrder, Writes } from "../writes.js";
 import type { Show } from "./documents.js";
 import { receiptOf } from "./patches.js";
 import type { Permits } from "./permits.js";
+import type { Rounds } from "./rounds.js";
+import type { Settling } from "./settling.js";
 
 /** The read of an update, from a quorum of owners. */
 interface Read {
@@ -43,13 +46,20 @@ const NO_RULES = {};
 
 export class ConditionalUpdates {
   readonly #reads = new Array<Read | undefined>(SLOTS).fill(undefined);
+  readonly node: FunctionParts;
+  readonly writes: Writes;
+  readonly permits: Permits;
+  readonly settling: Settling;
 
   constructor(
-    readonly node: FunctionParts,
-    readonly writes: Writes,
-    readonly permits: Permits,
+    rounds: Rounds,
     readonly show: Show,
-  ) {}
+  ) {
+    this.node = rounds.node;
+    this.writes = rounds.writes;
+    this.permits = rounds.permits;
+    this.settling = rounds.settling;
+  }
 
   /** Call it when the read of an update begins. Returns the function that takes the read's answer. */
   noting({ hash, partition }: KeyId, reply: Reply<Got>): Reply<Got> {
@@ -73,7 +83,7 @@ export class ConditionalUpdates {
     request.wantsContext = false;
     const fast = this.writes.fast({ request, plan: version, context, copies });
     if (fast === undefined) return false;
-    const { mergedUpdates, states } = this.node;
+    const { confirmedStates, mergedUpdates, states } = this.node;
     const { body } = fast;
     const entry = this.permits.enterAlone(key.partition);
     const spread = entry.spread();
@@ -83,6 +93,8 @@ export class ConditionalUpdates {
           key,
           states.decode(body).siblings.map(({ dot }) => dot),
         );
+      // A version with an operation passes on no receipts in any case.
+      if (version.operation === undefined) confirmedStates.spread(key, states.copyOf(key, body).digest, isOnAllOwners);
       spread();
     };
     this.writes.store({ request, w: plan.w, sloppy: plan.sloppy, onSpread }, fast, (outcome) => {
@@ -104,35 +116,42 @@ export class ConditionalUpdates {
   }
 
   /** The version that a round would make, if this node's record has exactly the one that the update has read. */
-  #versionOf({ request: { key }, plan, context }: WriteOrder<DocumentPlan>): VersionPlan | undefined {
-    const { buckets, clock, membership, primitives, releases, replica, settings, states } = this.node;
+  #versionOf({ request, plan, context }: WriteOrder<DocumentPlan>): VersionPlan | undefined {
+    const { buckets, clock, confirmedStates, membership, primitives, releases, replica, settings, states } = this.node;
+    const { key } = request;
     const { edit, operation } = plan;
     const { value, contentType, writer, ttlSeconds, expiresAtMs } = edit;
     const { conflicts: mode, merge: rules = NO_RULES, changes: setting } = buckets.configOf(key.id);
-    // A sum needs the receipts that a round settles. Without an expiry, the round finds the one to keep.
-    if (RulesAt.root(rules).maySum || (ttlSeconds ?? expiresAtMs) === undefined) return undefined;
-    if (edit.start !== undefined) return undefined;
+    // Without an expiry, the round finds the one to keep.
+    if ((ttlSeconds ?? expiresAtMs) === undefined) return undefined;
     if (membership.clockDoubt !== undefined || value.length > settings.valueBytesMax) return undefined;
     const record = replica.glance(key);
     if (record === undefined || record === "absent") return undefined;
-    const { siblings, vector } = states.decode(bodyIn(record));
+    const state = states.decode(bodyIn(record));
+    const { siblings, vector } = state;
     const [read] = siblings;
     if (read === undefined || siblings.length > 1 || !vector.equals(context.vector)) return undefined;
-    if (read.deleted || (read.expiresAtMs ?? Infinity) <= clock.wallMs() || receiptsIn(read.changes).length > 0)
+    if (read.deleted || (read.expiresAtMs ?? Infinity) <= clock.wallMs() || this.settling.isDue(request, state))
       return undefined;
     const versions = withReleases(siblings, releases.timeOfRelease02);
     const { text, keyedHash, mergeText } = primitives;
-    if (isOffloaded(primitives, RECORD_CHANGES.weightOf({ versions, written: edit, rules, changes: setting })))
-      return undefined;
+    const weight = RECORD_CHANGES.weightOf({ versions, written: edit, rules, changes: setting });
+    if (isOffloaded(primitives, weight + (edit.start?.length ?? 0))) return undefined;
     const receipt = operation && receiptOf(primitives, operation);
-    const options = { text, keyedHash, mergeText, changes: mode === "lww" ? "off" : setting, receipt } as const;
+    if (receipt !== undefined && hasReceipt(siblings, receipt)) return undefined;
+    const start = startIn(edit.start, text);
+    const options = { text, keyedHash, mergeText, changes: mode === "lww" ? "off" : setting, receipt, start } as const;
     const changes = recordChanges(versions, edit, rules, options);
     if (!isJson(edit, changes !== undefined, text)) return undefined;
+    // Counters need the versions of both attempts, for their receipts.
+    const isCounting = RulesAt.root(rules).maySum;
     return {
       value,
       contentType,
       writer,
-      operation,
+      operation: isCounting ? undefined : operation,
+      receipt: isCounting ? operation : undefined,
+      passedOnMax: confirmedStates.passedOnMax(key, digestIn(record), 1),
       mode,
       expiresAtMs,
       ttlSeconds: expiresAtMs === undefined ? ttlSeconds : undefined,

@@ -1,5 +1,5 @@
 /** Turns a version that a function has made into the order to create it. */
-import { Writer } from "../../../base/bytes.js";
+import { equalBytes, Writer } from "../../../base/bytes.js";
 import { ok, type Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
 import type { Primitives } from "../../../base/primitives.js";
@@ -10,6 +10,7 @@ import { touchOf } from "../../../versions/touch.js";
 import { encodeVector } from "../../../versions/vector-codec.js";
 import { VersionVector } from "../../../versions/version-vector.js";
 import { isKnown } from "../../../versions/write.js";
+import type { OperationTag } from "../../../wire/messages.js";
 import type { FunctionParts } from "../collaborators.js";
 import type { VersionPlan } from "../plans.js";
 import { isTooLarge, keepsRecord, tooLarge, ttlOf } from "../write-plan.js";
@@ -18,13 +19,17 @@ import type { Call } from "./call.js";
 
 const NOTHING = new Uint8Array();
 
-/** `input`: what the function was given. `state` also has the call's earlier versions. */
+/**
+ * `input`: what the function was given. `state` also has the call's earlier versions. `name`: the call's, if this version must
+ * have it, as its operation or as a receipt.
+ */
 export function orderOf(
   { buckets, primitives, settings }: FunctionParts,
   { request, copies, checksSize }: Call,
   version: NewVersion,
   input: FunctionInput<unknown>,
   state: KeyState,
+  { name, passedOnMax }: { readonly name: OperationTag | undefined; readonly passedOnMax: number },
 ): Outcome<WriteOrder<VersionPlan>> {
   const { value, contentType = "", replaces, expiresAtMs, writer, isTouch = false } = version;
   const { versions, vector } = input;
@@ -37,11 +42,20 @@ export function orderOf(
   const bucket = buckets.configOf(request.key.id);
   const followsRead = !context.vector.isEmpty;
   const isRecorded = value !== undefined && (version.isCopy === true || keepsRecord(bucket, followsRead));
+  const own = operation && !isKnown(state, operation) ? operation : undefined;
+  const isNamed = own !== undefined && name !== undefined && equalBytes(own.id, name.id);
   const plan: VersionPlan = {
     value,
     contentType: value === undefined ? "" : contentType,
     writer,
-    operation: operation && !isKnown(state, operation) ? { ...operation, maybeRetry: false } : undefined,
+    operation: own && {
+      id: own.id,
+      check: own.check,
+      maybeRetry: false,
+      ...(isNamed && name.alias && { alias: name.alias }),
+    },
+    receipt: isNamed ? undefined : name,
+    passedOnMax,
     mode: bucket.conflicts,
     expiresAtMs,
     ttlSeconds: ttlOf(version, bucket),

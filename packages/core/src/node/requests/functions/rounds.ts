@@ -1,6 +1,6 @@
 /**
  * Runs functions on available keys (decision 82). The calls that wait for a key share one read from a quorum and one
- * write, and each makes versions of its own (versions-round.ts).
+ * write, and each makes versions of its own (versions-round.ts). Most calls are alone, and take the fast path (lone-calls.ts).
  */
 import { compute, isOffloaded, NOT_COMPUTED } from "../../../base/computation.js";
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base/failure.js";
@@ -19,6 +19,7 @@ import type { Writes } from "../writes.js";
 import type { Deadline } from "../../rpc/deadlines.js";
 import { RoundQueue, type KeyLine } from "../../rpc/round-queue.js";
 import type { Applied, Call } from "./call.js";
+import { LoneCalls } from "./lone-calls.js";
 import type { RoundPermit, Permits } from "./permits.js";
 import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
 import { Settling, type Settled } from "./settling.js";
@@ -51,7 +52,8 @@ const UNCHANGED = fail("unpatchable", "no function has made a version");
 
 export class Rounds {
   readonly #queue: RoundQueue<Waiting>;
-  readonly #settling: Settling;
+  readonly settling: Settling;
+  readonly #lone: LoneCalls;
 
   constructor(
     readonly node: FunctionParts,
@@ -59,7 +61,8 @@ export class Rounds {
     readonly permits: Permits,
   ) {
     this.#queue = new RoundQueue(node.clock, (line) => this.#run(line));
-    this.#settling = new Settling(node);
+    this.settling = new Settling(node);
+    this.#lone = new LoneCalls(node, writes, this.settling);
   }
 
   start(call: Call, reply: WriteDone<Applied>, check?: Check): void {
@@ -107,6 +110,7 @@ export class Rounds {
       this.#read(lead.call, round, (read, w) => {
         if (!read.ok) return end(read, false);
         const order = { request, w, sloppy, isOneEnough: needs !== "quorum" };
+        if (round.length === 1 && this.#writeAlone(order, lead, read.value, entry, end)) return;
         this.#gather(request, round, read.value, (gathered) =>
           entry?.isCurrent() === false ? next() : this.#write(order, round, gathered, entry, end),
         );
@@ -129,12 +133,47 @@ export class Rounds {
     });
   }
 
+  /** Returns false, and has done nothing, if the call needs the general path. */
+  #writeAlone(
+    { request, w, sloppy, isOneEnough = false }: PutOrder,
+    waiting: Waiting,
+    read: ReadResult,
+    entry: RoundPermit | undefined,
+    done: (outcome: Outcome<Counted>, hasBegun: boolean) => void,
+  ): boolean {
+    const { call, isGivenUp, isPrepared } = waiting;
+    if (read.merged === undefined || isGivenUp || isPrepared || entry?.isCurrent() === false) return false;
+    const lone = this.#lone.apply(call, read.merged, isQuorum(request, read));
+    if (lone === undefined) return false;
+    const { confirmedStates, mergedUpdates, putting, states } = this.node;
+    const { write, digest, applied } = lone;
+    const spread = entry?.spread();
+    const doubt = (): void => {
+      if (call.action === "update")
+        mergedUpdates.doubt(
+          request.key,
+          states.decode(write.body).siblings.map(({ dot }) => dot),
+        );
+    };
+    const isAlone = entry?.isAlone !== false;
+    if (!isAlone) doubt();
+    const onSpread = (isOnAllOwners: boolean): void => {
+      if (isAlone && !isOnAllOwners) doubt();
+      confirmedStates.spread(request.key, digest, isOnAllOwners);
+      spread?.();
+    };
+    waiting.result = ok(applied);
+    const order = { request, w, sloppy, isOneEnough, onSpread };
+    new PutDriver(putting, order, (outcome) => done(outcome, true)).startWith(write, undefined);
+    return true;
+  }
+
   /** Asks the owners for the first attempts of possible retries, and at the same time for what is settled. */
   #gather(request: Request, round: readonly Waiting[], read: ReadResult, done: (gathered: Gathered) => void): void {
     const { dotSearch, states } = this.node;
     const found = read.merged && states.parse(read.merged.body);
     const reached = read.received - read.fallbacks;
-    const isFromQuorum = 2 * reached > request.placement.reads.length;
+    const isFromQuorum = isQuorum(request, read);
     const operations = round.flatMap(({ call }) => call.operation ?? []);
     const ids = operations.map(({ id }) => id);
     let settled: Settled | undefined;
@@ -146,7 +185,7 @@ export class Rounds {
     };
     if (operations.some(({ maybeRetry }) => maybeRetry)) dotSearch.searchOwners(request, ids, reached, answered);
     else dotSearch.searchHere(request.key, ids, answered);
-    this.#settling.ask(request, found, (result) => {
+    this.settling.ask(request, found, (result) => {
       settled = result;
       answered();
     });
@@ -169,7 +208,7 @@ export class Rounds {
       first?.isLong === true || isOffloaded(this.node.primitives, WEIGHT_OF_STATE * (gathered.found?.body.length ?? 0));
     if (first && mayBeLong) this.#workAhead(first, roundOn, (work) => (ahead = work));
     const { request, w, sloppy, isOneEnough = false } = order;
-    const { mergedUpdates, noEffect } = this.node;
+    const { confirmedStates, mergedUpdates, noEffect, states } = this.node;
     let withoutEffect: readonly PastOperation[] = [];
     const end: WriteDone<undefined> = (outcome) =>
       noEffect.keep(request, withoutEffect, first?.call.copies ?? 1, () =>
@@ -177,8 +216,10 @@ export class Rounds {
       );
     const spread = entry?.spread();
     let updates: readonly Dot[] = [];
+    let digest: bigint | undefined;
     const onSpread = (isOnAllOwners: boolean): void => {
       if (!isOnAllOwners) mergedUpdates.doubt(request.key, updates);
+      if (digest !== undefined) confirmedStates.spread(request.key, digest, isOnAllOwners);
       spread?.();
     };
     // Its turn at the record is the next one.
@@ -194,6 +235,7 @@ export class Rounds {
       else updates = applying.updates;
       withoutEffect = applying.withoutEffect;
       const change = applying.change();
+      digest = change && states.copyOf(request.key, change.body).digest;
       return change === undefined ? UNCHANGED : ok({ change, value: undefined });
     });
   }
@@ -237,6 +279,10 @@ function sharers(line: readonly Waiting[]): readonly Waiting[] {
     !b.request.isExplained;
   const end = line.findIndex(({ call }, at) => at === limits.patchesSharedMax || (at > 0 && !mayShare(call)));
   return line.slice(0, end < 0 ? line.length : end);
+}
+
+function isQuorum({ placement }: Request, { received, fallbacks }: ReadResult): boolean {
+  return 2 * (received - fallbacks) > placement.reads.length;
 }
 
 function answer(waiting: Waiting, outcome: Outcome<WriteResult<Applied>>): void {

@@ -1,6 +1,8 @@
-/** Finds out which writes of a key every owner has, so that a function may drop their receipts (decision 64). */
+/** Finds out which writes of a key every owner has, so that a function may drop their receipts (decisions 82 and 96). */
 import { limits } from "../../../base/limits.js";
+import { isTableBucket } from "../../../base/names.js";
 import { receiptsIn } from "../../../merging/record/codec.js";
+import type { KeyState } from "../../../versions/key-state.js";
 import type { VersionVector } from "../../../versions/version-vector.js";
 import type { Message } from "../../../wire/messages.js";
 import type { Request } from "../../api/request.js";
@@ -19,15 +21,31 @@ export class Settling {
 
   constructor(readonly node: FunctionParts) {}
 
+  /** Whether the state has so many receipts that a write should ask first. */
+  isDue({ key, placement }: Request, { siblings }: KeyState): boolean {
+    const { buckets, clock, confirmedStates, dotSearch, linkHolds, membership, placements } = this.node;
+    const bytes = siblings.reduce((most, { changes }) => Math.max(most, receiptsIn(changes).length), 0);
+    if (bytes <= limits.receiptsBytesCalm) return false;
+    const nowMs = clock.monotonicMs();
+    const isAlive = (member: string): boolean => membership.seemsAlive(member);
+    if (nowMs < this.#asksFromMs || !placement.all.every(isAlive)) return false;
+    if (bytes > limits.receiptsBytesUsual) return true;
+    // The newest receipts stay for an attempt that no question finds: at a member that is away, at another site, or at any member
+    // that has run a table's function as a fallback. They also stand in for receipts that an owner has missed, or that
+    // the journals have lost (I1332).
+    if (nowMs - confirmedStates.missedAtMs < limits.receiptsCalmAfterMs || dotSearch.hasLostReceipts) return false;
+    if (linkHolds.isLinked(key.id) || isTableBucket(buckets.nameOf(key.id))) return false;
+    return placements.fallbacks(key.partition).every(isAlive);
+  }
+
   /** Answers undefined if `found` has few receipts, or if a member's state is missing. */
-  ask({ key, placement, deadlineAtMs }: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
+  ask(request: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
+    if (found === undefined || !this.isDue(request, found.state)) return done();
     const { clock, membership, peers, placements, replicaService, states } = this.node;
+    const { key, placement, deadlineAtMs } = request;
     const owners = placement.all;
     const nowMs = clock.monotonicMs();
     const isAlive = (member: string): boolean => membership.seemsAlive(member);
-    const hasMany =
-      found?.state.siblings.some(({ changes }) => receiptsIn(changes).length > limits.receiptsBytesUsual) === true;
-    if (!hasMany || nowMs < this.#asksFromMs || !owners.every(isAlive)) return done();
     // If a coordinator has died before its flush, only a fallback may have its last version.
     const fallbacks = placements.fallbacks(key.partition).slice(0, owners.length).filter(isAlive);
     const question = { kind: "settle", id: key.id } as const;

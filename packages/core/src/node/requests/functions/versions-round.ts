@@ -3,7 +3,6 @@
  * so the calls at one node never become siblings of each other. Only the last state is stored and sent.
  */
 import { assert } from "../../../base/assert.js";
-import { equalBytes } from "../../../base/bytes.js";
 import { ANY_ATTEMPT, isFirstAttempt } from "../../../base/call-check.js";
 import { computedHere, isOffloaded } from "../../../base/computation.js";
 import { fail, ok, type FailureCode, type Outcome } from "../../../base/failure.js";
@@ -32,6 +31,7 @@ import { versionsRead } from "../version-metadata.js";
 import { kindRefusal } from "../kind-check.js";
 import type { Writes } from "../writes.js";
 import type { Applied, Call } from "./call.js";
+import { PASSED_ON_MAX } from "./confirmed-states.js";
 import { attemptOn, orderOf } from "./new-versions.js";
 import { judgeRemembered } from "./remembered.js";
 import type { Settled } from "./settling.js";
@@ -56,8 +56,6 @@ export interface Ahead {
   readonly outcome: Outcome<Made>;
 }
 
-/** How many earlier receipts a new version passes on, for replicas that have missed a version. */
-const PASSED_ON_MAX = 32;
 const NOTHING = new Uint8Array();
 /** It leaves no deduplication record, so the client sends the same write again under its idempotency key. */
 const READ_NEEDED = fail("not-found", "the versions that this write has read are not known here: send them along");
@@ -70,6 +68,8 @@ export class VersionsRound {
   #state: KeyState;
   readonly #firstState: KeyState;
   readonly #stored: Uint8Array | undefined;
+  /** Of the first state, if that is the stored one. */
+  readonly #firstDigest: bigint | undefined;
   /** Undefined while the key has no record. */
   #change: Change | undefined;
   /** The dot of the last version that this round has made, and the receipts that it must carry, the newest first. */
@@ -100,6 +100,7 @@ export class VersionsRound {
     this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
     this.#state = this.#change === undefined ? EMPTY_STATE : states.decode(this.#change.body);
     this.#firstState = this.#state;
+    this.#firstDigest = this.#change?.body === own?.body ? own?.digest : undefined;
     node.mergedUpdates.met(key, this.#state);
     this.#receipts = [
       ...searched.receipts,
@@ -326,23 +327,21 @@ export class VersionsRound {
     // Encoding the state after each of many siblings would take quadratic time.
     const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
     for (const [at, version] of made.versions.entries()) {
-      const order = orderOf(this.node, call, version, input, state);
-      const minted = order.ok
-        ? this.writes.mint(order.value, state, change ?? this.#local, { needsBody: at >= lastValue, isBounded })
-        : order;
+      const name = at >= lastValue ? unwritten : undefined;
+      const passedOnMax = this.node.confirmedStates.passedOnMax(this.key, this.#firstDigest, state.siblings.length);
+      const order = orderOf(this.node, call, version, input, state, { name, passedOnMax });
+      if (!order.ok) return order;
+      const needs = { needsBody: at >= lastValue, isBounded };
+      const minted = this.writes.mint(order.value, state, change ?? this.#local, needs);
       if (!minted.ok) return minted;
       const { dot } = minted.value;
       const sibling = minted.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
       // A touch may yield to a delete at once.
       if (sibling === undefined) continue;
-      const { stamp, replaced, operation } = sibling;
-      const receipts =
-        replaced === undefined ? [] : decodePast(replaced).slice(0, state.siblings.length + PASSED_ON_MAX);
-      if (unwritten !== undefined && at >= lastValue) {
-        if (!(operation && equalBytes(operation.id, unwritten.id)))
-          receipts.unshift({ operation: unwritten, dot, stamp });
-        unwritten = undefined;
-      }
+      const { stamp, replaced } = sibling;
+      const most = state.siblings.length + PASSED_ON_MAX + (order.value.plan.receipt ? 1 : 0);
+      const receipts = replaced === undefined ? [] : decodePast(replaced).slice(0, most);
+      if (name !== undefined) unwritten = undefined;
       last = { dot, receipts: [...receipts, ...(last?.receipts ?? [])] };
       state = withReplaced(minted.value.state, dot, undefined);
       change = minted.value.change;
