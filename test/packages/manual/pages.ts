@@ -55,7 +55,8 @@ export interface Page {
 export function pagePaths(): string[] {
   const guides = readdirSync(join(root, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
   const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
-  paths.push("docs/reference/inbox.md", "docs/reference/testing-details.md", "docs/reference/tracing.md");
+  const details = ["http-details", "inbox", "merging", "testing-details", "tracing"];
+  paths.push(...details.map((name) => `docs/reference/${name}.md`));
   return paths.filter((path) => readFileSync(join(root, path), "utf8").includes("```"));
 }
 
