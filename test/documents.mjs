@@ -1,6 +1,7 @@
 /**
  * Part of `npm run structure`: references in documents and comments lead somewhere. Numbers in SPEC.md and of
  * decisions are unique, paths, links and anchors exist, and docs/assertions.md lists exactly the assertions of the riskiest code.
+ * Of the guides and the README, only the upgrade guide names an earlier release.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -18,6 +19,9 @@ const DECISION_INDEX = join(DECISIONS, "README.md");
 const ATTACKS = join("docs", "attacks.md");
 const DECISION_FILE = /^\d{4}-.*\.md$/;
 const DISASTERS = join("docs", "known-disasters.md");
+const GUIDES = join("docs", "guide");
+const UPGRADING = join(GUIDES, "upgrading.md");
+const VERSIONS = join("test", "upgrade", "versions.json");
 
 function* filesIn(folder, pattern) {
   if (!existsSync(folder)) return;
@@ -198,6 +202,33 @@ function* securityProblems() {
   }
 }
 
+/** The ways to name a release. "0.4" alone may be any number, so it counts only beside a word that makes it a version. */
+function namesOf({ version, release }) {
+  const [full, short] = [version, version.replace(/\.\d+$/, "")].map(
+    (number) => String.raw`(?<![\d.])${number.replaceAll(".", "\\.")}(?!\.?\d)`,
+  );
+  return [
+    full,
+    String.raw`\b(?:releases?|versions?|kvorum|since|runs?|ran) ${short}`,
+    String.raw`${short} (?:(?:or|and) (?:later|earlier|newer|older)|clients?|nodes?|members?|sites?)\b`,
+    ...(release === undefined ? [] : [release]),
+  ];
+}
+
+/** The manual describes today's product, so a reader who never ran an earlier release need not skip its rules. */
+function* historyProblems() {
+  const rows = JSON.parse(textOf(VERSIONS) || "[]");
+  const earlier = rows.filter(({ version }) => version !== rows.at(-1).version);
+  if (earlier.length === 0) return;
+  const named = new RegExp(earlier.flatMap(namesOf).join("|"), "gi");
+  for (const page of ["README.md", ...filesIn(GUIDES, /\.md$/)]) {
+    if (page === UPGRADING) continue;
+    for (const [index, line] of textOf(page).split("\n").entries())
+      for (const [words] of line.matchAll(named))
+        yield `${page}:${index + 1} names an earlier release ("${words}"), which only ${UPGRADING} may do`;
+  }
+}
+
 export function documentProblems() {
   const checks = [
     securityProblems,
@@ -207,6 +238,7 @@ export function documentProblems() {
     referenceProblems,
     tableProblems,
     linkProblems,
+    historyProblems,
   ];
   return checks.flatMap((find) => [...find()]);
 }

@@ -80,6 +80,11 @@ const documents: Readonly<Record<string, string>> = {
   [`${core}/quorum/asserting.ts`]: `// See (I3), decision 4 and known disaster 5.\nassert(false, "one is two");\n`,
   "docs/decisions/0001-first.md": "# 1. Do it\n\n## Decision\n| a | b |\n|---|---|\n| 1 | 2 | 3 |\n",
   "docs/decisions/0001-second.md": "# 2. Do something else\n\n[There](nowhere.md)\n",
+  "test/upgrade/versions.json": JSON.stringify([{ version: "0.1.0", release: "b8fd16d" }, { version: "0.2.0" }]),
+  "README.md": "It was slow in 0.1.0.\n",
+  "docs/guide/old.md": "Version 0.1 lacks it.\nA 0.1 client fails.\nSo does b8fd16d.\n",
+  "docs/guide/today.md": "Install kvorum-0.2.0.tgz at 10.0.1.0 or 127.0.0.1. It waits 0.1 s, with version 0.12.\n",
+  "docs/guide/upgrading.md": "From 0.1.0\n",
 };
 
 let folder: string;
@@ -152,11 +157,18 @@ describe("npm run structure", () => {
     ["asserting.ts refers to the row of SPEC.md I3, which does not exist"],
     ["asserting.ts refers to the decision 4, which does not exist"],
     ["asserting.ts refers to the known disaster 5, which does not exist"],
+    ['README.md:1 names an earlier release ("0.1.0")'],
+    ['old.md:1 names an earlier release ("Version 0.1")'],
+    ['old.md:2 names an earlier release ("0.1 client")'],
+    ['old.md:3 names an earlier release ("b8fd16d")'],
   ])("reports: %s", (problem) => {
     expect(report).toContain(problem);
   });
 
-  it.each(["#the---tls-flag", "#twice-1", "row of SPEC.md I4", "decision 7"])("accepts: %s", (reference) => {
-    expect(report).not.toContain(reference);
-  });
+  it.each(["#the---tls-flag", "#twice-1", "row of SPEC.md I4", "decision 7", "today.md", "upgrading.md:"])(
+    "accepts: %s",
+    (reference) => {
+      expect(report).not.toContain(reference);
+    },
+  );
 });
