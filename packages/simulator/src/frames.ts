@@ -1,7 +1,6 @@
 /** Counts the frames that the members of a healthy cluster send for one request of the client that ships. */
-import type { Kvorum } from "@kvorum/client/internal";
 import { allMessages, FrameParser, type Primitives } from "@kvorum/core";
-import { connectOver } from "./administration/socket.js";
+import { connectOver, type Connected } from "./administration/socket.js";
 import { inVirtualTime, sleep } from "./applications/virtual-time.js";
 import { LinkedWorld } from "./sites/linked-world.js";
 import type { Site } from "./sites/site.js";
@@ -56,7 +55,7 @@ export async function countFrames(primitives: Primitives, nodes: number): Promis
   let counts: Record<CountedRequest, number> | undefined;
   const play = async (): Promise<void> => {
     while (!site.settled) await sleep(timeline, 200);
-    const { get, put, patch, find } = await requestsOf((await connectOver(site, "client")).kv);
+    const { get, put, patch, find } = await requestsOf(await connectOver(site, "client"));
     const idle = await sentFor(async () => {});
     const framesFor = async (request: Request): Promise<number> => (await sentFor(request)).frames - idle.frames;
     const { frames, ticks } = await sentFor(put);
@@ -69,7 +68,7 @@ export async function countFrames(primitives: Primitives, nodes: number): Promis
   return counts;
 }
 
-async function requestsOf(kv: Kvorum): Promise<Record<"get" | "put" | "patch" | "find", Request>> {
+async function requestsOf({ kv }: Connected): Promise<Record<"get" | "put" | "patch" | "find", Request>> {
   await kv.configure(BUCKET, { indexes: { byRank: { paths: ["/rank"] } } });
   const documents = kv.documents<{ rank: number; visits: number }>(BUCKET);
   const keyOf = (number: number): string => `document-${number % DOCUMENTS}`;
