@@ -127,6 +127,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
   readonly expiresAlone?: boolean | undefined;
   /** The writer has found no value, and has started from this one. It is the ancestor of concurrent creations. */
   readonly initial?: Json | undefined;
+  /** Saves parsing the written value again, if it has these very bytes. */
+  readonly parsed?: { readonly bytes: Uint8Array; readonly value: Json } | undefined;
   /** What a schema has made of the value that the writer has read, or a function that looks for that (write/derived.ts). */
   readonly start?: Start | ((old: Json, next: Json) => Start | undefined) | undefined;
   /**

@@ -10,7 +10,10 @@ import type { Json } from "../values/json.js";
 import { carriedBy } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import type { Marks } from "../record/marks.js";
-import { eachEntry, type ChangeNode, type Earlier, type PathEntry, type Kept, type Sealed } from "../record/record.js";
+import { fromDeltas, withSalt, type Share } from "../record/deltas.js";
+import { eachEntry, sealedIn, withSealed } from "../record/record.js";
+import type { ChangeNode, Earlier, PathEntry, Sealed } from "../record/record.js";
+import { Successor } from "../record/successor.js";
 import { digestOf, seal, unseal } from "../record/sealing.js";
 import { ORDER, Trail } from "../record/trail.js";
 import { RulesAt } from "../values/rules.js";
@@ -66,8 +69,12 @@ class Revealed {
   ) {
     const { trail, sides } = path;
     const compared = new Set<string>();
-    const shares = new Map<string, Sealed>();
-    for (const { since, kept } of nodes.flatMap(({ entry }) => (entry ? saltedIn(entry) : []))) {
+    const shares = new Map<string, Share>();
+    const all = nodes.flatMap((node) => {
+      const successor = new Successor(sides.find(({ at }) => at.node === node)?.at.value);
+      return (node.entry ? saltedIn(node.entry) : []).map((earlier) => ({ ...earlier, successor }));
+    });
+    for (const { since, kept, successor } of all) {
       const salt = trail.salt(since);
       if (compared.size < compared.add(kept.kind + salt).size) {
         const held = sides.flatMap(({ at: { value } }): Json[] =>
@@ -78,8 +85,11 @@ class Revealed {
       for (const sealed of sealedIn(kept)) {
         const digest = sealed.digest.join();
         if (sealed.share === undefined || this.#values.has(digest)) continue;
-        const value = unseal(sealed, shares.get(digest) ?? sealed, salt, trail.hashing);
-        if (value === undefined) shares.set(digest, sealed);
+        const share = { sealed, successor };
+        const other = shares.get(digest) ?? share;
+        const value =
+          unseal(sealed, other.sealed, salt, trail.hashing) ?? fromDeltas([share, other], salt, trail.hashing);
+        if (value === undefined) shares.set(digest, share);
         else this.#values.set(digest, value);
       }
     }
@@ -88,21 +98,17 @@ class Revealed {
   sealedSince(since: Marks, earlier: Earlier): Earlier {
     const { trail } = this.path;
     const salt = trail.salt(since);
-    const again = ({ kind, digest, share }: Sealed): Sealed => {
+    const again = (sealed: Sealed): Sealed => {
+      const { kind, digest, share } = sealed;
       const value = this.#values.get(digest.join());
       if (value === undefined) return { kind, digest, share: undefined };
-      return seal(value, salt, trail.hashing, () => u32At(share as Uint8Array, 0) || 1, share?.length ?? -1);
+      return (
+        withSalt(sealed, value, salt, trail) ??
+        seal(value, salt, trail.hashing, () => u32At(share as Uint8Array, 0) || 1, share?.length ?? -1)
+      );
     };
-    const { kept } = earlier;
-    if (kept.kind === "sealed") return { ...earlier, kept: again(kept) };
-    if (kept.kind !== "lines") return earlier;
-    const lines = kept.lines.map((line) => (line.kind === "sealed" ? again(line) : line));
-    return { ...earlier, kept: { kind: "lines", lines } };
+    return { ...earlier, kept: withSealed(earlier.kept, again) };
   }
-}
-
-function sealedIn(kept: Kept): Sealed[] {
-  return (kept.kind === "lines" ? kept.lines : [kept]).filter((each) => each.kind === "sealed");
 }
 
 /** The earlier values whose salts contain dots. The ancestor of a carried candidate is salted without any. */

@@ -14,7 +14,9 @@ import type { VersionVector } from "../../versions/version-vector.js";
 import { parseJson, type Json } from "../values/json.js";
 import type { Carried } from "../record/carried.js";
 import { coversAll, NO_MARKS } from "../record/marks.js";
-import type { Copy, Earlier, Kept, KeptValue, Sealed } from "../record/record.js";
+import { fromDeltas, type Share } from "../record/deltas.js";
+import { sealedIn, type Copy, type Earlier, type KeptValue, type Sealed } from "../record/record.js";
+import { Successor } from "../record/successor.js";
 import { digestOf, unseal } from "../record/sealing.js";
 import type { Side, MergePath } from "./merge-path.js";
 import type { Held } from "../types.js";
@@ -67,7 +69,15 @@ function decodeEarlier(path: MergePath, { kept, since }: Earlier, next: Json | u
   const held = path.sides.find(
     ({ at: { value } }) => value !== undefined && equalBytes(digestOf(value, salt, hashing), kept.digest),
   );
-  const value = held === undefined ? fromShares(path, kept, sealedAt(path), salt) : held.at.value;
+  const value =
+    held === undefined
+      ? fromShares(
+          path,
+          kept,
+          sharesAt(path).filter(({ sealed }) => equalBytes(sealed.digest, kept.digest)),
+          salt,
+        )
+      : held.at.value;
   return value === undefined ? "other" : { value };
 }
 
@@ -76,19 +86,22 @@ function plain({ json }: KeptValue & { kind: "plain" }): Held | undefined {
   return parsed.ok ? { value: parsed.value } : undefined;
 }
 
-function sealedAt({ sides }: MergePath): Sealed[] {
-  return sides
-    .flatMap(({ at }) => at.node?.entry?.earlier ?? [])
-    .flatMap(({ kept }): readonly (Kept | Copy)[] => (kept.kind === "lines" ? kept.lines : [kept]))
-    .filter((kept) => kept.kind === "sealed");
+function sharesAt({ sides }: MergePath): Share[] {
+  return sides.flatMap(({ at }) => {
+    const successor = new Successor(at.value);
+    return (at.node?.entry?.earlier ?? []).flatMap(({ kept }) =>
+      sealedIn(kept).map((sealed) => ({ sealed, successor })),
+    );
+  });
 }
 
-function fromShares({ trail }: MergePath, sealed: Sealed, others: readonly Sealed[], salt: string): Json | undefined {
-  for (const other of others) {
-    const value = unseal(sealed, other, salt, trail.hashing);
+/** `shares`: all that have the digest of `sealed`. */
+function fromShares({ trail }: MergePath, sealed: Sealed, shares: readonly Share[], salt: string): Json | undefined {
+  for (const other of shares) {
+    const value = unseal(sealed, other.sealed, salt, trail.hashing);
     if (value !== undefined) return value;
   }
-  return undefined;
+  return fromDeltas(shares, salt, trail.hashing);
 }
 
 /**
@@ -101,10 +114,11 @@ function textOf(path: MergePath, kept: readonly (KeptValue | Copy)[], salt: stri
   const everywhere = new Set(path.sides.flatMap(({ at }) => (typeof at.value === "string" ? linesOf(at.value) : [])));
   const held = new Map<string, string>();
   for (const line of everywhere) if (!own.has(line)) held.set(digestOf(line, salt, path.trail.hashing).join(), line);
-  const shares = new Map<string, Sealed[]>();
-  for (const each of sealedAt(path)) {
-    const same = shares.get(each.digest.join()) ?? [];
-    if (same.length < path.sides.length * 2) shares.set(each.digest.join(), [...same, each]);
+  const shares = new Map<string, Share[]>();
+  for (const each of sharesAt(path)) {
+    const digest = each.sealed.digest.join();
+    const same = shares.get(digest) ?? [];
+    if (same.length < path.sides.length * 2) shares.set(digest, [...same, each]);
   }
   let text = "";
   let copies = GROWTH_MAX * (next.length + kept.length);

@@ -44,8 +44,33 @@ interface Prepared {
 /** Merges the versions of one read, of which at least one has a value. Their order makes no difference. */
 export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRules, options: MergeOptions): Merge {
   const placed = oldestFirst(versions);
+  return (
+    (placed.length === 1 && alone(placed, versions.length, rules, options)) ||
+    merged(placed, versions.length, rules, options)
+  );
+}
+
+/** One version is its own merge, so its record is decoded only for questions about its past. */
+function alone(placed: readonly Placed[], count: number, rules: MergeRules, options: MergeOptions): Merge | undefined {
+  const { version } = placed[0] as Placed;
+  const content = contentOf(version, options.text);
+  if (content.kind === "bytes") return undefined;
+  const { kind, value } = content;
+  return {
+    kind,
+    open: [],
+    value,
+    draft: value,
+    bytes: version.value,
+    contentType: version.contentType,
+    ancestor: () => undefined,
+    changed: () => merged(placed, count, rules, options).changed(),
+  };
+}
+
+function merged(placed: readonly Placed[], count: number, rules: MergeRules, options: MergeOptions): Merge {
   const prepared = prepare(placed, rules, options);
-  if (typeof prepared === "string") return comparedAsBytes(placed, versions.length, prepared, rules, options);
+  if (typeof prepared === "string") return comparedAsBytes(placed, count, prepared, rules, options);
 
   const { kind, root, ancestors, like } = prepared;
   const { mergeText, decide } = options;
@@ -54,8 +79,8 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
   const isComplete = walk.open.length === 0 && value !== undefined;
   // If a version equals the result, its exact bytes are returned. The draft then takes its order of members too.
   const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value)) : undefined;
-  const print = (merged: Json): string =>
-    kind === "text" && typeof merged === "string" ? merged : printJson(merged, like);
+  const print = (result: Json): string =>
+    kind === "text" && typeof result === "string" ? result : printJson(result, like);
   return {
     kind,
     open: walk.open,
@@ -64,7 +89,7 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
     bytes: same?.version.value ?? (isComplete ? bytesOfText(print(value), options.text) : undefined),
     contentType: contentTypeOf(placed, kind),
     ancestor: () => ancestors.common(root, root.sides),
-    changed: () => changedPaths(root, ancestors, versions.length),
+    changed: () => changedPaths(root, ancestors, count),
   };
 }
 

@@ -12,6 +12,7 @@ import { NO_MARKS } from "./marks.js";
 import { asRevision1, GONE_MAX, originOf, type Provenance, type Run } from "./provenance.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import type { ChangeNode } from "./record.js";
+import { eachDecodedChild } from "./stored-children.js";
 import { ORDER } from "./trail.js";
 
 /** The last byte of an annex. A receipt ends with an ASCII digit, so this byte tells whether there is an annex. */
@@ -115,10 +116,10 @@ function readerOf(annex: Uint8Array, text: TextCodec): Reader {
   return new Reader(text, annex, HEAD_BYTES, end);
 }
 
-function hasMove({ children }: ChangeNode): boolean {
-  if (children === undefined) return false;
-  for (const [token, child] of children) if (token === ORDER || hasMove(child)) return true;
-  return false;
+function hasMove(node: ChangeNode): boolean {
+  let isFound = false;
+  eachDecodedChild(node, (child, token) => (isFound ||= token === ORDER || hasMove(child)));
+  return isFound;
 }
 
 interface Found {
@@ -126,10 +127,12 @@ interface Found {
   readonly provenance: Provenance;
 }
 
-function provenancesIn({ entry, children }: ChangeNode, tokens: string[], found: Found[] = []): Found[] {
+/** An entry with a provenance is always decoded, because {@link attachProvenances} has asked for it. */
+function provenancesIn(node: ChangeNode, tokens: string[], found: Found[] = []): Found[] {
+  const { entry, children } = node;
   if (entry?.provenance !== undefined && children === undefined)
     found.push({ tokens: [...tokens], provenance: entry.provenance });
-  children?.forEach((child, token) => {
+  eachDecodedChild(node, (child, token) => {
     tokens.push(token);
     provenancesIn(child, tokens, found);
     tokens.pop();

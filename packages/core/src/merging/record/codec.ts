@@ -7,8 +7,10 @@ import { readCompact, writeCompact } from "./compact.js";
 import { Decoder } from "./decoder.js";
 import { Encoder, ownReceiptOf, type Measures } from "./encoder.js";
 import { hasName, NO_RECEIPTS, joined } from "./receipts.js";
-import { eachEntry, type ChangeNode } from "./record.js";
-import { annexBytesMax } from "./room.js";
+import type { ChangeNode } from "./record.js";
+import { annexBytesMax, recordBytesMax } from "./room.js";
+import { Skimmer } from "./skimming.js";
+import { eachDecodedEntry } from "./stored-children.js";
 
 const FORMAT = 1;
 /**
@@ -19,6 +21,8 @@ const WITH_RECEIPTS = 2;
 const COMPACT = 3;
 const RECEIPTS_AT = 5;
 const CHECK_BYTES = 4;
+/** A shorter record is decoded faster than it is skimmed. */
+const SKIMMED_BYTES_MIN = 512;
 
 const writers = /* @__PURE__ */ new WeakMap<TextCodec, Writer>();
 const copies = /* @__PURE__ */ new CopyPool();
@@ -59,7 +63,7 @@ export function withFront(
   { valueBytes, text }: Omit<Encoding, "newest">,
 ): Uint8Array {
   const parts: Uint8Array[] = [];
-  eachEntry(root, ({ tally }) => {
+  eachDecodedEntry(root, ({ tally }) => {
     if (tally !== undefined) parts.push(...tally.totals.map(({ receipts }) => receipts), ownReceiptOf(tally));
   });
   parts.push(encodeAnnex(root, writers, annexBytesMax(valueBytes, record.length + RECEIPTS_AT), text));
@@ -101,8 +105,8 @@ export function hasReceipt(versions: readonly Pick<MergeVersion, "changes">[], n
   return versions.some(({ changes }) => hasName(receiptsIn(changes), name));
 }
 
-/** The version's record with its placeholders filled in; undefined if it has none, or one that can't be read. */
-export function decodeRecord(version: MergeVersion, text: TextCodec): ChangeNode | undefined {
+/** The version's record with its placeholders filled in; undefined if it has none, or one that can't be read. A write that will leave most of it alone passes `isLazy`. */
+export function decodeRecord(version: MergeVersion, text: TextCodec, isLazy = false): ChangeNode | undefined {
   const { value } = version;
   const front = frontOf(version.changes);
   const changes = front.length === 0 ? version.changes : version.changes?.subarray(RECEIPTS_AT + front.length);
@@ -113,9 +117,16 @@ export function decodeRecord(version: MergeVersion, text: TextCodec): ChangeNode
   }
   try {
     const reader = new Reader(text, changes, 1, end);
-    const decoder = new Decoder(reader, version, receiptsIn(version.changes));
-    const root = changes[0] === COMPACT ? readCompact(reader, decoder, value.length) : decoder.node(0);
-    reader.finish();
+    const receipts = receiptsIn(version.changes);
+    // A record above its usual limit is measured entry by entry at each write (fitting.ts).
+    const isSkimmed = isLazy && changes[0] === FORMAT && end >= SKIMMED_BYTES_MIN && end < recordBytesMax(value.length);
+    let root: ChangeNode;
+    if (isSkimmed) root = new Skimmer(reader, version, receipts).root();
+    else {
+      const decoder = new Decoder(reader, version, receipts);
+      root = changes[0] === COMPACT ? readCompact(reader, decoder, value.length) : decoder.node(0);
+      reader.finish();
+    }
     attachProvenances(root, annexIn(version.changes), version, text);
     return root.entry === undefined ? undefined : root;
   } catch (error) {

@@ -34,8 +34,8 @@ export function contentOf(version: Pick<MergeVersion, "value" | "contentType">, 
  * The version's record. If it has none, this makes one up, which says that the write may have changed anything, or that
  * it has created everything if its writer had seen nothing.
  */
-export function recordOf(version: MergeVersion, text: TextCodec): ChangeNode {
-  const stored = decodeRecord(version, text);
+export function recordOf(version: MergeVersion, text: TextCodec, isLazy = false): ChangeNode {
+  const stored = decodeRecord(version, text, isLazy);
   if (stored !== undefined) return stored;
   const { dot, stamp } = version;
   const own = [dot];

@@ -29,13 +29,13 @@ import { withOwnCounted } from "./tally.js";
 const PAST_MARKS_MAX = 256;
 
 export class Decoder {
-  readonly #actors: Actor[] = [];
+  readonly actors: Actor[] = [];
   /** For each actor, its last event in the version's clock. */
   readonly #seen: number[] = [];
   #isCovered = true;
   readonly #instances: number[] = [];
-  readonly #own: Marks;
-  readonly #newest: number;
+  readonly own: Marks;
+  readonly newest: number;
   #past: Marks | undefined;
   /**
    * How many lists of marks had a dot that the version's clock does not cover, and so were replaced by upper bounds.
@@ -43,14 +43,14 @@ export class Decoder {
   forgotten = 0;
 
   constructor(
-    private readonly reader: Reader,
+    protected readonly reader: Reader,
     private readonly version: MergeVersion,
     /** The receipts of the totals that are not decoded yet. */
     private receipts: Uint8Array,
     newest = reader.uvarint(),
   ) {
-    this.#own = [version.dot];
-    this.#newest = newest;
+    this.own = [version.dot];
+    this.newest = newest;
   }
 
   node(depth: number): ChangeNode {
@@ -76,7 +76,7 @@ export class Decoder {
     const marks = this.marks();
     const isExact = (flags & EXACT) !== 0 && forgotten === this.forgotten;
     const removals = flags & OTHER_REMOVALS ? this.marks() : flags & REMOVALS ? marks : NO_MARKS;
-    const stamp = this.#stamp();
+    const stamp = this.stamp();
     const tally = flags & TALLY ? this.#tally() : undefined;
     const read = flags & EARLIER ? this.#allEarlier() : NO_EARLIER;
     const earlier = forgotten === this.forgotten ? read : NO_EARLIER;
@@ -92,7 +92,7 @@ export class Decoder {
 
   marks(): Marks {
     const count = this.reader.uvarint() - PLACEHOLDERS;
-    if (count < 0) return count === -PLACEHOLDERS ? this.#own : (this.#past ??= this.#ownPast());
+    if (count < 0) return count === -PLACEHOLDERS ? this.own : (this.#past ??= this.#ownPast());
     if (count === 0) return NO_MARKS;
     this.#isCovered = true;
     const marks = [this.#dot(undefined)];
@@ -101,35 +101,48 @@ export class Decoder {
     // The version's clock was pruned, so no later clock would ever cover these marks, and the path would always look
     // changed. Use an upper bound instead: stand-ins if there are any, and otherwise the version's own dot.
     this.forgotten++;
-    return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.#own;
+    return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.own;
   }
 
   #ownPast(): Marks {
     const marks: Dot[] = [];
     for (const [actor, n] of this.version.clock.before(this.version.dot).entries()) {
-      if (marks.push({ actor, n }) > PAST_MARKS_MAX) return this.#own;
+      if (marks.push({ actor, n }) > PAST_MARKS_MAX) return this.own;
     }
     return marks;
   }
 
   #dot(previous: Dot | undefined): Dot {
-    const { reader } = this;
-    let known = reader.uvarint();
-    if (known === 0) {
-      const instance = this.#instances[(reader.uvarint() || this.#instances.push(reader.u48())) - 1];
-      check(instance !== undefined);
-      known = this.#actors.push(new ChainActor(instance, reader.uvarint(), reader.uvarint(), reader.uvarint()));
-    }
-    const actor = this.#actors[known - 1];
-    check(actor !== undefined && (previous === undefined || compareActors(previous.actor, actor) < 0));
-    const n = reader.uvarint();
-    this.#isCovered &&= n <= (this.#seen[known - 1] ??= this.version.clock.get(actor));
+    const number = this.actorNumber();
+    const actor = this.actors[number - 1] as Actor;
+    check(previous === undefined || compareActors(previous.actor, actor) < 0);
+    const n = this.reader.uvarint();
+    this.#isCovered &&= this.covers(number, n);
     return { actor, n };
   }
 
-  #stamp(): number {
+  protected actorNumber(): number {
+    const { reader } = this;
+    const known = reader.uvarint();
+    check(known <= this.actors.length);
+    if (known > 0) return known;
+    const instance = this.#instances[(reader.uvarint() || this.#instances.push(reader.u48())) - 1];
+    check(instance !== undefined);
+    return this.introduce(new ChainActor(instance, reader.uvarint(), reader.uvarint(), reader.uvarint()));
+  }
+
+  protected introduce(actor: Actor): number {
+    return this.actors.push(actor);
+  }
+
+  /** Whether the version's clock covers event `n` of the actor with this number. */
+  protected covers(number: number, n: number): boolean {
+    return n <= (this.#seen[number - 1] ??= this.version.clock.get(this.actors[number - 1] as Actor));
+  }
+
+  protected stamp(): number {
     const age = this.reader.uvarint();
-    return age === 0 ? this.version.stamp : Math.max(0, this.#newest + 1 - age);
+    return age === 0 ? this.version.stamp : Math.max(0, this.newest + 1 - age);
   }
 
   #tally(): Tally {
@@ -143,7 +156,7 @@ export class Decoder {
         dot,
         from: reader.uvarint(),
         sum: decimalOf(reader.string()),
-        stamp: this.#stamp(),
+        stamp: this.stamp(),
         receipts: this.#receipts(),
       };
     });
@@ -151,7 +164,7 @@ export class Decoder {
     const receipt = nameIn(this.#receipts());
     const tally = tallyOfStored(base, totals, this.version.clock);
     if (own !== "") return withOwnCounted(tally, decimalOf(own), receipt, this.version);
-    const isAssigned = base === this.#own && forgotten === this.forgotten && totals.length === 0;
+    const isAssigned = base === this.own && forgotten === this.forgotten && totals.length === 0;
     return isAssigned ? assignedTally(base, this.version.stamp) : tally;
   }
 

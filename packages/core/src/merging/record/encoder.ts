@@ -17,13 +17,16 @@ import {
 import { OWN, OWN_PAST, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
 import { NO_RECEIPTS, withReceipt } from "./receipts.js";
 import type { ChangeNode, Copy, Earlier, PathEntry, Kept, Tally } from "./record.js";
+import { eachDecodedChild, type Spot, type StoredChild, type StoredRecord } from "./stored-children.js";
 
 /** What the encoder measures as it goes, so that fitting.ts need not walk through the record again. */
 export interface Measures {
   /** For each node, parents first: the bytes that it takes without its children. */
-  readonly sizes: number[];
+  sizes: number[];
   /** The length of the longest list of marks. */
   marksMax: number;
+  /** Set if children were copied without being decoded. `sizes` lacks those. */
+  hasCopies?: boolean;
 }
 
 /** The receipt of the write's own increment, with zeros for its dot and its amount. The decoder fills those in. */
@@ -34,6 +37,8 @@ export function ownReceiptOf({ receipt }: Tally): Uint8Array {
 export class Encoder {
   readonly #actors: Actor[] = [];
   readonly #instances: number[] = [];
+  /** The new numbers of the actors, by those in the record from which children are copied. There is only one such record. */
+  readonly #storedNumbers: number[] = [];
 
   constructor(
     private readonly writer: Writer,
@@ -51,7 +56,7 @@ export class Encoder {
       writer.uvarint(children.size);
     }
     this.measures.sizes.push(writer.length - start);
-    if (hasChildren) children.forEach(this.#child);
+    if (hasChildren) eachDecodedChild(node, this.#child, this.#copy);
   }
 
   /** Writes the flags of a node, and then its entry, if it has one. */
@@ -72,6 +77,26 @@ export class Encoder {
     this.node(child, start);
   };
 
+  /** Copies the bytes of a child, and writes anew only the fields whose meaning depends on the rest of the record. */
+  readonly #copy = ({ from, end, spotsFrom, spotsEnd }: StoredChild, record: StoredRecord): void => {
+    const { writer } = this;
+    const { bytes, spots, actors } = record;
+    const numbers = this.#storedNumbers;
+    this.measures.hasCopies = true;
+    let done = from;
+    for (let at = spotsFrom; at < spotsEnd; at++) {
+      const spot = spots[at] as Spot;
+      const { kind, value } = spot;
+      if (kind === "actor" ? numbers[value] === value : kind === "stamp" && record.newest === this.newest) continue;
+      copy(writer, bytes, done, spot.from);
+      done = spot.end;
+      if (kind === "own") this.marks(record.own);
+      else if (kind === "stamp" || kind === "own stamp") this.#stamp(value);
+      else numbers[value] = this.#actor(actors[value - 1] as Actor);
+    }
+    copy(writer, bytes, done, end);
+  };
+
   #list<T>(items: readonly T[], write: (item: T) => void): void {
     this.writer.uvarint(items.length);
     for (const item of items) write(item);
@@ -84,8 +109,13 @@ export class Encoder {
     for (const dot of marks) this.#dot(dot);
   }
 
-  /** Actors and instances are numbered as they appear, and written in full only the first time. */
   #dot({ actor, n }: Dot): void {
+    this.#actor(actor);
+    this.writer.uvarint(n);
+  }
+
+  /** Actors and instances are numbered as they appear, and written in full only the first time. Returns the actor's number. */
+  #actor(actor: Actor): number {
     const { writer } = this;
     const actors = this.#actors;
     let known = actors.length - 1;
@@ -103,7 +133,7 @@ export class Encoder {
       writer.uvarint(actor.birth);
       writer.uvarint(actor.chain);
     }
-    writer.uvarint(n);
+    return known + 1 || actors.length;
   }
 
   #stamp(stamp: number): void {
@@ -147,6 +177,11 @@ export class Encoder {
       writer.uvarint(kept.count);
     }
   }
+}
+
+function copy(writer: Writer, bytes: Uint8Array, from: number, end: number): void {
+  if (end - from < 64) writer.part(bytes, from, end);
+  else writer.raw(bytes.subarray(from, end));
 }
 
 function flagsOf({ marks, removals, isExact, isAbsent, isShallow, earlier, tally }: PathEntry): number {

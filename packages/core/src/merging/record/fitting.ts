@@ -15,11 +15,13 @@ import { carriedBy } from "./carried.js";
 import { encodeRecord, type Encoding } from "./codec.js";
 import { compactNodesMax } from "./compact.js";
 import { earlierBytes, keepDetails, type Detailed } from "./details.js";
-import { keptOf, MARKS_MAX, shortenMarks, withEarlier, withoutValues } from "./forgetting.js";
+import type { Measures } from "./encoder.js";
+import { keptOf, shortenMarks, withEarlier, withoutValues } from "./forgetting.js";
 import { assertEntry } from "./invariants.js";
-import { OWN, type Marks } from "./marks.js";
-import { eachEntry, NO_EARLIER, type ChangeNode, type PathEntry } from "./record.js";
+import { MARKS_MAX, OWN, type Marks } from "./marks.js";
+import { NO_EARLIER, type ChangeNode, type PathEntry } from "./record.js";
 import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from "./room.js";
+import { eachDecodedEntry } from "./stored-children.js";
 
 /**
  * Stamps are encoded as distances from `newest`. For a large value, `newest` is rounded up, so that it stays the same
@@ -36,13 +38,14 @@ export interface Fitting extends Encoding {
 
 /** Encodes the record of a write within its limit. Modifies `root`, so that it matches the bytes. */
 export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
-  eachEntry(root, assertEntry);
+  eachDecodedEntry(root, assertEntry);
   const { valueBytes, newest } = asked;
   const fitting =
     valueBytes < STEADY.valueBytes ? asked : { ...asked, newest: Math.ceil(newest / STEADY.stamps) * STEADY.stamps };
-  const measures = { sizes: [], marksMax: 0 };
+  const measures: Measures = { sizes: [], marksMax: 0 };
   let bytes = encodeRecord(root, fitting, false, measures);
-  if (measures.marksMax > MARKS_MAX) {
+  // Shortening also decodes the children that were copied, whose sizes are needed below.
+  if (measures.marksMax > MARKS_MAX || (measures.hasCopies === true && bytes.length > recordBytesMax(valueBytes))) {
     shortenMarks(root, fitting.read);
     measures.sizes = [];
     bytes = encodeRecord(root, fitting, false, measures);

@@ -10,11 +10,9 @@
  */
 import { birthOf, bornAt, isBirth } from "./births.js";
 import { carriedBy } from "./carried.js";
-import { NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
+import { MARKS_MAX, NO_MARKS, OWN, unionOf, type Marks } from "./marks.js";
 import { NO_EARLIER, type ChangeNode, type Earlier, type PathEntry } from "./record.js";
 
-/** Longer lists of marks are replaced by the dots of the versions that were read. */
-export const MARKS_MAX = 16;
 const TALLY_MARKS_MAX = 64;
 
 /** A node of a record, and what is to be kept of it. */

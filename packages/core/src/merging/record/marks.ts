@@ -11,6 +11,8 @@ import type { VersionVector } from "../../versions/version-vector.js";
 export type Marks = readonly Dot[];
 
 export const NO_MARKS: Marks = [];
+/** A write replaces longer lists by the dots of the versions that it has read. */
+export const MARKS_MAX = 16;
 
 const placeholder = (n: number): Marks => [{ actor: { instance: -1, boot: 0, birth: 0, chain: 0 }, n }];
 /** A placeholder for the write that is being recorded, which has no dot yet. The decoder puts in the version's dot. */

@@ -117,9 +117,10 @@ export function withName(provenance: Provenance | undefined, receipt: Uint8Array
   return { ...provenance, runs: provenance.runs.map((run) => (isInserted(run) ? { ...run, name } : run)) };
 }
 
-export function runsOf(items: readonly Origin[]): Run[] {
+/** Joins items, or shorter runs. */
+export function runsOf(items: readonly (Origin & Partial<Run>)[]): Run[] {
   const runs: (Origin & { count: number })[] = [];
-  for (const { born, index, name, firstBorn, changed, gap, disputed } of items) {
+  for (const { born, index, name, firstBorn, changed, gap, disputed, count = 1 } of items) {
     const last = runs.at(-1);
     const continues =
       last !== undefined &&
@@ -130,8 +131,8 @@ export function runsOf(items: readonly Origin[]): Run[] {
       sameMarks(last.changed, changed) &&
       sameMarks(last.gap, gap) &&
       sameMarks(last.disputed, disputed);
-    if (continues) last.count++;
-    else runs.push({ born, index, name, firstBorn, changed, gap, disputed, count: 1 });
+    if (continues) last.count += count;
+    else runs.push({ born, index, name, firstBorn, changed, gap, disputed, count });
   }
   return runs;
 }

@@ -13,7 +13,8 @@ import { sharedLimits } from "../../base/limits.js";
 import { noText } from "../../base/no-text.js";
 import type { Dot } from "../../versions/actor.js";
 import { addDecimals, decimalIn, type Decimal } from "../values/decimal.js";
-import { eachEntry, type ChangeNode, type Total } from "./record.js";
+import { type ChangeNode, type Total } from "./record.js";
+import { eachDecodedEntry } from "./stored-children.js";
 
 const RECEIPT_NAME_BYTES = 8;
 export const NO_RECEIPTS: Uint8Array = /* @__PURE__ */ new Uint8Array();
@@ -110,9 +111,11 @@ export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean
   }
 }
 
-function totalsWithReceipts(root: ChangeNode | undefined): Total[] {
+function totalsWithReceipts(root: ChangeNode): Total[] {
   const totals: Total[] = [];
-  eachEntry(root, ({ tally }) => tally?.totals.forEach((total) => total.receipts.length > 0 && totals.push(total)));
+  eachDecodedEntry(root, ({ tally }) =>
+    tally?.totals.forEach((total) => total.receipts.length > 0 && totals.push(total)),
+  );
   return totals;
 }
 

@@ -134,6 +134,7 @@ export type KeptValue = { readonly kind: "plain"; readonly json: string } | Seal
 export interface Sealed {
   readonly kind: "sealed";
   readonly digest: Uint8Array;
+  /** A share of the whole value (sealing.ts), or a delta from the version's present value (deltas.ts). */
   readonly share: Uint8Array | undefined;
 }
 
@@ -203,6 +204,17 @@ export function boundOf(marks: Marks, removals: Marks, stamp: number): PathEntry
 export function creationOf(marks: Marks, stamp: number, since: Marks = NO_MARKS): ChangeNode {
   const earlier = [{ since, kept: ABSENT, at: undefined }];
   return leafOf({ marks, removals: since, isExact: true, isAbsent: false, stamp, earlier, tally: undefined });
+}
+
+/** The sealed value, or the sealed lines. */
+export function sealedIn(kept: Kept): Sealed[] {
+  return (kept.kind === "lines" ? kept.lines : [kept]).filter((each) => each.kind === "sealed");
+}
+
+/** Replaces the sealed value, or each sealed line. */
+export function withSealed(kept: Kept, change: (sealed: Sealed) => Sealed): Kept {
+  if (kept.kind !== "lines") return kept.kind === "sealed" ? change(kept) : kept;
+  return { kind: "lines", lines: kept.lines.map((line) => (line.kind === "sealed" ? change(line) : line)) };
 }
 
 /** Calls `visit` for the entries at and below a node. */

@@ -26,13 +26,17 @@ const SLOPE_KEY = /* @__PURE__ */ Uint8Array.of(2);
 const scratch = /* @__PURE__ */ new Uint8Array(4096);
 
 /** The text as UTF-8. The result may be in a shared buffer, so it is valid only until the next call. */
-function bytesOf(source: string, { text }: Hashing): Uint8Array {
+export function bytesOf(source: string, { text }: Hashing): Uint8Array {
   const room = source.length * 3 <= scratch.length ? scratch : new Uint8Array(source.length * 3);
   return room.subarray(0, text.encodeInto(source, room, 0));
 }
 
 export function digestOf(value: Json, salt: string, hashing: Hashing): Uint8Array {
-  return hashing.keyedHash(DIGEST_KEY, bytesOf(salt + canonicalJson(value), hashing)).slice(0, DIGEST_BYTES);
+  return digestOfCanonical(canonicalJson(value), salt, hashing);
+}
+
+export function digestOfCanonical(canonical: string, salt: string, hashing: Hashing): Uint8Array {
+  return hashing.keyedHash(DIGEST_KEY, bytesOf(salt + canonical, hashing)).slice(0, DIGEST_BYTES);
 }
 
 /** `x`: not 0, and different for each writer. Values of more than `charsMax` characters get no share. */
@@ -73,14 +77,14 @@ export function unseal(a: Sealed, b: Sealed, salt: string, hashing: Hashing): Js
 }
 
 /** The product in GF(2^32), modulo x^32 + x^7 + x^3 + x^2 + 1. */
-function multiply(a: number, b: number): number {
+export function multiply(a: number, b: number): number {
   let product = 0;
   for (let bit = 31; bit >= 0; bit--) product = (product << 1) ^ ((product >> 31) & 0x8d) ^ (-((b >>> bit) & 1) & a);
   return product;
 }
 
 /** The multiplicative inverse, which is `a` to the power of 2^32 - 2. */
-function inverse(a: number): number {
+export function inverse(a: number): number {
   let power = 1;
   for (let bit = 0; bit < 31; bit++) power = multiply(multiply(power, power), a);
   return multiply(power, power);

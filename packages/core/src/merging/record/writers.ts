@@ -11,6 +11,7 @@ import { carriedBy } from "./carried.js";
 import { annexIn } from "./codec.js";
 import { OWN_STAMP } from "./marks.js";
 import { eachEntry, type ChangeNode } from "./record.js";
+import { eachDecodedEntry, type Spot } from "./stored-children.js";
 import type { MergeVersion } from "../types.js";
 import { recordOf } from "./contents.js";
 
@@ -30,12 +31,22 @@ export function writerSpans(root: ChangeNode, read: readonly MergeVersion[], tex
   if (named.length === 0) return [];
   const writerAt = read.length === 1 ? writersOf(read[0] as MergeVersion, text) : writersOfAll(named, text);
   const [stamps, carried] = [[] as number[], new Set<number>()];
-  eachEntry(root, (entry) => {
-    if (entry.stamp !== OWN_STAMP && entry.stamp !== stamps.at(-1)) stamps.push(entry.stamp);
-    if (carriedBy(entry) !== undefined) carried.add(entry.stamp);
-  });
+  const note = (stamp: number): unknown => stamp !== OWN_STAMP && stamp !== stamps.at(-1) && stamps.push(stamp);
+  eachDecodedEntry(
+    root,
+    (entry) => {
+      note(entry.stamp);
+      if (carriedBy(entry) !== undefined) carried.add(entry.stamp);
+    },
+    ({ spotsFrom, spotsEnd }, { spots }) => {
+      for (let at = spotsFrom; at < spotsEnd; at++) {
+        const { kind, value } = spots[at] as Spot;
+        if (kind === "stamp" || kind === "own stamp") note(value);
+      }
+    },
+  );
   const spans: WriterSpan[] = [];
-  for (const [at, stamp] of stamps.sort((a, b) => a - b).entries()) {
+  for (const [at, stamp] of Float64Array.from(stamps).sort().entries()) {
     const writer = stamps.length - at <= STAMPS_MAX || carried.has(stamp) ? writerAt(stamp) : undefined;
     if (spans.length > 0 && (spans.at(-1)?.writer === writer || spans.at(-1)?.stamp === stamp)) spans.pop();
     spans.push({ stamp, writer });

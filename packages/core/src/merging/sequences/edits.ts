@@ -8,9 +8,10 @@
  */
 import type { Cursor } from "../record/cursor.js";
 import { NO_MARKS, OWN, type Marks } from "../record/marks.js";
-import { GONE_MAX, originOf, tagOf, type Provenance } from "../record/provenance.js";
-import type { Json } from "../values/json.js";
+import { GONE_MAX, itemCount, originOf, tagOf, type Provenance } from "../record/provenance.js";
+import { isJsonList, type Json } from "../values/json.js";
 import type { PathRule } from "../values/rules.js";
+import { takeApart } from "../values/shapes.js";
 import type { Trail } from "../record/trail.js";
 import { sequenceOfElements } from "./keyed-lists.js";
 import { matched, matchedByPlaces, singlesIn } from "./matching.js";
@@ -18,6 +19,7 @@ import { keysByNames } from "./names.js";
 import { contentsOf, firstSequence, insertionOf, itemOf, keysOfItems, lineEndOf, provenanceOf } from "./sequence.js";
 import { sequenceKind, sequenceOf, undisputed } from "./sequence.js";
 import type { Content, Item, Sequence, SequenceKind } from "./sequence.js";
+import { afterSplice } from "./splices.js";
 import { isTupleChange, shiftOf } from "./tuples.js";
 
 export interface Edited extends Sequence {
@@ -39,10 +41,23 @@ export function provenanceAfter(
 ): Provenance | undefined {
   const kind = sequenceKind(next, rule);
   if (kind === undefined || kind !== sequenceKind(old.value, rule)) return undefined;
+  const known = isJsonList(old.value) ? provenanceAt(trail, old, old.value) : undefined;
+  const spliced = known && afterSplice(known, old.value as Json[], next as Json[]);
+  if (spliced !== undefined) return spliced;
   const [before, contents] = [sequenceAt(trail, old), contentsOf(next)];
   if (isTupleChange(before.items, contents)) return undefined;
   const after = afterEdit(before, contents, kind);
   return provenanceOf({ ...after, items: after.items.map(undisputed) });
+}
+
+/** The provenance of {@link sequenceAt}, unless that must be made from the entries of a list with ids. */
+function provenanceAt(trail: Trail, at: Cursor, list: readonly Json[]): Provenance | undefined {
+  const count = list.length + 1;
+  const stored = at.node?.children === undefined ? at.node?.entry?.provenance : undefined;
+  if (stored !== undefined && itemCount(stored) === count) return stored;
+  if (at.node?.shape !== undefined || takeApart([list], trail.rules.rule) !== undefined) return undefined;
+  const first = provenanceOf(firstSequence([], at.entry.marks, at.entry.isExact));
+  return { ...first, runs: [{ ...originOf(NO_MARKS, 0), count }] };
 }
 
 function sequenceAt(trail: Trail, at: Cursor): Sequence {

@@ -14,9 +14,24 @@ export type ParsedJson = { readonly ok: true; readonly value: Json } | { readonl
 
 /** Finds every number that `String(Number(text))` would change, and a few others. */
 const ODD_NUMBER = /(?:^|[:,[\s])(?:-0(?!\.)|-?\d(?:[\d.]{15}|[\d.]*[eE]|\d*\.(?:0{6}|\d*0(?!\d))))/;
+/** Such a number has one of these, which V8 finds several times as fast. */
+const MINUS_ZERO = /-0(?![\w"])/;
+const FRACTION = /\d[.eE]/;
+const MANY_DIGITS = /\d\d\d\d\d\d\d\d\d{8}/;
 
-/** A short name or identity. Putting it in quotes is faster than calling `JSON.stringify`. */
-const NO_ESCAPES = /^[\w .:@/-]{0,64}$/;
+/** Putting a string without these in quotes is faster than calling `JSON.stringify`. */
+const ESCAPED = /["\\\p{Cc}\p{Cs}]/u;
+
+/** The members of an object in canonical order, and the text before each. */
+interface Layout {
+  readonly names: readonly string[];
+  readonly sorted: readonly string[];
+  readonly heads: readonly string[];
+}
+
+/** The elements of a list usually have the same members, so their layouts are cached, by the first name. */
+const LAYOUTS = { countMax: 256, charsMax: 512 };
+const layouts = /* @__PURE__ */ new Map<string | undefined, Layout>();
 
 /** Refuses what is not JSON, and what is nested too deeply. */
 export function parseJson(text: string): ParsedJson {
@@ -29,7 +44,8 @@ export function parseJson(text: string): ParsedJson {
   } catch {
     return { ok: false, reason: "is not JSON" };
   }
-  return { ok: true, value: ODD_NUMBER.test(json) ? withDigits(json) : value };
+  const mayBeOdd = FRACTION.test(json) || MANY_DIGITS.test(json) || MINUS_ZERO.test(json);
+  return { ok: true, value: mayBeOdd && ODD_NUMBER.test(json) ? withDigits(json) : value };
 }
 
 /**
@@ -97,12 +113,28 @@ function hasSameParts(a: Json, b: Json, unequal: Map<Json, Json> | undefined): b
 
 /** JSON text that is equal exactly for values that are {@link sameJson}. */
 export function canonicalJson(value: Json): string {
-  if (typeof value === "string") return NO_ESCAPES.test(value) ? `"${value}"` : JSON.stringify(value);
+  if (typeof value === "string") return ESCAPED.test(value) ? JSON.stringify(value) : `"${value}"`;
   if (isJsonNumber(value)) return canonicalNumber(value);
-  if (isJsonList(value)) return `[${value.map(canonicalJson).join(",")}]`;
+  if (isJsonList(value))
+    return value.some((element) => typeof element === "object")
+      ? `[${value.map(canonicalJson).join(",")}]`
+      : JSON.stringify(value);
   if (!isJsonObject(value)) return JSON.stringify(value);
-  const names = Object.keys(value).sort();
-  return `{${names.map((name) => `${JSON.stringify(name)}:${canonicalJson(value[name] as Json)}`).join(",")}}`;
+  const { sorted, heads } = layoutOf(Object.keys(value));
+  let json = "{";
+  for (let at = 0; at < sorted.length; at++)
+    json += (heads[at] as string) + canonicalJson(value[sorted[at] as string] as Json);
+  return `${json}}`;
+}
+
+function layoutOf(names: readonly string[]): Layout {
+  const known = layouts.get(names[0]);
+  if (known?.names.length === names.length && known.names.every((name, at) => name === names[at])) return known;
+  const sorted = names.toSorted();
+  const layout = { names, sorted, heads: sorted.map((name, at) => `${at === 0 ? "" : ","}${canonicalJson(name)}:`) };
+  if (layouts.size === LAYOUTS.countMax) layouts.clear();
+  if (names.reduce((chars, { length }) => chars + length + 1, 0) <= LAYOUTS.charsMax) layouts.set(names[0], layout);
+  return layout;
 }
 
 /**
@@ -149,5 +181,7 @@ export function printJsonWithin(charsMax: number, value: Json, like = ""): strin
 function hasDigits(value: Json): boolean {
   if (typeof value !== "object" || value === null) return false;
   if (value instanceof JsonNumber) return true;
-  return (isJsonList(value) ? value : Object.values(value)).some(hasDigits);
+  if (isJsonList(value)) return value.some(hasDigits);
+  for (const name in value) if (hasDigits(value[name] as Json)) return true;
+  return false;
 }

@@ -143,8 +143,9 @@ class Editor {
       startIn(argument.start, this.#options.text) ?? startAmong(versions, seen.context.vector, rules, this.#options);
     const buried = base && typeof start === "object" ? this.#buriedBy(start, base, content.value) : undefined;
     if (buried !== undefined) return buried;
+    const parsed = { bytes: value, value: content.value };
     const made = base
-      ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, olderRelease })
+      ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, olderRelease, parsed })
       : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
     // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;

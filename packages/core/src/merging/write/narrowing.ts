@@ -7,7 +7,7 @@
  *     new   {"name":"pen","stock":{"rome":1,"oslo":3}}   narrowed to   { "stock": { "oslo": 3 } }
  */
 import type { TextCodec } from "../../base/bytes.js";
-import { isJsonObject, parseJson, type Json } from "../values/json.js";
+import { isJsonList, isJsonObject, memberOf, parseJson, type Json } from "../values/json.js";
 import { isWholeRule, type RulesAt } from "../values/rules.js";
 import type { ChangeNode } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
@@ -30,17 +30,18 @@ const DEPTH_MAX = 8;
 
 /**
  * Parses two JSON objects, leaving out the members and elements that are equal in both. Undefined if the fast path does
- * not apply, for example because a top-level member was added, removed or moved. `record` is the record of `old`.
+ * not apply, for example because a top-level member was added, removed or moved. `record` is the record of `old`, and `parsed` the value of `next`, if the caller has it.
  */
 export function narrowed(
   old: Uint8Array,
   next: Uint8Array,
   trail: Trail,
   record: ChangeNode | undefined,
+  parsed?: Json,
 ): Pair | undefined {
   if (old[0] !== OPEN_OBJECT || next[0] !== OPEN_OBJECT || isWholeRule(trail.rules.rule)) return undefined;
   const scan = new Scan(old, next, trail.hashing.text);
-  const pair = scan.parts(trail.rules, 0);
+  const pair = scan.parts(trail.rules, 0, parsed);
   return pair && scan.isRestSame && scan.hasReliableIds(pair, trail, record) ? pair : undefined;
 }
 
@@ -76,9 +77,9 @@ class Scan {
 
   /**
    * Moves past the object or the list that begins here in both, or past the last difference. Returns the parts that
-   * differ. The parts before `equalUpTo` are known to be equal.
+   * differ. The parts before `equalUpTo` are known to be equal. `known`: the new value here, if it is parsed already.
    */
-  parts(rules: RulesAt, depth: number, equalUpTo = 0): Pair | undefined {
+  parts(rules: RulesAt, depth: number, known: Json | undefined, equalUpTo = 0): Pair | undefined {
     const { old } = this;
     const isList = old[this.#at] === OPEN_LIST;
     this.#at = Math.max(this.#at + 1, equalUpTo);
@@ -94,7 +95,9 @@ class Scan {
       if (this.#at > this.#sameEnd) return undefined;
       const name = isList ? count++ : this.#parsed(old, start, this.#at - 1);
       const pair =
-        typeof name === "string" ? this.#differing(rules.below(name), depth) : this.#differing(rules, DEPTH_MAX);
+        typeof name === "string"
+          ? this.#differing(rules.below(name), depth, isJsonObject(known) ? memberOf(known, name) : undefined)
+          : this.#differing(rules, DEPTH_MAX);
       const isName = isList || (typeof name === "string" && name !== "__proto__");
       if (!isName || pair === undefined) return undefined;
       this.#at = this.#endOfPart(old, this.#at, this.isRestSame ? this.#at : this.#sameEnd);
@@ -106,20 +109,56 @@ class Scan {
   }
 
   /** Parses the two differing values that begin here, narrowed if possible, and moves past them. */
-  #differing(rules: RulesAt, depth: number): Pair | undefined {
+  #differing(rules: RulesAt, depth: number, known?: Json): Pair | undefined {
     const { old, next } = this;
     while (isSpace(old[this.#at]) && this.#at < this.#sameEnd) this.#at++;
-    const [from, shift] = [this.#at, this.#shift];
+    const [from, shift, sameEnd, innerPart] = [this.#at, this.#shift, this.#sameEnd, this.#innerPart];
     const first = old[from];
     const hasParts = first === OPEN_OBJECT || (first === OPEN_LIST && firstAfterSpace(old, from + 1) === OPEN_OBJECT);
     if (depth < DEPTH_MAX && hasParts && from < this.#sameEnd && !isWholeRule(rules.rule)) {
-      const pair = this.parts(rules, depth + 1, this.#innerPart);
+      const pair = this.parts(rules, depth + 1, known, innerPart);
       if (pair !== undefined) return pair;
     }
+    if (depth < DEPTH_MAX && first === OPEN_LIST && from < sameEnd)
+      return this.#lists(from, Math.max(from + 1, innerPart), shift, known);
     const [end, nextEnd] = [this.#endOfPart(old, from, old.length), this.#endOfPart(next, from + shift, next.length)];
-    const [was, is] = [this.#parsed(old, from, end), this.#parsed(next, from + shift, nextEnd)];
+    const [was, is] = [this.#parsed(old, from, end), known ?? this.#parsed(next, from + shift, nextEnd)];
     this.#resumeAt(end, nextEnd - end);
     return was === undefined || is === undefined ? undefined : [was, is];
+  }
+
+  /**
+   * Parses the two whole lists that begin at `from`, and moves past them. The old one takes its equal first and last elements from the
+   * new one, so that those are parsed once, and compared at no cost. The elements before the offset `rest` are known to be equal.
+   */
+  #lists(from: number, rest: number, shift: number, known: Json | undefined): Pair | undefined {
+    const { old, next } = this;
+    const [olds, nexts] = [this.#elementStarts(old, rest), this.#elementStarts(next, rest + shift)];
+    const [end, nextEnd] = [olds.at(-1) as number, nexts.at(-1) as number];
+    const is = known ?? this.#parsed(next, from + shift, nextEnd);
+    this.#resumeAt(end, nextEnd - end);
+    if (!isJsonList(is) || old[end - 1] !== CLOSE_LIST) return undefined;
+    let sameBytes = 0;
+    while (sameBytes < end - rest && old[end - 1 - sameBytes] === next[nextEnd - 1 - sameBytes]) sameBytes++;
+    const isShared = (count: number): boolean => {
+      const bytes = end - (olds.at(-1 - count) ?? -Infinity);
+      return count <= is.length && bytes <= sameBytes && bytes === nextEnd - (nexts.at(-1 - count) ?? Infinity);
+    };
+    let last = 0;
+    while (last + 2 < olds.length && isShared(last + 1)) last++;
+    const source = this.text.decode(old, rest, (olds.at(-1 - last) as number) - 1);
+    const middle = source.includes("\ufffd") ? undefined : parseJson(`[${source}]`);
+    if (middle?.ok !== true) return undefined;
+    const first = rest === from + 1 ? [] : is.slice(0, Math.max(0, is.length - nexts.length + 1));
+    return [first.concat(middle.value as Json[], is.slice(is.length - last)), is];
+  }
+
+  /** The offsets of a list's elements from `start` on, and then the offset behind the list. */
+  #elementStarts(bytes: Uint8Array, start: number): number[] {
+    const starts = [start];
+    for (let at = start; bytes[at - 1] === COMMA || at === start;)
+      starts.push((at = this.#endOfPart(bytes, at, bytes.length) + 1));
+    return starts;
   }
 
   /**

@@ -18,6 +18,7 @@ import { birthKeeper } from "../record/births.js";
 import { carriedEntry, leftEntry } from "../record/carried.js";
 import { checksumOf } from "../record/checksum.js";
 import { amountIn, Cursor, isCountable } from "../record/cursor.js";
+import { DeltaSealer } from "../record/deltas.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
 import { ABSENT, NO_EARLIER, boundOf, copyOf, leafOf } from "../record/record.js";
 import type {
@@ -115,11 +116,14 @@ export class Recorder {
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
-    const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next);
+    // The order of a list gains and loses ids without a new entry, so a delta from it would not last.
+    const deltas = old.isWhole ? undefined : DeltaSealer.for(trail, old.value, next);
+    const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next, deltas);
     const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
     // The value before that is known only if nothing changed below the path in between.
     const [older] = own?.earlier ?? NO_EARLIER;
-    if (!isOpen && kept !== undefined && older !== undefined && old.node?.children === undefined) earlier.push(older);
+    if (!isOpen && kept !== undefined && older !== undefined && old.node?.children === undefined)
+      earlier.push(deltas?.bridged(older) ?? older);
 
     const hadParts = typeof old.value === "object" && !old.isWhole;
     // A decision that keeps all that the candidates had removes nothing, so it is in no conflict with later additions.
@@ -159,7 +163,8 @@ export class Recorder {
     const { kind, ancestor, totals } = question;
     const { origin, edited, parts, stamp } = candidate;
     const { rule } = trail.rules;
-    const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined);
+    const deltas = question.order ? undefined : DeltaSealer.for(trail, ancestor?.value, next);
+    const kept = ancestor && this.#kept(trail, { value: ancestor.value, marks: NO_MARKS }, undefined, deltas);
     const entry = carriedEntry(
       { ...candidate, provenance: withName(candidate.provenance, this.options.receipt) },
       next,
@@ -189,18 +194,28 @@ export class Recorder {
     return { entry, shape, children };
   }
 
-  #kept(trail: Trail, { value, marks }: Pick<Cursor, "value" | "marks">, next: Json | undefined): Kept | undefined {
+  #kept(
+    trail: Trail,
+    { value, marks }: Pick<Cursor, "value" | "marks">,
+    next: Json | undefined,
+    deltas?: DeltaSealer,
+  ): Kept | undefined {
     if (value === undefined) return ABSENT;
     if (this.options.changes === "paths") return undefined;
     const { rule } = trail.rules;
     const isReadable =
       this.options.changes === "values" || (rule === "sum" && isCountable(value)) || trail.isOrdinary(value);
     const isByLines = (this.isText || rule === "text") && typeof value === "string" && typeof next === "string";
+    const charsMax = recordBytesMax(this.written.value.length);
     const salt = isReadable ? "" : trail.salt(marks);
-    const keep = (part: Json): KeptValue =>
-      isReadable
-        ? { kind: "plain", json: printJson(part) }
-        : seal(part, salt, trail.hashing, () => this.#sharePoint(), recordBytesMax(this.written.value.length));
+    const point = (): number => (isReadable ? 0 : this.#sharePoint());
+    const keep = (part: Json): KeptValue => {
+      const delta = deltas?.seal(part, marks, point, charsMax);
+      if (!isReadable) return delta ?? seal(part, salt, trail.hashing, point, charsMax);
+      // All releases can read the JSON, so it stays unless a delta is much smaller.
+      const json = printJson(part);
+      return delta?.share && delta.share.length < json.length / 2 ? delta : { kind: "plain", json };
+    };
     return isByLines ? { kind: "lines", lines: keptLines(value, next, keep) } : keep(value);
   }
 

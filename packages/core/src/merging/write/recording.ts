@@ -91,17 +91,19 @@ function changedRecord(
 ): ChangeNode | undefined {
   const { text } = options;
   const only = versions.length === 1 ? versions[0] : undefined;
-  const record = only && recordOf(only, text);
+  const record = only && recordOf(only, text, true);
+  const parsed = options.parsed?.bytes === written.value ? options.parsed.value : undefined;
   const trail = Trail.root(RulesAt.root(rules), options);
   const few =
     only?.contentType === "application/json" &&
     written.contentType === only.contentType &&
     typeof options.start !== "object"
-      ? narrowed(only.value, written.value, trail, record)
+      ? narrowed(only.value, written.value, trail, record, parsed)
       : undefined;
   if (few === undefined && only?.contentType === written.contentType && equalBytes(only.value, written.value))
     return record;
-  const next = few === undefined ? contentOf(written, text) : ({ kind: "json", value: few[1] } as const);
+  const known = few === undefined ? parsed : few[1];
+  const next = known === undefined ? contentOf(written, text) : ({ kind: "json", value: known } as const);
   if (next.kind === "bytes") return undefined;
   if (versions.length === 0 && options.initial === undefined) {
     const creation = withCounters(trail, creationOf(OWN, OWN_STAMP, OWN_PAST), next.value, options);

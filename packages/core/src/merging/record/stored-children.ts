@@ -1,0 +1,148 @@
+/**
+ * The children of a node in a stored record, each of which is decoded only when a write asks for it (decision 97). The encoder copies
+ * the bytes of the others, so a write that changes one card of a board does not pay for the entries of all cards.
+ *
+ * This is a whole `Map`: code that iterates over it decodes all children, which is slower but never wrong.
+ */
+import type { Actor } from "../../versions/actor.js";
+import type { ChangeNode, PathEntry } from "./record.js";
+
+/** Where a child is in its record (skimming.ts). Its bytes begin with its token. */
+export interface StoredChild {
+  readonly from: number;
+  readonly end: number;
+  /** Its range in {@link StoredRecord.spots}. */
+  readonly spotsFrom: number;
+  readonly spotsEnd: number;
+  /**
+   * Whether it may stay undecoded. Invariant: such a child and all below it have no tally, no conflict, no order of a list, no long
+   * list of marks, and no dot that the version's clock lacks.
+   */
+  readonly isPlain: boolean;
+  readonly below: readonly StoredChild[] | undefined;
+}
+
+/** A field whose bytes depend on the rest of the record, so that a copy may have to write it anew. */
+export interface Spot {
+  readonly from: number;
+  readonly end: number;
+  /** `own`: marks that stand for the version's dot. `new actor`: the first appearance of an actor. */
+  readonly kind: "own" | "actor" | "new actor" | "stamp" | "own stamp";
+  /** The actor's number, or the stamp. */
+  readonly value: number;
+}
+
+export interface StoredRecord {
+  readonly bytes: Uint8Array;
+  readonly spots: readonly Spot[];
+  readonly actors: readonly Actor[];
+  readonly own: PathEntry["marks"];
+  readonly newest: number;
+  tokenOf(child: StoredChild): string;
+  nodeOf(child: StoredChild): ChangeNode;
+}
+
+export class StoredChildren extends Map<string, ChangeNode> {
+  /** The children that are not decoded. Those that are have an entry in the map itself. */
+  readonly #closed = new Map<string, StoredChild>();
+  /** All tokens in their order; undefined once the map itself has all children. */
+  #tokens: string[] | undefined = [];
+
+  constructor(
+    readonly record: StoredRecord,
+    children: readonly StoredChild[],
+  ) {
+    super();
+    for (const child of children) {
+      const token = record.tokenOf(child);
+      if (this.has(token)) this.#closed.delete(token);
+      else this.#tokens?.push(token);
+      if (child.isPlain) this.#closed.set(token, child);
+      else super.set(token, record.nodeOf(child));
+    }
+  }
+
+  /** Visits all children in their order, without decoding any. */
+  visit(opened: (child: ChangeNode, token: string) => void, closed: (child: StoredChild) => void): void {
+    if (this.#tokens === undefined) return super.forEach(opened);
+    for (const token of this.#tokens) {
+      const child = this.#closed.get(token);
+      if (child === undefined) opened(super.get(token) as ChangeNode, token);
+      else closed(child);
+    }
+  }
+
+  override get size(): number {
+    return this.#tokens?.length ?? super.size;
+  }
+
+  override has(token: string): boolean {
+    return this.#closed.has(token) || super.has(token);
+  }
+
+  override get(token: string): ChangeNode | undefined {
+    const child = this.#closed.get(token);
+    if (child !== undefined) this.set(token, this.record.nodeOf(child));
+    return super.get(token);
+  }
+
+  override set(token: string, node: ChangeNode): this {
+    if (!this.#closed.delete(token) && !super.has(token)) this.#tokens?.push(token);
+    return super.set(token, node);
+  }
+
+  override delete(token: string): boolean {
+    return (this.#open(), super.delete(token));
+  }
+
+  override forEach(visit: (child: ChangeNode, token: string, all: Map<string, ChangeNode>) => void): void {
+    return (this.#open(), super.forEach(visit));
+  }
+
+  override keys(): MapIterator<string> {
+    return (this.#open(), super.keys());
+  }
+
+  override values(): MapIterator<ChangeNode> {
+    return (this.#open(), super.values());
+  }
+
+  override entries(): MapIterator<[string, ChangeNode]> {
+    return (this.#open(), super.entries());
+  }
+
+  override [Symbol.iterator](): MapIterator<[string, ChangeNode]> {
+    return this.entries();
+  }
+
+  #open(): void {
+    const all = this.#tokens?.map((token) => [token, this.get(token) as ChangeNode] as const);
+    if (all === undefined) return;
+    this.#tokens = undefined;
+    super.clear();
+    for (const [token, child] of all) super.set(token, child);
+  }
+}
+
+/** Like `children.forEach`, but it passes over the children that are not decoded, or gives them to `closed`. */
+export function eachDecodedChild(
+  { children }: ChangeNode,
+  opened: (child: ChangeNode, token: string) => void,
+  closed?: (child: StoredChild, record: StoredRecord) => void,
+): void {
+  if (!(children instanceof StoredChildren)) return children?.forEach(opened);
+  children.visit(opened, (child) => closed?.(child, children.record));
+}
+
+/** Like `eachEntry`, for a caller that looks only for what a {@link StoredChild.isPlain plain} child lacks, or that takes those in `closed`. */
+export function eachDecodedEntry(
+  root: ChangeNode,
+  visit: (entry: PathEntry) => void,
+  closed?: (child: StoredChild, record: StoredRecord) => void,
+): void {
+  const visitNode = (node: ChangeNode): void => {
+    if (node.entry !== undefined) visit(node.entry);
+    eachDecodedChild(node, visitNode, closed);
+  };
+  visitNode(root);
+}
