@@ -65,6 +65,7 @@ import type { Notes } from "./tombstones/notes.js";
 import type { ReapService } from "./tombstones/reap-service.js";
 import type { FunctionCalls } from "./transactions/function-calls.js";
 import type { OwnChanges } from "./watch/own-changes.js";
+import type { Watches } from "./watch/watches.js";
 
 type Answer = (message: Message) => void;
 
@@ -97,6 +98,7 @@ export interface DispatcherOptions {
   readonly notes: Notes;
   readonly registers: Registers;
   readonly changes: OwnChanges;
+  readonly watches: Pick<Watches, "hearDue">;
   readonly streams: Streams;
   readonly memberCalls: MemberCalls;
   readonly reapService: ReapService;
@@ -313,7 +315,10 @@ export class Dispatcher {
           (outcome) => answer(messageOf(outcome)),
         );
       case "changes":
-        return this.#options.changes.handle(message, answer);
+      case "subscribe":
+        return this.#options.changes.handle(message, link.hello, answer);
+      case "changes-due":
+        return this.#options.watches.hearDue(message.bucket, link.hello.name, link.hello.instance);
       case "client-watch":
         return this.#watch(message, link, answer);
       case "gossip":

@@ -134,7 +134,11 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       admin: this.#admin,
       linking: this.#linking,
     });
-    this.dispatcher = composeDispatcher(parts, { ...served, ...this.#linking, shares: this.shares }, this);
+    this.dispatcher = composeDispatcher(
+      parts,
+      { ...served, ...this.#linking, shares: this.shares, watches: this.#watch.watches },
+      this,
+    );
   }
 
   /** Starts to take part in the cluster: publishes the node's addresses, gossips, and begins all background work. */

@@ -31,6 +31,7 @@ import { startMessages } from "./start-messages.js";
 import { streamMessages } from "./stream-messages.js";
 import { transactionMessages } from "./transaction-messages.js";
 import { transferMessages } from "./transfer-messages.js";
+import { subscriptionMessages } from "./subscription-messages.js";
 import { watchMessages } from "./watch-messages.js";
 
 export type { Failed } from "./failure-messages.js";
@@ -78,6 +79,7 @@ const topics = {
   ...streamMessages,
   ...transferMessages,
   ...watchMessages,
+  ...subscriptionMessages,
 };
 
 /** A type without a descriptor is no message: code that sends or handles it does not compile. */

@@ -19,7 +19,7 @@ import {
 import { getMessages } from "./get-messages.js";
 
 /** Says that a member's copy of a key has changed. It has no value: the serving node reads the key. */
-const notice = joined(
+export const notice = joined(
   fields({
     /** Grows with each notice of the member, until it restarts. */
     number: uvarint,

@@ -9,7 +9,10 @@ import type { RequestParts } from "./requests.js";
 
 export function composeDispatcher(
   parts: NodeParts,
-  served: RequestParts & RangeParts & AdminParts & Pick<DispatcherOptions, "functions" | "memberCalls" | "shares">,
+  served: RequestParts &
+    RangeParts &
+    AdminParts &
+    Pick<DispatcherOptions, "functions" | "memberCalls" | "shares" | "watches">,
   api: NodeApi,
 ): Dispatcher {
   const { environment, storage, calls, membership, placements, assignments, fence, buckets, states } = parts;

@@ -6,7 +6,7 @@ import { KeyReader } from "../watch/key-reader.js";
 import { Moments, type MirrorOptions } from "../watch/mirror.js";
 import { LogMemory } from "../watch/notice-log.js";
 import { SharedReads } from "../watch/shared-reads.js";
-import { Watches } from "../watch/watches.js";
+import { Watches, type WatchesOptions } from "../watch/watches.js";
 import type { NodeParts } from "./parts.js";
 import type { RequestParts } from "./requests.js";
 
@@ -18,18 +18,21 @@ export interface WatchParts {
 
 export function composeWatch(parts: NodeParts, requests: RequestParts): WatchParts {
   const { environment, peers, membership, placements, buckets, states, deleted, registers } = parts;
-  const { changes, catchUp } = parts;
+  const { changes, catchUp, releases } = parts;
   const stats: WatchStats = { watchers: 0, bufferBytes: 0, changesSent: 0, reads: 0, resets: 0 };
   const moments = new Moments();
-  const memory = new LogMemory(environment.settings.watchMirrorBytes);
+  const memory = new LogMemory(() => environment.settings.watchMirrorBytes - changes.room.bytes);
   const reading = { environment, peers, membership, placements, buckets, states, deleted, registers, ...requests };
   const reads = new SharedReads({ environment, moments, stats, reader: new KeyReader(reading) });
+  const self = { name: environment.self, instance: environment.identity.instance };
   const ask: MirrorOptions["ask"] = (member, question, done) => {
     if (member !== environment.self)
       return peers.askWithin(member, question, question.waitMs + limits.requestTimeoutMs, done);
-    changes.handle(question, done);
+    changes.handle(question, self, done);
     return () => {};
   };
+  const tell: WatchesOptions["tell"] = (member, end) =>
+    member === environment.self ? changes.handle(end, self, () => {}) : void peers.tell(member, end);
   const copiesOf = (bucket: string): number => {
     const { n, w } = buckets.config(bucket);
     const owners = Math.min(n, membership.memberTable.members().length);
@@ -40,12 +43,12 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
   const isStray = (id: Uint8Array): boolean => buckets.isStray(id);
   const watches = new Watches({
     ...{ environment, membership, buckets, catchUp, moments, memory, reads, stats },
-    ...{ ask, copiesOf, isStray },
+    ...{ releases, ask, tell, copiesOf, isStray, boot: changes.boot },
     refusal: () => requests.intake.refusal(),
   });
   return {
     watches,
-    memoryBytes: () => memory.bytes + changes.memory.bytes + reads.memoryBytes,
+    memoryBytes: () => memory.bytes + changes.memory.bytes + changes.room.bytes + reads.memoryBytes,
     stats: () => ({ ...stats, watchers: watches.waiting, bufferBytes: memory.bytes + changes.memory.bytes }),
   };
 }

@@ -1,6 +1,6 @@
 /**
  * A member's side of watching: it numbers the flushed changes of its copies, also those by repair, and tells them to the
- * nodes that ask. A bucket counts as watched from the first question until some minutes after the last. Writes to other
+ * nodes that ask. A bucket counts as watched from the first question until some minutes after the last question or subscription. Writes to other
  * buckets cost one look at a map (I428).
  */
 import { fail } from "../../base/failure.js";
@@ -13,17 +13,21 @@ import { decodeRegister, hasIntent, isRegisterBody } from "../../consensus/regis
 import type { Storage } from "../../ports/storage.js";
 import type { Message } from "../../wire/messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
+import type { Subscribe } from "../../wire/subscription-messages.js";
 import type { AskChanges, Changed, Notice } from "../../wire/watch-messages.js";
 import type { Environment } from "../environment.js";
 import type { States } from "../replica/states.js";
+import type { Peers } from "../rpc/peers.js";
 import type { Expiries } from "./expiries.js";
-import { LogMemory, nameOf, NoticeLog } from "./notice-log.js";
+import { GATHER_MS, LogMemory, nameOf, NoticeLog, NoticePage } from "./notice-log.js";
+import { Subscriptions, type Asker, type SubscriptionsOptions } from "./subscriptions.js";
 
 export interface OwnChangesOptions {
   readonly environment: Environment;
   readonly scope: Scope;
   readonly storage: Pick<Storage, "apply">;
   readonly states: Pick<States, "outline">;
+  readonly peers: Pick<Peers, "tell">;
   /** The number of this start. */
   readonly boot: number;
   /** Creates what looks for the values of a bucket that expire. `onExpired` gets those of available buckets. */
@@ -35,23 +39,24 @@ type Stored = (status: StoredStatus) => void;
 interface Watched {
   readonly log: NoticeLog;
   readonly expiries: Expiries;
-  /** The questions that wait for a change. Each function answers one. */
+  readonly subscriptions: Subscriptions;
+  /** The questions for the whole bucket that wait for a change. Each function answers one. */
   readonly waiting: Set<() => void>;
   isGathering: boolean;
   askedAtMs: number;
   deletedAt: number;
 }
 
-/** A waiting question is answered this long after a change, so that a busy bucket's notices share messages. */
-const GATHER_MS = 4;
-const REPLY = { noticesMax: 2_048, idBytesMax: 512 * 1024 };
 const LOOK_MS = 30_000;
+const SUBSCRIPTIONS_SHARE = 3 / 4;
 
 export class OwnChanges {
   readonly #options: OwnChangesOptions;
   readonly #names: BucketNames;
   readonly #watched = new Map<string, Watched>();
   readonly memory: LogMemory;
+  /** The memory of the subscriptions. It is taken from that of the mirrors, which they keep small. */
+  readonly room: SubscriptionsOptions["room"];
   /** One sequence for all buckets. So a log that begins anew lies above every cursor into the old one. */
   #number = 0;
   #isLooking = false;
@@ -59,13 +64,21 @@ export class OwnChanges {
   constructor(options: OwnChangesOptions) {
     this.#options = options;
     this.#names = new BucketNames(options.environment.primitives);
-    this.memory = new LogMemory(options.environment.settings.watchBufferBytes);
+    const { watchBufferBytes, watchMirrorBytes } = options.environment.settings;
+    this.memory = new LogMemory(() => watchBufferBytes);
+    const clear = (): void => this.#watched.forEach(({ subscriptions }) => subscriptions.forgetTopics());
+    this.room = { bytes: 0, bytesMax: watchMirrorBytes * SUBSCRIPTIONS_SHARE, clear };
     options.scope.onStop(() => {
       for (const [bucket, watched] of this.#watched) {
         for (const end of [...watched.waiting]) end();
         this.#end(bucket, watched);
       }
     });
+  }
+
+  /** The number of this start. */
+  get boot(): number {
+    return this.#options.boot;
   }
 
   /**
@@ -90,13 +103,19 @@ export class OwnChanges {
     };
   }
 
-  handle(question: AskChanges, answer: (reply: Message) => void): void {
+  /** `node`: the serving node that asks. */
+  handle(question: AskChanges | Subscribe, node: Asker, answer: (reply: Message) => void): void {
     const { environment, scope, storage } = this.#options;
     if (scope.isStopped) return answer({ kind: "failed", failure: fail("stopping", "this node is stopping").failure });
-    const watched = this.#watched.get(question.bucket) ?? this.#begin(question.bucket);
+    const isEnd = question.kind === "subscribe" && question.step === "end";
+    const watched = this.#watched.get(question.bucket) ?? (isEnd ? undefined : this.#begin(question.bucket));
     if (watched === undefined) return answer({ kind: "failed", failure: TOO_MANY_BUCKETS.failure });
     watched.askedAtMs = environment.clock.monotonicMs();
     // Writes that were not flushed when the log began have no notice. No watcher is ready before they are.
+    if (question.kind === "subscribe") {
+      const subscribe = (): void => watched.subscriptions.handle(question, node, answer);
+      return question.step === "begin" ? storage.apply({}, subscribe) : subscribe();
+    }
     if (question.boot !== this.#options.boot) return storage.apply({}, () => answer(this.#changed(watched, question)));
     if (question.waitMs === 0 || question.after < watched.log.head) return answer(this.#changed(watched, question));
     const end = (): void => {
@@ -113,6 +132,7 @@ export class OwnChanges {
       if (bucket !== undefined && name !== bucket) continue;
       watched.deletedAt = ++this.#number;
       watched.log.restart(watched.deletedAt);
+      watched.subscriptions.restarted();
       watched.expiries.restart();
       for (const end of [...watched.waiting]) end();
     }
@@ -129,6 +149,7 @@ export class OwnChanges {
   #note(watched: Watched, about: Omit<Notice, "number">): void {
     const { id, bytes, digest, version, isDeleted, expiredAtMs } = about;
     const notice = { number: ++this.#number, id, bytes, digest, version, isDeleted, expiredAtMs };
+    watched.subscriptions.noted(notice);
     watched.log.append({ notice, name: nameOf(id) });
     if (watched.waiting.size === 0 || watched.isGathering) return;
     watched.isGathering = true;
@@ -142,25 +163,26 @@ export class OwnChanges {
     const { boot } = this.#options;
     const asked = question.boot === 0 ? log.head : question.boot === boot ? question.after : 0;
     const after = Math.max(asked, log.floor);
-    const notices: Notice[] = [];
-    let idBytes = 0;
-    const upTo = log.visitAfter(after, ({ notice }) => {
-      if (notices.length === REPLY.noticesMax || idBytes > REPLY.idBytesMax) return false;
-      idBytes += notice.id.length;
-      notices.push(notice);
-      return true;
-    });
+    const page = new NoticePage();
+    const upTo = log.visitAfter(after, ({ notice }) => page.take(notice));
+    const { notices } = page;
     return { kind: "changed", boot, floor: log.floor, deletedAt, after, upTo, notices, more: upTo < log.head };
   }
 
   #begin(bucket: string): Watched | undefined {
     if (this.#watched.size >= limits.watchedBucketsMax) return undefined;
-    const log = new NoticeLog(this.memory);
+    const { environment, peers, boot } = this.#options;
+    const log = new NoticeLog(this.memory, (notice) => subscriptions.dropped(notice));
     log.restart(++this.#number);
     const expiries = this.#options.expiriesOf(bucket, (id, expiredAtMs) =>
       this.#note(watched, { id, bytes: 0, expiredAtMs }),
     );
-    const watched: Watched = { log, expiries, waiting: new Set(), isGathering: false, askedAtMs: 0, deletedAt: 0 };
+    const tellDue = (node: string): void => void peers.tell(node, { kind: "changes-due", bucket });
+    const subscriptions = new Subscriptions({ environment, boot, room: this.room, tellDue }, log);
+    const watched: Watched = {
+      ...{ log, expiries, subscriptions, waiting: new Set() },
+      ...{ isGathering: false, askedAtMs: 0, deletedAt: 0 },
+    };
     this.#watched.set(bucket, watched);
     expiries.restart();
     if (!this.#isLooking) this.#options.scope.start(this.#endUnwatched());
@@ -172,14 +194,18 @@ export class OwnChanges {
     this.#isLooking = true;
     while (this.#watched.size > 0) {
       yield* sleep(clock, LOOK_MS, IDLE);
-      for (const [bucket, watched] of this.#watched)
+      for (const [bucket, watched] of this.#watched) {
+        if (watched.subscriptions.hasSubscribers) watched.askedAtMs = clock.monotonicMs();
+        watched.subscriptions.forgetOld();
         if (clock.monotonicMs() - watched.askedAtMs > limits.watchKeptMs) this.#end(bucket, watched);
+      }
     }
     this.#isLooking = false;
   }
 
-  #end(bucket: string, { log, expiries }: Watched): void {
+  #end(bucket: string, { log, expiries, subscriptions }: Watched): void {
     this.#watched.delete(bucket);
+    subscriptions.stop();
     log.restart(0);
     expiries.stop();
   }

@@ -25,6 +25,7 @@ export class Poll implements Sleeper {
     readonly options: WatcherOptions,
     readonly feed: Feed,
     readonly scope: WatchScope,
+    readonly topic: number,
     done: Reply<Page>,
   ) {
     this.#done = done;

@@ -12,6 +12,7 @@ import type { Feed } from "./feed.js";
 import type { Heard, Mirror, Moments } from "./mirror.js";
 import type { Cursor, Position } from "./position.js";
 import { bytesOf, type SharedRead, type SharedReads } from "./shared-reads.js";
+import { topicOf } from "./topics.js";
 
 export interface WatcherOptions {
   readonly environment: Environment;
@@ -30,6 +31,7 @@ const PAGE = { noticesMax: 384, bytesMax: 1024 * 1024 };
 const LOOKS_MAX = 8_192;
 
 export class Watcher {
+  readonly topic: number;
   /** The moment at which it came to this node. */
   readonly #since: number;
   /** The moment at which a cursor last broke, or later. */
@@ -41,7 +43,9 @@ export class Watcher {
     readonly scope: WatchScope,
     readonly position: Position,
   ) {
+    this.topic = topicOf(options.environment.primitives, scope);
     this.#brokenAt = this.#since = options.moments.next();
+    if (position.broken.size > 0) feed.hurry(this.#brokenAt);
   }
 
   /** A watcher at the ends of the mirrors. */
@@ -68,16 +72,20 @@ export class Watcher {
   step(done: Reply<WatchStep>): void {
     if (this.#mayHaveLost()) return done(ok("reset"));
     const found: Heard[] = [];
+    // The oldest come first. But a member's earlier notices may be heard last, and its cursor could not pass the others without them.
+    const ranks = new Map<Heard, number>();
     const reached = new Map<Mirror, { readonly cursor: Cursor; number: number }>();
     let isAtEnd = true;
     for (const mirror of this.feed.mirrors.values()) {
       const cursor = this.#cursorIn(mirror);
       if (cursor === undefined) continue;
       const most = found.length + PAGE.noticesMax;
-      let looks = 0;
+      let [looks, rank] = [0, 0];
       const number = mirror.log.visitAfter(cursor.number, (heard) => {
         if (found.length === most || ++looks > LOOKS_MAX) return false;
-        if (isIn(this.scope, heard.names)) found.push(heard);
+        if (!isIn(this.scope, heard.names)) return true;
+        ranks.set(heard, (rank = Math.max(rank, heard.heardAt)));
+        found.push(heard);
         return true;
       });
       reached.set(mirror, { cursor, number });
@@ -88,6 +96,7 @@ export class Watcher {
       return done(ok("level"));
     }
     const mends = isAtEnd && this.position.broken.size > 0 && this.#hasHeardAll();
+    found.sort((a, b) => (ranks.get(a) as number) - (ranks.get(b) as number));
     this.#read(found, (outcome) => {
       // The oldest key would hold up all others for ever, and only a reset may pass it by.
       if (!outcome.ok) return done(this.options.reads.isUnreadable((found[0] as Heard).name) ? ok("reset") : outcome);
@@ -102,12 +111,12 @@ export class Watcher {
     });
   }
 
-  /** Reads the keys of the oldest notices, as many as fit a page. `left` are the other notices. */
+  /** Reads the keys of the first notices, as many as fit a page. `left` are the other notices. */
   #read(found: Heard[], done: Reply<{ readonly changes: KeyChange[]; readonly left: Heard[] }>): void {
     const byKey = new Map<string, Heard[]>();
     const left: Heard[] = [];
     let bytes = 0;
-    for (const [at, heard] of found.sort((a, b) => a.heardAt - b.heardAt).entries()) {
+    for (const [at, heard] of found.entries()) {
       const notices = byKey.get(heard.name);
       if (notices !== undefined) notices.push(heard);
       else if (at >= PAGE.noticesMax || bytes >= PAGE.bytesMax) left.push(heard);
@@ -149,10 +158,10 @@ export class Watcher {
     return true;
   }
 
-  /** Undefined if the mirror has not heard of the start to which the cursor belongs. */
-  #cursorIn({ instance, boot }: Mirror): Cursor | undefined {
-    const cursor = this.position.cursors.get(instance);
-    return cursor?.boot === boot ? cursor : undefined;
+  /** Undefined if the mirror has not heard of the start to which the cursor belongs, or still lacks notices above the cursor (I1371). */
+  #cursorIn(mirror: Mirror): Cursor | undefined {
+    const cursor = this.position.cursors.get(mirror.instance);
+    return cursor?.boot === mirror.boot && mirror.follows(this.topic, cursor.number) ? cursor : undefined;
   }
 
   /**
@@ -169,17 +178,17 @@ export class Watcher {
       this.#break(instance);
     }
     for (const mirror of mirrors.values()) {
-      const { instance, boot, log } = mirror;
+      const { instance, boot } = mirror;
       if ((cursors.get(instance)?.boot ?? 0) < boot) {
         cursors.set(instance, { boot, number: 0 });
         this.#break(instance);
       }
-      const cursor = this.#cursorIn(mirror);
-      if (cursor === undefined) continue;
+      const cursor = cursors.get(instance);
+      if (cursor?.boot !== boot) continue;
       if (cursor.number < mirror.deletedAt) return true;
-      if (cursor.number < log.floor && mirror.mayRewind) mirror.rewind(cursor.number);
-      if (cursor.number >= log.floor) continue;
-      cursor.number = log.floor;
+      const floor = mirror.reach(this.topic, cursor.number);
+      if (floor === undefined || cursor.number >= floor) continue;
+      cursor.number = floor;
       this.#break(instance);
     }
     for (const instance of awaited) {
@@ -192,6 +201,7 @@ export class Watcher {
   #break(instance: number): void {
     this.position.broken.add(instance);
     this.#brokenAt = this.options.moments.next();
+    this.feed.hurry(this.#brokenAt);
   }
 
   /** Whether the mirrors have all that the members named up to the last break. Once the watcher has that, it lacks nothing. */

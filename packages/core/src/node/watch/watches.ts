@@ -13,6 +13,8 @@ import { Feed, type FeedOptions } from "./feed.js";
 import { TOO_MANY_BUCKETS } from "./own-changes.js";
 import { Poll, type Page } from "./poll.js";
 import { PositionTexts } from "./position.js";
+import { endOf } from "./topic-mirror.js";
+import { topicOf } from "./topics.js";
 import { Watcher, type WatcherOptions } from "./watcher.js";
 
 export interface WatchesOptions extends FeedOptions, WatcherOptions {
@@ -25,7 +27,7 @@ export interface WatchesOptions extends FeedOptions, WatcherOptions {
 }
 
 const LOOK_MS = 1_000;
-/** How long a feed, and a watcher between two pages, stay in memory without a request. */
+/** How long a topic, and a watcher between two pages, stay in memory without a request. */
 const IDLE_MS = 20_000;
 
 const TOO_MANY = fail("overloaded", `${limits.watchersMax} watchers wait at this node already; ask another node`);
@@ -64,8 +66,9 @@ export class Watches implements WatchApi {
     const known = this.#takeWatcher(scope, cursor);
     const position = known?.position ?? (cursor === "" ? "none" : this.#texts.parse(scope, cursor));
     if (position === undefined) return reply(BAD_CURSOR);
-    const feed = this.#feedOf(bucket);
-    const poll = new Poll(this.#options, feed, scope, (outcome) => {
+    const topic = known?.topic ?? topicOf(this.#options.environment.primitives, scope);
+    const feed = this.#feedOf(bucket, topic);
+    const poll = new Poll(this.#options, feed, scope, topic, (outcome) => {
       this.#polls.delete(poll);
       forget?.();
       if (outcome.ok && query.waitMs > 0 && cursor !== "" && this.#isInVain(outcome.value)) return reply(CUT_OFF);
@@ -76,6 +79,11 @@ export class Watches implements WatchApi {
     if (typeof position === "string") return poll.begin(position === "foreign");
     const watcher = known?.feed === feed ? known : new Watcher(this.#options, feed, scope, position);
     poll.continue(watcher, Math.min(query.waitMs, limits.watchWaitMs));
+  }
+
+  /** A member has notices for this node. A subscription that is not known here is from an earlier start, or its end was lost. */
+  hearDue(bucket: string, member: string, instance: number): void {
+    if (this.#feeds.get(bucket)?.hearDue(instance) !== true) this.#options.tell(member, endOf(this.#options, bucket));
   }
 
   /** Sends the waiting watchers to other nodes. */
@@ -123,14 +131,14 @@ export class Watches implements WatchApi {
     return { kind: "client-watched", isReset, changes, cursor };
   }
 
-  #feedOf(bucket: string): Feed {
+  #feedOf(bucket: string, topic: number): Feed {
     const { clock } = this.#options.environment;
     let feed = this.#feeds.get(bucket);
     if (feed === undefined) {
       this.#feeds.set(bucket, (feed = new Feed(this.#options, bucket)));
       feed.followMembers();
     }
-    feed.usedAtMs = clock.monotonicMs();
+    feed.use(topic, clock.monotonicMs());
     this.#cancelLook ??= clock.after(LOOK_MS, () => this.#look());
     return feed;
   }
@@ -138,13 +146,13 @@ export class Watches implements WatchApi {
   #look(): void {
     const { environment, reads } = this.#options;
     const nowMs = environment.clock.monotonicMs();
-    for (const { feed } of this.#polls) feed.usedAtMs = nowMs;
+    for (const { feed, topic } of this.#polls) feed.use(topic, nowMs);
     for (const [bucket, feed] of this.#feeds) {
-      if (feed.usedAtMs > nowMs - IDLE_MS) feed.followMembers();
-      else {
-        feed.stop();
-        this.#feeds.delete(bucket);
-      }
+      feed.look(nowMs, IDLE_MS);
+      if (!feed.isUnused) continue;
+      feed.unsubscribe();
+      feed.stop();
+      this.#feeds.delete(bucket);
     }
     for (const [cursor, { watcher, atMs }] of this.#between) {
       if (atMs <= nowMs - IDLE_MS || !this.#feeds.has(watcher.scope.bucket)) this.#between.delete(cursor);

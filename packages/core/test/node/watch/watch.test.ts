@@ -237,6 +237,69 @@ test("I427: a watcher that does not read takes bounded memory, and is reset when
   expect(quiet.drain()).toEqual(["k=kept"]);
 });
 
+describe("topics", () => {
+  test("I1373: the writes to other keys reset no watcher, neither at its node nor when it moves to another", () => {
+    const { cluster, put } = clusterWith({}, 3, { watchBufferBytes: 5_000, watchMirrorBytes: 10_000 });
+    const [staying, moving] = [new Follower(cluster, "n1", { key: "k" }), new Follower(cluster, "n1", { prefix: "k" })];
+    // It makes the mirrors of n2 overflow.
+    new Follower(cluster, "n2").drain(10);
+    for (let each = 0; each < 40; each++) put(`other${each}`, "v");
+    put("k", "1");
+    moving.at = "n2";
+    expect([staying.drain(100), moving.drain(100)]).toEqual([["k=1"], ["k=1"]]);
+  });
+
+  test("I1371: a watcher that moves catches up, although its new node has heard some of its later changes first", () => {
+    const { cluster } = clusterWith({}, 2);
+    const follower = new Follower(cluster, "n1");
+    new Follower(cluster, "n2", { prefix: "b" }).drain(10);
+    const keys = ["a", ...Array.from({ length: 200 }, (_, at) => `b${at}`)];
+    for (const key of keys) valueOf(cluster.put("n1", key, "v"));
+    follower.at = "n2";
+    expect(follower.drain(100).sort()).toEqual(keys.map((key) => `${key}=v`).sort());
+  });
+
+  test("I1372: a subscription is renewed while its keys are quiet, and ends when its watcher has gone", () => {
+    const { cluster, put } = clusterWith({}, 2, {
+      gossipIntervalMs: 5_000,
+      antiEntropy: false,
+      reapIntervalMs: 3_600_000,
+    });
+    const follower = new Follower(cluster, "n2", { key: "k" });
+    const memory = (): number => cluster.node("n1").memoryUse().watches;
+    const subscribed = memory();
+    for (let each = 0; each < 11 * 12; each++) follower.page(5_000);
+    expect(memory()).toBe(subscribed);
+    put("k", "1");
+    expect(follower.drain()).toEqual(["k=1"]);
+    cluster.timeline.run(11 * 60_000);
+    expect(memory()).toBe(0);
+  });
+
+  test.each([
+    ["that have room for them", 64 * 1024 * 1024],
+    ["that have none, and tell of the whole bucket", 100_000],
+  ])("I1374: a node watches thousands of long keys at members %s", (_, watchMirrorBytes) => {
+    const { cluster, put } = clusterWith({}, 2, { watchMirrorBytes });
+    const keyAt = (at: number): string => `${"k".repeat(900)}${at}`;
+    const early = new Follower(cluster, "n2", { key: "early" });
+    const cursors: string[] = [];
+    for (let at = 0; at < 4_200; at++) {
+      const query = { bucket: "b", key: keyAt(at), prefix: "", cursor: "", waitMs: 0 };
+      cluster.node("n2").watches.watch(query, (page) => (cursors[at] = valueOf(page).cursor));
+    }
+    cluster.timeline.run(100);
+    expect(cluster.node("n1").memoryUse().watches).toBeLessThan(Math.min(watchMirrorBytes, 1_000_000));
+    for (const key of ["early", keyAt(0), keyAt(4_199)]) put(key, "1");
+    expect(early.drain(100)).toEqual(["early=1"]);
+    for (const at of [0, 4_199]) {
+      const follower = new Follower(cluster, "n2", { key: keyAt(at) });
+      follower.cursor = cursors[at] as string;
+      expect(follower.drain(100)).toEqual([`${keyAt(at)}=1`]);
+    }
+  });
+});
+
 test("a hot key takes one entry, so it overflows no buffer", () => {
   const { cluster, put } = clusterWith({}, 3, { watchBufferBytes: 5_000, watchMirrorBytes: 10_000 });
   const slow = new Follower(cluster, "n1");

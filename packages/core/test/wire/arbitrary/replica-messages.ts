@@ -36,6 +36,13 @@ const pastOperation: fc.Arbitrary<PastOperation> = fc.record({
 const byRecord = { epoch: natural, phase: fc.constantFrom(1 as const, 2 as const, 3 as const) };
 const pageStatus = fc.constantFrom("ok" as const, "unknown" as const);
 
+const notices = list(
+  fc.record({
+    ...{ number: natural, id: bytes(), bytes: natural, digest: optional(u64), version: optional(ballot) },
+    ...{ isDeleted: optional(fc.constant(true)), expiredAtMs: optional(natural) },
+  }),
+);
+
 export const replicaMessages = {
   fetch: fc.record({ kind: kind("fetch"), id: bytes(), ...byRecord }),
   fetched: fc.oneof(
@@ -168,12 +175,19 @@ export const replicaMessages = {
   changes: fc.record({ kind: kind("changes"), bucket: text, boot: natural, after: natural, waitMs: natural }),
   changed: fc.record({
     ...{ kind: kind("changed"), boot: natural, floor: natural, deletedAt: natural, after: natural, upTo: natural },
-    notices: list(
-      fc.record({
-        ...{ number: natural, id: bytes(), bytes: natural, digest: optional(u64), version: optional(ballot) },
-        ...{ isDeleted: optional(fc.constant(true)), expiredAtMs: optional(natural) },
-      }),
-    ),
+    notices,
     more: fc.boolean(),
   }),
+  subscribe: fc.record({
+    ...{ kind: kind("subscribe"), bucket: text, step: fc.constantFrom("begin", "continue", "end") },
+    ...{ ownBoot: natural, turn: natural, boot: natural, after: natural, waitMs: natural, removed: list(u48) },
+    added: list(fc.record({ topic: u48, earlier: optional(fc.record({ after: natural, upTo: natural })) })),
+  }),
+  subscribed: fc.record({
+    ...{ kind: kind("subscribed"), boot: natural, deletedAt: natural, upTo: natural, notices },
+    reached: list(fc.record({ from: natural, isFloor: fc.boolean() })),
+    next: fc.constantFrom("more", "ask", "rest"),
+  }),
+  unsubscribed: fc.record({ kind: kind("unsubscribed"), why: fc.constantFrom("lost", "full") }),
+  "changes-due": fc.record({ kind: kind("changes-due"), bucket: text }),
 } satisfies Partial<ByKind>;
