@@ -8,7 +8,7 @@ import type { Scenario } from "./scenario.js";
 import type { Scene } from "./scene.js";
 
 function readyWatcher(scene: Scene, node: string, key: string, bucket = "carts"): Watcher {
-  const watcher = new Watcher(scene.clients, `watcher${key}`, { bucket, key, prefix: "" });
+  const watcher = new Watcher(scene.clients, `watcher-${node}-${key}`, { bucket, key, prefix: "" });
   watcher.place = scene.world.names.indexOf(node);
   watcher.resume();
   scene.until("the watcher is ready", () => watcher.sinceMs < Infinity);
@@ -31,6 +31,8 @@ function demandChange(scene: Scene, watcher: Watcher, node: string): void {
 function loseNews(scene: Scene, kind: "changes-due" | "subscribed"): void {
   const node = outsider(scene);
   const watcher = readyWatcher(scene, node, "k");
+  // By then the node knows that all members understand subscriptions.
+  scene.world.run(3_000);
   const held = scene.hold({ to: node, kind });
   scene.put(node, "k", { quorum: "all" });
   scene.until("all owners have sent it", () => held.count >= 3);
@@ -110,13 +112,14 @@ export const watch: readonly Scenario[] = [
     },
   },
   {
-    name: "a watcher moves to a node whose subscription to other keys has passed the write that it missed",
+    name: "a watcher moves to a node that has subscribed to its key only after the write that it missed",
     play: (scene) => {
       const watcher = absentWatcher(scene, "carts", "k");
       const other = readyWatcher(scene, "n2", "other");
       for (const key of ["k", "other"]) scene.put("n1", key, { quorum: "all" });
       scene.until("the other watcher has its change", () => other.seen.size > 0);
       other.leave();
+      readyWatcher(scene, "n2", "k").leave();
       demandChange(scene, watcher, "n2");
     },
   },

@@ -256,6 +256,9 @@ describe("topics", () => {
     const keys = ["a", ...Array.from({ length: 200 }, (_, at) => `b${at}`)];
     for (const key of keys) valueOf(cluster.put("n1", key, "v"));
     follower.at = "n2";
+    // The earlier notices of both members arrive while it is away.
+    follower.page(0);
+    cluster.timeline.run(100);
     expect(follower.drain(100).sort()).toEqual(keys.map((key) => `${key}=v`).sort());
   });
 
