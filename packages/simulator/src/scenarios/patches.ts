@@ -1,7 +1,6 @@
 /** Scenarios of patches, increments and counting updates whose attempts take different paths (decision 96). Each must count once. */
-import { limits, live, operationTag, showDocument } from "@kvorum/core";
+import { KVORUM_PATCH_TYPE, limits, live, MERGE_PATCH_TYPE, operationTag, showDocument } from "@kvorum/core";
 import type { Got, Message, PutCommand } from "@kvorum/core";
-import { patchOf } from "../retrying/keys/named-writes.js";
 import { createBucket } from "../workload/create-bucket.js";
 import { PATCHED } from "../world/world.js";
 import { ask, bytesOf, read, send } from "./documents.js";
@@ -30,7 +29,7 @@ function patch(scene: Scene, node: string, name: string, body: object, { attempt
   const command: PutCommand = {
     ...{ kind: "put", id: world.keyOf(PATCHED, "k").id, context: new Uint8Array(), operation: undefined },
     ...{ value: bytesOf(JSON.stringify(body)), patch: { r: undefined }, w, sloppy: true, ifAbsent: false, hops: 1 },
-    contentType: patchOf({ bucket: PATCHED, key: "k" }, body).contentType as string,
+    contentType: "increment" in body ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE,
   };
   const reply = ask(scene, node, { ...command, operation: operationTag(world.primitives, name, command, attempt) });
   if (reply?.kind !== "put-done") throw new WaitedInVain(`the patch ${name} is not done`);
