@@ -256,9 +256,10 @@ describe("topics", () => {
     const keys = ["a", ...Array.from({ length: 200 }, (_, at) => `b${at}`)];
     for (const key of keys) valueOf(cluster.put("n1", key, "v"));
     follower.at = "n2";
-    // The earlier notices of both members arrive while it is away.
-    follower.page(0);
-    cluster.timeline.run(100);
+    // Its first page is lost. By its next request, the earlier notices of both members are there.
+    const { cursor } = follower;
+    follower.page(100);
+    follower.cursor = cursor;
     expect(follower.drain(100).sort()).toEqual(keys.map((key) => `${key}=v`).sort());
   });
 
