@@ -35,7 +35,7 @@ export { withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";
 export { namesOfPointer } from "./merging/values/paths.js";
 export { startIn } from "./merging/write/derived.js";
-export { recordChanges } from "./merging/write/recording.js";
+export { recordOfWrite } from "./merging/write/recording.js";
 export {
   RulesAt,
   changesSettings,

@@ -3,7 +3,7 @@
  * would let a put undo the later updates, and that of the read would count the earlier ones twice. So this process remembers such a
  * draft, and moves an edit of it onto what was written.
  */
-import { mergeVersions, recordChanges, stampAt, VersionVector } from "@kvorum/core/client";
+import { mergeVersions, recordOfWrite, stampAt, VersionVector } from "@kvorum/core/client";
 import type { MergeOptions, MergeVersion } from "@kvorum/core/client";
 import { randomUUID } from "#platform";
 import { JSON_TYPE } from "../codecs/json-codec.js";
@@ -54,7 +54,7 @@ export function rebased(
     const dot = { actor: { instance, boot: 0, birth: 0, chain: 0 }, n: 1 };
     const clock = VersionVector.of(dot).union(read[0]?.clock ?? VersionVector.EMPTY);
     const version = { dot, clock, stamp: stampAt(instance), value, contentType: JSON_TYPE };
-    return { ...version, changes: recordChanges(read, version, rules, MERGING) };
+    return { ...version, changes: recordOfWrite(read, version, rules, MERGING) };
   };
   const ancestor = versionOf(seen, 1);
   const versions = [versionOf(written, 2, ancestor), versionOf(edited, 3, ancestor)];

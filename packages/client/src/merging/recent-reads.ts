@@ -3,7 +3,7 @@
  * versions in the cluster since.
  */
 import { randomUUID, sha256, utf8 } from "#platform";
-import { equalBytes, peekContext, recordChanges, startIn, type MergeVersion } from "@kvorum/core/client";
+import { equalBytes, peekContext, recordOfWrite, startIn, type MergeVersion } from "@kvorum/core/client";
 import { startOf } from "../codecs/edits/start.js";
 import { contextBytes } from "../results/context-text.js";
 import type { ReadResult } from "../results/read-result.js";
@@ -53,7 +53,7 @@ export function recordOfCreation(
 ): Uint8Array | undefined {
   const { merge = NO_RULES, changes } = read.merging;
   const receipt = sha256(utf8(name), 8);
-  return recordChanges([], written, merge, { ...MERGING, changes, receipt, isBlind: true, expiresAlone: true });
+  return recordOfWrite([], written, merge, { ...MERGING, changes, receipt, isBlind: true, expiresAlone: true });
 }
 
 /** The change record of a write that has exactly the context of `read`. */
@@ -64,5 +64,5 @@ export function recordOf(
   const { merge = NO_RULES, changes } = read.merging;
   const { text, keyedHash, mergeText } = MERGING;
   const options = { text, keyedHash, mergeText, changes, start: startIn(startOf(written.value)?.bytes, text) };
-  return recordChanges(read.versions, written, joinedRules(merge, rules), options);
+  return recordOfWrite(read.versions, written, joinedRules(merge, rules), options);
 }

@@ -98,7 +98,9 @@ it("the skimmer refuses the same faulty records as the decoder", () => {
   for (let n = 0; n < count(150, 50_000); n++) {
     const changes = record.with(1 + rng.below(end - 1), rng.below(rng.pick([6, 256])));
     new DataView(changes.buffer).setUint32(end, checksumOf(changes, end, version.value.length));
-    const [lazy, whole] = [true, false].map((isLazy) => decodeRecord({ ...version, changes }, hashing.text, isLazy));
+    const [lazy, whole] = [Skimmer, undefined].map((skimmer) =>
+      decodeRecord({ ...version, changes }, hashing.text, skimmer),
+    );
     expect(lazy && copyOf(lazy), changes.join()).toEqual(whole);
   }
 });

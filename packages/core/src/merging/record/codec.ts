@@ -9,7 +9,7 @@ import { Encoder, ownReceiptOf, type Measures } from "./encoder.js";
 import { hasName, NO_RECEIPTS, joined } from "./receipts.js";
 import type { ChangeNode } from "./record.js";
 import { annexBytesMax, recordBytesMax } from "./room.js";
-import { Skimmer } from "./skimming.js";
+import type { Skimmer } from "./skimming.js";
 import { eachDecodedEntry } from "./stored-children.js";
 
 const FORMAT = 1;
@@ -105,8 +105,12 @@ export function hasReceipt(versions: readonly Pick<MergeVersion, "changes">[], n
   return versions.some(({ changes }) => hasName(receiptsIn(changes), name));
 }
 
-/** The version's record with its placeholders filled in; undefined if it has none, or one that can't be read. A write that will leave most of it alone passes `isLazy`. */
-export function decodeRecord(version: MergeVersion, text: TextCodec, isLazy = false): ChangeNode | undefined {
+/** The version's record with its placeholders filled in; undefined if it has none, or one that can't be read. A write that will leave most of it alone passes the skimmer. */
+export function decodeRecord(
+  version: MergeVersion,
+  text: TextCodec,
+  Skimming?: typeof Skimmer,
+): ChangeNode | undefined {
   const { value } = version;
   const front = frontOf(version.changes);
   const changes = front.length === 0 ? version.changes : version.changes?.subarray(RECEIPTS_AT + front.length);
@@ -119,9 +123,9 @@ export function decodeRecord(version: MergeVersion, text: TextCodec, isLazy = fa
     const reader = new Reader(text, changes, 1, end);
     const receipts = receiptsIn(version.changes);
     // A record above its usual limit is measured entry by entry at each write (fitting.ts).
-    const isSkimmed = isLazy && changes[0] === FORMAT && end >= SKIMMED_BYTES_MIN && end < recordBytesMax(value.length);
+    const isWorthSkimming = changes[0] === FORMAT && end >= SKIMMED_BYTES_MIN && end < recordBytesMax(value.length);
     let root: ChangeNode;
-    if (isSkimmed) root = new Skimmer(reader, version, receipts).root();
+    if (Skimming !== undefined && isWorthSkimming) root = new Skimming(reader, version, receipts).root();
     else {
       const decoder = new Decoder(reader, version, receipts);
       root = changes[0] === COMPACT ? readCompact(reader, decoder, value.length) : decoder.node(0);

@@ -10,6 +10,7 @@ import { assignedTally } from "./assignments.js";
 import { decodeRecord } from "./codec.js";
 import { boundOf, creationOf, leafOf, type ChangeNode, type PathEntry } from "./record.js";
 import { isBlindPut } from "./release-0.2.js";
+import type { Skimmer } from "./skimming.js";
 import type { MergeVersion } from "../types.js";
 
 /** `reason` continues a sentence that begins with the value's name. */
@@ -34,8 +35,8 @@ export function contentOf(version: Pick<MergeVersion, "value" | "contentType">, 
  * The version's record. If it has none, this makes one up, which says that the write may have changed anything, or that
  * it has created everything if its writer had seen nothing.
  */
-export function recordOf(version: MergeVersion, text: TextCodec, isLazy = false): ChangeNode {
-  const stored = decodeRecord(version, text, isLazy);
+export function recordOf(version: MergeVersion, text: TextCodec, skimmer?: typeof Skimmer): ChangeNode {
+  const stored = decodeRecord(version, text, skimmer);
   if (stored !== undefined) return stored;
   const { dot, stamp } = version;
   const own = [dot];

@@ -130,8 +130,10 @@ export function eachDecodedChild(
   opened: (child: ChangeNode, token: string) => void,
   closed?: (child: StoredChild, record: StoredRecord) => void,
 ): void {
-  if (!(children instanceof StoredChildren)) return children?.forEach(opened);
-  children.visit(opened, (child) => closed?.(child, children.record));
+  // `instanceof` would pull the class into the client's bundle.
+  if (children === undefined || !("visit" in children)) return children?.forEach(opened);
+  const stored = children as StoredChildren;
+  stored.visit(opened, (child) => closed?.(child, stored.record));
 }
 
 /** Like `eachEntry`, for a caller that looks only for what a {@link StoredChild.isPlain plain} child lacks, or that takes those in `closed`. */

@@ -19,6 +19,7 @@ import { OWN, OWN_PAST, OWN_STAMP, unionOf } from "../record/marks.js";
 import { boundOf, creationOf, leafOf } from "../record/record.js";
 import type { ChangeNode } from "../record/record.js";
 import { thinReceipts } from "../record/receipts.js";
+import { Skimmer } from "../record/skimming.js";
 import { Trail } from "../record/trail.js";
 import { withCounters, withLists } from "./creations.js";
 import { recordedFromStart } from "./derived.js";
@@ -41,11 +42,22 @@ export function recordChanges(
   rules: MergeRules,
   options: RecordOptions,
 ): Uint8Array | undefined {
+  return recordOfWrite(read, written, rules, options, Skimmer);
+}
+
+/** The same record. A client seldom makes one, so it passes no skimmer, which keeps that code out of its bundle. */
+export function recordOfWrite(
+  read: readonly MergeVersion[],
+  written: Written,
+  rules: MergeRules,
+  options: RecordOptions,
+  skimmer?: typeof Skimmer,
+): Uint8Array | undefined {
   // Even with records turned off, the creation of a value with counters gets one. Without it, a first update would be
   // mistaken for a put that overwrites them.
   if (options.changes === "off" && (read.length > 0 || !RulesAt.root(rules).has("sum"))) return undefined;
   const versions = read.filter(({ deleted }) => deleted !== true);
-  const root = changedRecord(read, versions, written, rules, options);
+  const root = changedRecord(read, versions, written, rules, options, skimmer);
   return root && encodedRecord(root, versions, written, rules, options);
 }
 
@@ -88,10 +100,11 @@ function changedRecord(
   written: Written,
   rules: MergeRules,
   options: RecordOptions,
+  skimmer: typeof Skimmer | undefined,
 ): ChangeNode | undefined {
   const { text } = options;
   const only = versions.length === 1 ? versions[0] : undefined;
-  const record = only && recordOf(only, text, true);
+  const record = only && recordOf(only, text, skimmer);
   const parsed = options.parsed?.bytes === written.value ? options.parsed.value : undefined;
   const trail = Trail.root(RulesAt.root(rules), options);
   const few =
