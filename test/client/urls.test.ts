@@ -98,18 +98,21 @@ describe.concurrent("a program", () => {
     const kv = await connected(context, line.url, { token: () => grant("typist", 600) });
     const pages = admin.documents<{ text: string }>("files", { merge: { "/text": "text" } });
     const short = Array.from({ length: 1_000 }, (_, at) => `${at}`.padEnd(49, " word")).join("\n");
-    const editor = kv.documents<{ text: string }>("files").edit("page");
-    for (const text of [short, short.replaceAll("\n", " ")]) {
-      await pages.put("page", { text });
-      await until("the editor has loaded", () => editor.value?.text === text && editor.status === "saved");
+    const typedIn = async (key: string, text: string) => {
+      await pages.put(key, { text });
+      const editor = kv.documents<{ text: string }>("files").edit(key);
+      await until("the editor has loaded", () => editor.status === "saved");
       const before = line.bytes;
       editor.set({ text: `${text}!` });
       await editor.flush();
       // The watch brings this change after all that it brings for the keystroke.
-      await pages.delete("page");
+      await pages.delete(key);
       await until("the editor has followed", () => editor.value === undefined);
-      expect(line.bytes - before).toBeLessThanOrEqual(3 * text.length);
-    }
+      expect(line.bytes - before, key).toBeLessThanOrEqual(3 * text.length);
+      return editor;
+    };
+    await typedIn("one line", short.replaceAll("\n", " "));
+    const editor = await typedIn("page", short);
 
     await pages.put("page", { text: "" });
     await until("the editor has followed", () => editor.value?.text === "");
