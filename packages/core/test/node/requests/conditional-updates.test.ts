@@ -137,6 +137,16 @@ test("I1331: a key is back on the fast path after a shared round, and its state 
   expect(cluster.values(first, "k")).toEqual([START.replace('"n":1', '"n":241')]);
 });
 
+test("I53: a tombstone waits for the retries of a patch, although no later write has a name", () => {
+  const { cluster, first, patch, read } = written();
+  for (const each of [{}, { operation: undefined }]) {
+    patch('{"title":"a"}', true, each);
+    cluster.timeline.run(20);
+  }
+  cluster.put(first, "k", undefined, { context: read().context });
+  expect(cluster.node(first).states.reapableFromMs(read().body)).toBeGreaterThan(limits.operationMemoryMs);
+});
+
 test("it loses against a write that the first owner has, and a value that is no JSON is refused", () => {
   const { cluster, first, read, update } = written();
   const [mine, other] = [read(), read()];

@@ -151,7 +151,7 @@ export class ConditionalUpdates {
       writer,
       operation: isCounting ? undefined : operation,
       receipt: isCounting ? operation : undefined,
-      passedOnMax: confirmedStates.passedOnMax(key, digestIn(record), 1),
+      passedOnMax: confirmedStates.passedOnMax(key, digestIn(record), 1, operation !== undefined),
       mode,
       expiresAtMs,
       ttlSeconds: expiresAtMs === undefined ? ttlSeconds : undefined,

@@ -27,7 +27,9 @@ export class ConfirmedStates {
   }
 
   /** How many of a state's receipts the version that follows it must pass on. `digest`: undefined if the state is not the stored one. */
-  passedOnMax({ hash }: KeyId, digest: bigint | undefined, versions: number): number {
-    return digest !== undefined && this.#digests?.[low32(hash) % SLOTS] === digest ? 0 : versions + PASSED_ON_MAX;
+  passedOnMax({ hash }: KeyId, digest: bigint | undefined, versions: number, isNamed: boolean): number {
+    const isConfirmed = digest !== undefined && this.#digests?.[low32(hash) % SLOTS] === digest;
+    // The newest receipt also keeps a later tombstone from being reaped (I53). So only a version that brings a newer one may drop them.
+    return isConfirmed && isNamed ? 0 : versions + PASSED_ON_MAX;
   }
 }

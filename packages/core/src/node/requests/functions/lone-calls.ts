@@ -57,7 +57,7 @@ export class LoneCalls {
       return undefined;
     const [version] = made.value.versions;
     if (version?.value === undefined || version.isTouch === true) return undefined;
-    const passedOnMax = confirmedStates.passedOnMax(key, found.digest, 1);
+    const passedOnMax = confirmedStates.passedOnMax(key, found.digest, 1, call.operation !== undefined);
     const order = orderOf(this.node, call, version, input, state, { name: call.operation, passedOnMax });
     if (!order.ok) return undefined;
     // The context is sealed below, where the answer to a document's write and the next read find it again.

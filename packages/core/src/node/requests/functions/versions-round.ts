@@ -328,7 +328,12 @@ export class VersionsRound {
     const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
     for (const [at, version] of made.versions.entries()) {
       const name = at >= lastValue ? unwritten : undefined;
-      const passedOnMax = this.node.confirmedStates.passedOnMax(this.key, this.#firstDigest, state.siblings.length);
+      const passedOnMax = this.node.confirmedStates.passedOnMax(
+        this.key,
+        this.#firstDigest,
+        state.siblings.length,
+        name !== undefined,
+      );
       const order = orderOf(this.node, call, version, input, state, { name, passedOnMax });
       if (!order.ok) return order;
       const needs = { needsBody: at >= lastValue, isBounded };
