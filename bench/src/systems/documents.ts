@@ -15,7 +15,7 @@ const BOARD_ITEMS = 400;
 const LINE_BYTES = 80;
 
 interface Line {
-  readonly sku: string;
+  readonly article: string;
   readonly title: string;
   readonly qty: number;
   readonly cents: number;
@@ -33,7 +33,7 @@ type Call = (key: string) => Promise<unknown>;
 type Prepare = () => Promise<Target>;
 
 const lineOf = (n: number): Line => ({
-  sku: `article-${n}`,
+  article: `number-${n}`,
   title: `The article with number ${n}`,
   qty: 1,
   cents: 995,
