@@ -16,9 +16,10 @@ import {
 } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import type { Pointer } from "../codecs/edits/defaults.js";
-import type { Patchable, PatchPaths } from "../codecs/edits/start.js";
+import { patchStoringNull, type Patchable, type PatchPaths } from "../codecs/edits/start.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { schemaOf } from "../codecs/merge-aids.js";
+import { SchemaIssues } from "../codecs/schema.js";
 import { errorOf, ValidationError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../base/key.js";
 import { nodeText, textOf } from "../base/primitives.js";
@@ -28,7 +29,7 @@ import { Update } from "../updating/update.js";
 import { after } from "../waits/after.js";
 import { inTime, type Deadline } from "../waits/deadline.js";
 import type { PatchOptions } from "./options.js";
-import { accepted, pointersOf, refusing, type Place } from "./values.js";
+import { accepted, pointersOf, refuseValue, refusing, type Place } from "./values.js";
 
 export type Typed = Pick<Held, "bytes" | "contentType">;
 
@@ -66,7 +67,7 @@ export async function preparePatch<T>(
   const start = await patchStart(place, patch, old, deadline);
   const result = applied(patch, start ?? old);
   if (!result.ok) return;
-  await checked(place, start, result.value, deadline);
+  await checked(place, patch, start, result.value, deadline);
   if (start !== undefined && start.bytes !== old?.bytes) await storeStart(start);
   if (call) passed.set(call, true);
 }
@@ -90,7 +91,7 @@ export function patchAsUpdate<T, Result>(
       const result = applied(patch, start ?? (old as Held | undefined));
       if (!result.ok) throw errorOf(result.failure);
       ({ bytes } = result.value);
-      return checked(place, start, result.value, deadline);
+      return checked(place, patch, start, result.value, deadline);
     });
   const target: Target<unknown> = {
     name,
@@ -127,13 +128,27 @@ export function patchStart<T>(
   );
 }
 
-function checked<T>(place: Place<T>, start: Start | undefined, result: Typed, deadline: Deadline): T | Promise<T> {
-  return after(accepted(place.codec, result, deadline), (shown) =>
+function checked<T>(
+  place: Place<T>,
+  patch: PatchBody,
+  start: Start | undefined,
+  result: Typed,
+  deadline: Deadline,
+): T | Promise<T> {
+  const refuse = (cause: unknown): never => refuseValue(cause, adviceOnNull(patch, cause));
+  return after(accepted(place.codec, result, deadline, refuse), (shown) =>
     after(
       refusing(() => start?.check(result.bytes, shown)),
       () => shown,
     ),
   );
+}
+
+/** A schema reports only that the field is missing, which puzzles a caller who has just given it the value `null`. */
+function adviceOnNull(patch: PatchBody, cause: unknown): string {
+  const names = cause instanceof SchemaIssues ? pathsOf(patch).nulls.find((path) => cause.isAbout(path)) : undefined;
+  if (names === undefined) return "";
+  return `; in a patch, null removes ${names.join(".")}: to store null, patch with ${patchStoringNull(names)}`;
 }
 
 function pathsOf({ type, bytes, isExplicit }: PatchBody): PatchPaths {

@@ -90,17 +90,18 @@ export function accepted<T>(
   codec: Codec<T>,
   stored: { bytes: Uint8Array; contentType: string },
   deadline: Deadline,
+  refuse: (cause: unknown) => never = refuseValue,
 ): T | Promise<T> {
   try {
     const given = codec.decode(stored.bytes, stored);
-    return given instanceof Promise ? deadline.within("codec", given.catch(refuseValue)) : given;
+    return given instanceof Promise ? deadline.within("codec", given.catch(refuse)) : given;
   } catch (error) {
-    return refuseValue(error);
+    return refuse(error);
   }
 }
 
-export function refuseValue(cause: unknown): never {
-  throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}`, { cause });
+export function refuseValue(cause: unknown, advice = ""): never {
+  throw new ValidationError("bad-value", `it was not written: ${reasonOf(cause)}${advice}`, { cause });
 }
 
 /** A codec in plain JavaScript may give anything. Unchecked, a string is stored as zeros, undefined deletes the key, and an ArrayBuffer ends an embedded node. */

@@ -25,6 +25,10 @@ export class SchemaIssues extends Error {
   constructor(readonly issues: readonly StandardSchemaV1.Issue[]) {
     super(issues.map(issueText).join("; "));
   }
+
+  isAbout(path: Path): boolean {
+    return this.issues.some((issue) => same(pathOf(issue), path));
+  }
 }
 
 type Options = SchemaOptions & { readonly bigint?: boolean | undefined };

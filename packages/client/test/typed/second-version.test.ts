@@ -251,6 +251,14 @@ describe.each(ALL)("a patch in %s", (kind) => {
       expect((await v2.patch(key, { increment: { "/credits": -1 } }, optionsOf())).value).toEqual({ credits: 99 });
     });
 
+    test("says how to store a null that has removed a required field", async () => {
+      const model = adding({ holder: z.string().nullable(), note: z.string().optional() });
+      const { v2, key } = await holding(kind, model, { ...MILK, holder: "ada" });
+      const refusal = async (patch: object) => String(await rejection(v2.patch(key, patch, optionsOf())));
+      expect(await refusal({ holder: null })).toContain('to store null, patch with { set: { "/holder": null } }');
+      expect(await refusal({ note: null, count: "many" })).not.toContain("to store null");
+    });
+
     test("refuses a null that would bring a default back, and names both remedies", async () => {
       const model = adding({ keepDays: z.number().nullable().default(30) });
       const { v2, key, stored } = await holding(kind, model, { ...MILK, keepDays: 7 });
@@ -261,6 +269,13 @@ describe.each(ALL)("a patch in %s", (kind) => {
       expect((await v2.patch(key, { set: { "/keepDays": null } })).value.keepDays).toBeNull();
       expect((await v2.patch(key, { keepDays: null }, { mergePatch: true })).value.keepDays).toBe(30);
     });
+  });
+
+  test("lets an older version go on while a transform renames a field", async () => {
+    const schema = adding({}).schema.transform(({ title, ...rest }) => ({ ...rest, name: title }));
+    const { v2, key, stored } = await holding(kind, { schema });
+    await v2.update(key, (old: object) => ({ ...old, name: "tea" }));
+    expect(await stored()).toEqual({ ...MILK, title: "tea" });
   });
 
   test("refuses a field that the schema computes", async () => {

@@ -39,6 +39,12 @@ export interface PatchPaths {
   readonly nulls: readonly Pointer[];
 }
 
+/** The patch that stores a `null`, as a program would write it. */
+export function patchStoringNull(names: Pointer): string {
+  const pointer = names.map((name) => `/${name.replace(/~/g, "~0").replace(/\//g, "~1")}`).join("");
+  return `{ set: { ${JSON.stringify(pointer)}: null } }`;
+}
+
 const starts = new WeakMap<Uint8Array, Start>();
 
 /** Undefined if the value that these bytes replace was shown as it is stored. */
@@ -92,9 +98,8 @@ export class Starts {
     }
     for (const names of refilled) {
       if (valueAt(yield* this.show(withValues(stored, [[names, null]])), names) !== null) continue;
-      const pointer = JSON.stringify(names.map((name) => `/${name.replace(/~/g, "~0").replace(/\//g, "~1")}`).join(""));
       throw new TypeError(
-        `null removes ${names.join(".")}, which then has its default: to store null, patch with { set: { ${pointer}: null } }; ` +
+        `null removes ${names.join(".")}, which then has its default: to store null, patch with ${patchStoringNull(names)}; ` +
           "to return to the default, pass the option { mergePatch: true }",
       );
     }
