@@ -280,9 +280,6 @@ export const limits = /* @__PURE__ */ (() =>
     workerIdleMs: 60_000,
     /** After an owner has failed to show its state, patches do not ask all owners for this long. */
     receiptsPauseMs: 2_000,
-    /** In place of `receiptsBytesUsual`, while all members are up, and the owners have confirmed every patch for this long. */
-    receiptsBytesCalm: 1024,
-    receiptsCalmAfterMs: 60_000,
 
     /**
      * A node whose clock is off by more than this stops timestamping writes. Timestamps that are further in the future

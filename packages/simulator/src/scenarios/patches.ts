@@ -135,8 +135,8 @@ export const patches: readonly Scenario[] = [
       demand(scene, { n: 13, title: "new" });
     },
   },
-  ...[1, 40].map((later): Scenario => ({
-    name: `a first attempt reaches an owner that has missed its retry and 50 increments: after ${later} more, the counter knows it`,
+  {
+    name: "a first attempt reaches an owner that has missed its retry and 50 increments: the counter knows it",
     shape: UNHEALED,
     play: (scene) => {
       const [owner, , late] = created(scene);
@@ -145,12 +145,11 @@ export const patches: readonly Scenario[] = [
         for (let at = 0; at < 50; at++) patch(scene, owner, `missed ${at}`, ONE_MORE);
         scene.world.run(5_000);
       });
-      // With 40, the counter has more receipts than it keeps in a cluster without faults.
-      for (let at = 0; at < later; at++) patch(scene, owner, `later ${at}`, ONE_MORE, { w: "all" });
+      patch(scene, owner, "later", ONE_MORE, { w: "all" });
       patch(scene, late, "twice", ONE_MORE);
-      demand(scene, { n: 51 + later, title: "new" });
+      demand(scene, { n: 52, title: "new" });
     },
-  })),
+  },
   {
     name: "a patch at an owner that has missed a version starts from what its read has found",
     shape: UNHEALED,

@@ -59,11 +59,6 @@ export class DotSearch {
     this.#options = options;
   }
 
-  /** Whether this node's journal may lack a receipt that a retry still needs. */
-  get hasLostReceipts(): boolean {
-    return this.#options.journal.dot.horizon !== undefined;
-  }
-
   mayHave(key: KeyId, operation: Named): boolean {
     const { dot } = this.#options.journal;
     const alias = this.#aliasOf(operation);

@@ -131,7 +131,6 @@ export interface FunctionParts
   readonly replica: Pick<Replica, "hold" | "glance">;
   readonly mergedUpdates: MergedUpdates;
   readonly confirmedStates: ConfirmedStates;
-  readonly linkHolds: { isLinked(id: Uint8Array): boolean };
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
   readonly states: States;
 }

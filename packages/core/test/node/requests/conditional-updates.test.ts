@@ -116,7 +116,7 @@ test.each<[string, BucketChange, Partial<PutCommand>?]>([
   expect([fast?.merges === 0, general?.merges === 0]).toEqual([hasFastPath, false]);
 });
 
-test("I1331: a key is back on the fast path after a shared round, and its state stays small", () => {
+test("I1331: a key is back on the fast path after a shared round, and its state stays bounded", () => {
   const { cluster, first, patch, read } = written(SUM);
   const receipts = (): number =>
     decodePast(cluster.stateOf({ ok: true, value: read() }).siblings[0]?.replaced as Uint8Array).length;
@@ -129,12 +129,12 @@ test("I1331: a key is back on the fast path after a shared round, and its state 
   cluster.timeline.until(() => open === 0, 1_000, "the increments");
   expect(receipts()).toBeGreaterThanOrEqual(39);
   const encode = vi.spyOn(cluster.node(first).states, "encode");
-  const sizes = Array.from({ length: 200 }, () => (patch(ONE_MORE), read().body.length));
+  const sizes = Array.from({ length: 700 }, () => (patch(ONE_MORE), read().body.length));
   expect(receipts()).toBe(1);
-  expect(Math.max(...sizes)).toBeLessThan(1_500);
-  // Every fortieth increment drops receipts in a round.
+  expect(Math.max(...sizes)).toBeLessThan(limits.receiptsBytesUsual + 1_000);
+  // Now and then, an increment drops receipts in a round.
   expect(encode.mock.calls.length < 20).toBe(hasFastPath);
-  expect(cluster.values(first, "k")).toEqual([START.replace('"n":1', '"n":241')]);
+  expect(cluster.values(first, "k")).toEqual([START.replace('"n":1', '"n":741')]);
 });
 
 test("I53: a tombstone waits for the retries of a patch, although no later write has a name", () => {

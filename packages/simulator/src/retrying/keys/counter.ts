@@ -11,7 +11,7 @@ const AT_ONCE = 70;
 /** More refusals than a register's state names. */
 const CLAIMS_AT_ONCE = 40;
 /** So many receipts stay in an available counter's value, also if the journals lose theirs. */
-const RECEIPTS_KEPT = 30;
+const RECEIPTS_KEPT = 300;
 
 type Finding = [invariant: string, what: string, excuse?: Excuse];
 

@@ -6,7 +6,6 @@
  */
 import { low32 } from "../../../base/bytes.js";
 import type { KeyId } from "../../../base/key-id.js";
-import type { Clock } from "../../../ports/clock.js";
 
 /** How many earlier receipts a new version passes on, beside one for each version that it finds. */
 export const PASSED_ON_MAX = 32;
@@ -15,15 +14,10 @@ const SLOTS = 32_768;
 
 export class ConfirmedStates {
   #digests: BigUint64Array | undefined;
-  /** When an owner last failed to confirm a state, on the monotonic clock. */
-  missedAtMs = -Infinity;
-
-  constructor(readonly clock: Pick<Clock, "monotonicMs">) {}
 
   /** Call it when no further reply to the write of a state is awaited. */
   spread({ hash }: KeyId, digest: bigint, isOnAllOwners: boolean): void {
     if (isOnAllOwners) (this.#digests ??= new BigUint64Array(SLOTS))[low32(hash) % SLOTS] = digest;
-    else this.missedAtMs = this.clock.monotonicMs();
   }
 
   /** How many of a state's receipts the version that follows it must pass on. `digest`: undefined if the state is not the stored one. */

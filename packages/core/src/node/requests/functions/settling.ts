@@ -1,6 +1,5 @@
-/** Finds out which writes of a key every owner has, so that a function may drop their receipts (decisions 82 and 96). */
+/** Finds out which writes of a key every owner has, so that a function may drop their receipts (decision 82). */
 import { limits } from "../../../base/limits.js";
-import { isTableBucket } from "../../../base/names.js";
 import { receiptsIn } from "../../../merging/record/codec.js";
 import type { KeyState } from "../../../versions/key-state.js";
 import type { VersionVector } from "../../../versions/version-vector.js";
@@ -22,20 +21,10 @@ export class Settling {
   constructor(readonly node: FunctionParts) {}
 
   /** Whether the state has so many receipts that a write should ask first. */
-  isDue({ key, placement }: Request, { siblings }: KeyState): boolean {
-    const { buckets, clock, confirmedStates, dotSearch, linkHolds, membership, placements } = this.node;
-    const bytes = siblings.reduce((most, { changes }) => Math.max(most, receiptsIn(changes).length), 0);
-    if (bytes <= limits.receiptsBytesCalm) return false;
-    const nowMs = clock.monotonicMs();
-    const isAlive = (member: string): boolean => membership.seemsAlive(member);
-    if (nowMs < this.#asksFromMs || !placement.all.every(isAlive)) return false;
-    if (bytes > limits.receiptsBytesUsual) return true;
-    // The newest receipts stay for an attempt that no question finds: at a member that is away, at another site, or at any member
-    // that has run a table's function as a fallback. They also stand in for receipts that an owner has missed, or that
-    // the journals have lost (I1332).
-    if (nowMs - confirmedStates.missedAtMs < limits.receiptsCalmAfterMs || dotSearch.hasLostReceipts) return false;
-    if (linkHolds.isLinked(key.id) || isTableBucket(buckets.nameOf(key.id))) return false;
-    return placements.fallbacks(key.partition).every(isAlive);
+  isDue({ placement }: Request, { siblings }: KeyState): boolean {
+    const { clock, membership } = this.node;
+    if (siblings.every(({ changes }) => receiptsIn(changes).length <= limits.receiptsBytesUsual)) return false;
+    return clock.monotonicMs() >= this.#asksFromMs && placement.all.every((owner) => membership.seemsAlive(owner));
   }
 
   /** Answers undefined if `found` has few receipts, or if a member's state is missing. */
