@@ -25,7 +25,8 @@ function written(settings?: BucketChange, more: Partial<PutCommand> = {}) {
   const [first, second, third] = cluster.owners("k") as [string, string, string];
   let writes = 0;
   const write = (via: string, value: string, each: Partial<PutCommand>, key = "k") => {
-    const operation = { id: new Uint8Array(16).fill(++writes), check: 2n ** 60n, maybeRetry: false };
+    const id = new Uint8Array(16).fill(++writes).fill(1 + (writes >> 8), 0, 1);
+    const operation = { id, check: 2n ** 60n, maybeRetry: false };
     const startMs = cluster.timeline.nowMs;
     const done = cluster.put(via, key, value, { contentType: "application/json", operation, ...each });
     return { said: done.ok ? "done" : done.failure.code, done, tookMs: cluster.timeline.nowMs - startMs };
