@@ -60,8 +60,12 @@ class Oracle {
     for (const [end, ...later] of this.evidence.ends) {
       if (end === undefined) continue;
       for (const write of this.#writes.filter(({ outcome }) => outcome === "acknowledged")) {
-        if (end.endMs > this.#promisedUntilMs(write) - EXPIRY_SLACK_MS) continue;
-        for (const trace of write.adds) this.#demand(trace, write, end);
+        const isPromised = (traces: readonly Trace[]): boolean =>
+          end.endMs <= this.#promisedUntilMs(write, traces) - EXPIRY_SLACK_MS;
+        if (!isPromised(write.adds)) continue;
+        // A save after the expiry brings back the value that its user saw, which lacks the conflicting values.
+        const wasRevived = this.#writes.some(isAfterExpiry);
+        for (const trace of write.adds) if (!wasRevived || isPromised([trace])) this.#demand(trace, write, end);
         for (const trace of write.removes) this.#forbid(trace, write, end);
       }
       for (const sight of later) this.#judgeRest(end, sight);
@@ -148,10 +152,10 @@ class Oracle {
       this.#report("no-removed-trace-returns", () => `${trace} is back after ${writeText(write)}: ${sightText(end)}`);
   }
 
-  /** The latest expiry that any user was told together with this write, unless a user has set an earlier one since. */
-  #promisedUntilMs({ ttlMs, startMs, opened, adds }: Write): number {
+  /** The latest expiry that any user was told together with this write or one of these traces of it, unless a user has set an earlier one since. */
+  #promisedUntilMs({ ttlMs, startMs, opened }: Write, traces: readonly Trace[]): number {
     const own = ttlMs === undefined ? opened : { startMs, expiresMs: startMs + ttlMs };
-    const sights = this.#sights.filter((sight) => heldIn(sight).some((trace) => adds.includes(trace)));
+    const sights = this.#sights.filter((sight) => heldIn(sight).some((trace) => traces.includes(trace)));
     const lifetimes = this.#writes.filter((write) => write.ttlMs !== undefined);
     const told = [...(own ? [own] : []), ...sights].map((each) => {
       const since = lifetimes.filter((write) => latestMs(write) > each.startMs);
@@ -163,7 +167,7 @@ class Oracle {
   /** An expiry is one that a user has set. A save that comes after the expiry may make a new document. */
   #judgeExpiry(sight: Sight): void {
     const hasSet = (write: Write): boolean => {
-      const isLate = latestMs(write) > (write.opened?.expiresMs ?? Infinity) - EXPIRY_SLACK_MS;
+      const isLate = isAfterExpiry(write);
       // Without a TTL of the bucket, it lives as long as the old one did, which the users cannot know exactly.
       if (isLate && write.ttlMs === undefined && !Number.isFinite(this.evidence.bucketTtlMs))
         return write.startMs < sight.endMs && sight.expiresMs > write.startMs;
@@ -196,4 +200,9 @@ class Oracle {
     if (!isRight)
       this.#report("a-document-expires-whole", () => `${sightText(end)}. With no write since, ${sightText(sight)}`);
   }
+}
+
+/** Whether the document that the write's user had opened may have expired before the write. */
+function isAfterExpiry(write: Write): boolean {
+  return latestMs(write) > (write.opened?.expiresMs ?? Infinity) - EXPIRY_SLACK_MS;
 }

@@ -361,6 +361,15 @@ describe("a form that expires after 30 s", () => {
     expect(violated([...writes, write(10_000, [], { ttlMs: 5_000 })], [gone(20_000)])).toEqual([]);
   });
 
+  it("loses only its conflicting values if a save brings it back after its expiry", () => {
+    const disputed = sight(15_000, ["#1", "#2"], { ...expiring, questions: [[["#2"], ["#3"]]] });
+    const revived = [writes[0], write(9_000, ["#2", "#3"], { opened }), write(31_000, [], { opened: disputed })];
+    const [sights, again] = [[disputed], { expiresMs: 61_000 }];
+    expect(violated(revived, [sight(35_000, ["#1", "#2"], again)], { sights })).toEqual([]);
+    sights.push(sight(33_000, ["#1", "#2"], again));
+    expect(violated(revived, [sight(35_000, ["#1"], again)], { sights })).toEqual(LOST);
+  });
+
   it("keeps an edit for as long as a read has promised after a renewal", () => {
     const renewed = [...writes, write(10_000, [], { ttlMs: 30_000 })];
     const sights = [sight(15_000, ["#1", "#2"], { expiresMs: 40_000 })];
