@@ -251,6 +251,25 @@ it.each([
   },
 );
 
+it.each([
+  ["a move", "bcaxy", "zbcaxy"],
+  ["an insertion", "abcnxy", "zabcnxy"],
+  ["an insertion behind it", "abcxyn", "zabcxyn"],
+])("keeps %s on its side of what a write that both sides have applied has inserted", (_, edited, result) => {
+  for (const [editor, first] of [
+    [0, 0],
+    [0, 1],
+    [1, 0],
+    [1, 1],
+  ]) {
+    const both = sites({ v: words("abc") });
+    const receipt = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
+    for (const site of both) site.edit("put", { v: words("abcxy") }, { read: site.read(), node: site.node, receipt });
+    for (const at of [first, 1 - first]) both[at].save({ v: words(at === editor ? edited : "zabcxy") });
+    expect(meet(...both).value).toEqual({ v: words(result) });
+  }
+});
+
 it("keeps a record that does not grow with the saves, and nothing of what they have replaced", () => {
   const [site] = sites({ text: "", list: [] }, { "/text": "text" });
   const sizes = [];

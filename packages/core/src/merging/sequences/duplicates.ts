@@ -8,12 +8,15 @@
  *     Bob   x y       Bob   x z
  *           x y             x y x z
  */
-import { hasUnseenCopy } from "../record/marks.js";
+import { coversAll, hasUnseenCopy } from "../record/marks.js";
 import { tagOf } from "../record/provenance.js";
 import type { Item, VersionSequence } from "./sequence.js";
 import { knows, type Slot } from "./slots.js";
 
 type Versions = readonly VersionSequence[];
+
+/** Without a bound, two attempts of a long insertion would take quadratic time. */
+const LOOK_BACK = 256;
 
 /** Changes the slots. */
 export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): void {
@@ -26,13 +29,30 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
     if (isOutdated && item.changed.length === 0) clear(slot);
   }
   const first = new Map<string, Slot[]>();
-  for (const slot of named.filter(isInsertion)) {
+  const inserted = new Set(named.filter(isInsertion));
+  for (const [at, slot] of slots.entries()) {
+    if (!inserted.has(slot)) continue;
     const name = `${tagOf(slot.item as Item)} ${slot.item?.key}`;
     const equal = first.get(name) ?? [];
     const other = equal.find((each) => areConcurrent(each, slot, versions));
-    const kept = other === undefined ? slot : join(other, slot, other.id < slot.id ? other : slot);
+    const before = other && slots.slice(Math.max(0, at - LOOK_BACK), at);
+    const kept = other && before ? join(other, slot, placeOfBoth(other, slot, before, versions)) : slot;
     first.set(name, [...equal.filter((each) => each !== other), kept]);
   }
+}
+
+/** Of the slots of two attempts, the one in which their item keeps its side of the items that later writes have put between them. */
+function placeOfBoth(earlier: Slot, later: Slot, before: readonly Slot[], versions: Versions): Slot {
+  const between = before
+    .slice(before.indexOf(earlier) + 1)
+    .filter(({ item }) => item !== undefined && item.name !== earlier.item?.name);
+  // A moved element has its new place in all versions, but only those that have seen the move tell its order.
+  const isBound = (slot: Slot): boolean =>
+    between.some(({ items }) =>
+      versions.some(({ clock }, at) => slot.items[at] && items[at] && coversAll(clock, items[at].born)),
+    );
+  if (isBound(earlier) === isBound(later)) return earlier.id < later.id ? earlier : later;
+  return isBound(earlier) ? earlier : later;
 }
 
 /**
