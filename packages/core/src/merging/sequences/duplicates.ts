@@ -15,9 +15,6 @@ import { knows, type Slot } from "./slots.js";
 
 type Versions = readonly VersionSequence[];
 
-/** Without a bound, two attempts of a long insertion would take quadratic time. */
-const LOOK_BACK = 256;
-
 /** Changes the slots. */
 export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): void {
   const named = slots.filter((slot) => !slot.isDisputed && slot.item !== undefined && slot.item.name !== 0);
@@ -29,23 +26,35 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
     if (isOutdated && item.changed.length === 0) clear(slot);
   }
   const first = new Map<string, Slot[]>();
-  const inserted = new Set(named.filter(isInsertion));
-  for (const [at, slot] of slots.entries()) {
-    if (!inserted.has(slot)) continue;
+  let between: ReturnType<typeof othersBetween> | undefined;
+  for (const slot of named.filter(isInsertion)) {
     const name = `${tagOf(slot.item as Item)} ${slot.item?.key}`;
     const equal = first.get(name) ?? [];
     const other = equal.find((each) => areConcurrent(each, slot, versions));
-    const before = other && slots.slice(Math.max(0, at - LOOK_BACK), at);
-    const kept = other && before ? join(other, slot, placeOfBoth(other, slot, before, versions)) : slot;
+    const others = other && (between ??= othersBetween(slots))(other, slot);
+    const kept = other && others ? join(other, slot, placeOfBoth(other, slot, others, versions)) : slot;
     first.set(name, [...equal.filter((each) => each !== other), kept]);
   }
 }
 
+/** Finds the items of other writes between two slots of one write. It jumps over that write's own, so a long insertion takes linear time. */
+function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => Slot[] {
+  const places = new Map(slots.map((slot, at) => [slot, at]));
+  const names = slots.map(({ item }) => item?.name);
+  const runEnds = slots.map((_, at) => at + 1);
+  for (let at = slots.length - 2; at >= 0; at--)
+    if (names[at] === names[at + 1]) runEnds[at] = runEnds[at + 1] as number;
+  return (earlier, later) => {
+    const [start, end, found] = [places.get(earlier) as number, places.get(later) as number, [] as Slot[]];
+    for (let at = start; at < end;)
+      if (names[at] === names[start]) at = runEnds[at] as number;
+      else found.push(slots[at++] as Slot);
+    return found.filter(({ item }) => item !== undefined);
+  };
+}
+
 /** Of the slots of two attempts, the one in which their item keeps its side of the items that later writes have put between them. */
-function placeOfBoth(earlier: Slot, later: Slot, before: readonly Slot[], versions: Versions): Slot {
-  const between = before
-    .slice(before.indexOf(earlier) + 1)
-    .filter(({ item }) => item !== undefined && item.name !== earlier.item?.name);
+function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versions: Versions): Slot {
   // A moved element has its new place in all versions, but only those that have seen the move tell its order.
   const isBound = (slot: Slot): boolean =>
     between.some(({ items }) =>
