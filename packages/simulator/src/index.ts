@@ -1,4 +1,5 @@
 /** The deterministic simulator of Kvorum clusters: worlds, runs and checkers, for the command line and for tests. */
+export * from "./administration/frames.js";
 export * from "./administration/run.js";
 export * from "./applications/run.js";
 export * from "./check/consistent/all.js";
@@ -6,7 +7,6 @@ export * from "./check/consistent/calls.js";
 export * from "./check/judge.js";
 export * from "./excuses.js";
 export * from "./faults/all.js";
-export * from "./frames.js";
 export * from "./history.js";
 export * from "./saved-run.js";
 export * from "./run/config.js";

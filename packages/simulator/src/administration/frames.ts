@@ -1,10 +1,10 @@
 /** Counts the frames that the members of a healthy cluster send for one request of the client that ships. */
 import { allMessages, FrameParser, type Primitives } from "@kvorum/core";
-import { connectOver, type Connected } from "./administration/socket.js";
-import { inVirtualTime, sleep } from "./applications/virtual-time.js";
-import { LinkedWorld } from "./sites/linked-world.js";
-import type { Site } from "./sites/site.js";
-import { calmShape } from "./world/shape.js";
+import { connectOver, type Connected } from "./socket.js";
+import { inVirtualTime, sleep } from "../applications/virtual-time.js";
+import { LinkedWorld } from "../sites/linked-world.js";
+import type { Site } from "../sites/site.js";
+import { calmShape } from "../world/shape.js";
 
 /**
  * `watched put`: a put while each member serves a watcher of another key of the bucket. `ticks`: those that a put causes
