@@ -13,6 +13,7 @@ const LARGE_KEYS = 16;
 const LIST_BYTES = 100_000;
 const BOARD_ITEMS = 400;
 const LINE_BYTES = 80;
+const COUNTERS = "bench-counters";
 
 interface Line {
   readonly article: string;
@@ -56,7 +57,7 @@ export function targetOfCall(call: Call): Target {
 export function documentRows(name: string, client: Kvorum, options: SystemOptions): Partial<Record<RowName, Prepare>> {
   const first = orderOf(options.valueBytes);
   const plain = client.documents<Order>("bench-documents");
-  const counted = client.documents<Order>("bench-counters", { merge: { "/visits": "sum" } });
+  const counted = client.documents<Order>(COUNTERS);
   const boards = client.documents<Board>("bench-boards");
   let step = 0;
   const visit = (old = first): Order => ({ ...old, visits: old.visits + 1 });
@@ -98,6 +99,12 @@ export function documentRows(name: string, client: Kvorum, options: SystemOption
       }));
   };
 
+  /** The rule is set on the bucket, because the client of an older checkout takes no model. */
+  const underSum =
+    (prepare: Prepare): Prepare =>
+    () =>
+      client.configure(COUNTERS, { merge: { "/visits": "sum" } }).then(prepare);
+
   const [documents, counters] = [onAll(plain, "documents"), onAll(counted, "counters")];
   const patched = onFew("patched", SMALL_KEYS, often(plain, patch));
   const incremented = onFew("incremented", SMALL_KEYS, often(counted, increment));
@@ -107,11 +114,11 @@ export function documentRows(name: string, client: Kvorum, options: SystemOption
     "document-get": documents(get),
     "document-patch": documents(patch),
     "document-update": documents((key) => plain.update(key, visit)),
-    "document-increment": counters(increment),
-    "sum-update": counters((key) => counted.update(key, visit)),
+    "document-increment": underSum(counters(increment)),
+    "sum-update": underSum(counters((key) => counted.update(key, visit))),
     "often-get": patched(get),
     "often-patch": patched(patch),
-    "often-increment": incremented(increment),
+    "often-increment": underSum(incremented(increment)),
     append: lists((key) => plain.update(key, (old = first) => ({ ...old, lines: [...old.lines, lineOf(-++step)] }))),
     "edited-patch": edited((key) => boards.patch(key, { status: `step ${++step}` })),
   };
