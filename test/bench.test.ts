@@ -92,7 +92,7 @@ test.concurrent("another checkout takes turns with this one, also for documents,
 
 test.concurrent("frames: the simulator's counts are printed", async () => {
   const { stdout } = await run("frames", "--members", "3");
-  expect(stdout).toMatch(/^\| get \| [45]\.\d \|$/m);
+  expect(stdout).toMatch(/^\| get \| 5\.0 \|$/m);
 });
 
 test.for([

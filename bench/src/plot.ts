@@ -9,7 +9,7 @@ export interface Series {
 const SIZE = { width: 720, height: 360 };
 const AREA = { left: 56, right: 470, top: 36, bottom: 308 };
 const LABEL_HEIGHT = 16;
-const COLORS = ["#0072b2", "#009e73", "#d55e00", "#a0489a", "#444444"];
+const COLORS = ["#0072b2", "#009e73", "#d55e00", "#a0489a", "#b07800", "#444444"];
 const TICKS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000];
 
 /** `xs`: in ascending order. */

@@ -15,6 +15,8 @@ export type CountedRequest = "get" | "put" | "patch" | "find" | "watched put" | 
 type Request = (number: number) => Promise<unknown>;
 
 const TICKS = new Set(["tick", "start-said"]);
+/** Gossip and the comparison of Merkle trees go on at their own pace, also without clients. */
+const BACKGROUND = new Set(["gossip", "compare", "compared", "branch", "branched", "recheck", "rechecked"]);
 const BUCKET = "counted";
 const DOCUMENTS = 200;
 const PAGE = 20;
@@ -27,7 +29,7 @@ const WATCH_WAIT_MS = 25_000;
 const LIMIT_MS = 600_000;
 const SEED = 1;
 
-/** Replies to the client count. What the cluster sends in the same time without clients, such as gossip, does not. */
+/** Replies to the client count too. */
 export async function countFrames(primitives: Primitives, nodes: number): Promise<Record<CountedRequest, number>> {
   const world = new LinkedWorld(SEED, { primitives });
   const { timeline } = world;
@@ -37,7 +39,10 @@ export async function countFrames(primitives: Primitives, nodes: number): Promis
   let sent = { frames: 0, ticks: 0 };
   site.network.tap = ({ name }, frame) => {
     if (!members.has(name.slice(0, name.indexOf(">")))) return;
-    parser.push(frame, ({ envelope }) => void sent[TICKS.has(envelope.message.kind) ? "ticks" : "frames"]++);
+    parser.push(frame, ({ envelope }) => {
+      const { kind } = envelope.message;
+      if (!BACKGROUND.has(kind)) sent[TICKS.has(kind) ? "ticks" : "frames"]++;
+    });
   };
 
   const sentFor = async (request: Request): Promise<typeof sent> => {
@@ -56,12 +61,11 @@ export async function countFrames(primitives: Primitives, nodes: number): Promis
   const play = async (): Promise<void> => {
     while (!site.settled) await sleep(timeline, 200);
     const { get, put, patch, find } = await requestsOf(await connectOver(site, "client"));
-    const idle = await sentFor(async () => {});
-    const framesFor = async (request: Request): Promise<number> => (await sentFor(request)).frames - idle.frames;
+    const framesFor = async (request: Request): Promise<number> => (await sentFor(request)).frames;
     const { frames, ticks } = await sentFor(put);
     const unwatched = { get: await framesFor(get), patch: await framesFor(patch), find: await framesFor(find) };
     for (const member of members) watchAt(site, member, "");
-    counts = { ...unwatched, put: frames - idle.frames, ticks, "watched put": await framesFor(put) };
+    counts = { ...unwatched, put: frames, ticks, "watched put": await framesFor(put) };
   };
   await inVirtualTime({ timeline, seed: SEED, limitMs: LIMIT_MS }, play);
   if (counts === undefined) throw new Error(`the requests to ${nodes} members have not ended`);
