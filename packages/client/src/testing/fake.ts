@@ -17,8 +17,12 @@ import type { AnyResolver } from "../resolvers/resolver.js";
 import type { Transport } from "../transports/transport.js";
 import { onAbort } from "../waits/aborts.js";
 import { keptAlive } from "../waits/keep-alive.js";
+import { isTimeFaked } from "../waits/time.js";
 import { FaultyTransport, type Fault } from "./faults.js";
 import type { FakeParts } from "./memory-node.js";
+
+/** A timer may fire up to a millisecond early. */
+const SIBLING_GAP_MS = 2;
 
 /** Pass it to your program instead of the result of `connect`. */
 export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolving> {
@@ -62,7 +66,7 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
 
   /**
    * Creates siblings, as clients do that have not read each other's writes. With an `ancestor`, that replaces what the key has, and each value is written as
-   * a change of it.
+   * a change of it. Each value is newer than the one before it, unless the test has faked the time.
    */
   async injectConflict<T, Found extends Resolved<T> | Siblings<T>>(
     target: Bucket<T, Found> | Documents<T>,
@@ -75,7 +79,11 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
     const read = async (): Promise<string | null> => (await bucket.getSiblings(key))?.context ?? null;
     if (ancestor !== undefined) await bucket.put(key, ancestor, { context: await read() });
     const context = ancestor === undefined ? null : await read();
-    for (const value of values) await bucket.put(key, value, { context });
+    for (const [at, value] of values.entries()) {
+      // Siblings of the same millisecond are ordered by their dots, so the speed of the machine would decide which is the newest.
+      if (at > 0 && !isTimeFaked()) await new Promise((resolve) => setTimeout(resolve, SIBLING_GAP_MS));
+      await bucket.put(key, value, { context });
+    }
   }
 
   /**

@@ -43,6 +43,18 @@ test.each(mergeCases)("$name", async ({ play, result }) => {
   }
 });
 
+test("each injected sibling is newer than the one before it, however fast the machine is", async () => {
+  const kv = await fake();
+  const bucket = kv.bucket("b", { codec: json<number>() });
+  const values = Array.from({ length: 20 }, (_, at) => at);
+  for (const key of ["a", "b", "c", "d", "e"]) {
+    await kv.injectConflict(bucket, key, values, { ancestor: -1 });
+    const { siblings } = (await bucket.getSiblings(key))!;
+    expect(new Set(siblings.map(({ timestamp }) => timestamp)).size).toBe(values.length);
+    expect(siblings.toSorted((a, b) => a.timestamp - b.timestamp).map(({ value }) => value)).toEqual(values);
+  }
+});
+
 describe("threeWay()", () => {
   test("rejects with the open paths and the rest, from which a program can decide", async () => {
     const { bucket, read } = await forked<Fields>(order, [paid, { ...cancelled, note: "gift" }]);
