@@ -121,7 +121,7 @@ export const excuses = {
   "receipts-lost": finding(
     "once",
     "A retry on a strongly consistent key then fails with `outcome-unknown`",
-    "A retry gets `outcome-unknown` after a lost disk, damage, or with a tiny journal.",
+    "A retry gets `outcome-unknown` after a lost disk or damage, or when a journal had no room.",
   ),
   "dot-unknown": skipped(
     "not-tested",

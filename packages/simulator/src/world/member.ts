@@ -310,6 +310,8 @@ export class Member {
         world.chronicle.tell({ kind: "log", node: name, level, text, about: about ?? {} });
         // After this warning an operator ends an old copy, because other members have newer data (decision 25).
         if (this.#isOldCopy && !this.#mayGoOn && text.startsWith(BELIEVED)) this.#fatal(process, "copy", text);
+        if (text.startsWith("the journal keeps less") && String(about?.["cause"]).startsWith("the disk is full"))
+          world.chronicle.bit("journal-full");
         if (text === "ring") world.chronicle.tell({ kind: "ring", node: name, version: String(about?.["version"]) });
       },
       settings: settingsOf(shape, zone, this.seeds(boot === 1, this.disk.proven.metaNames("identity").length === 0)),
