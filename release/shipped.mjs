@@ -7,7 +7,7 @@ const RELATIVE_MODULE = /(?<=")\.\.?\/[^"\n]+(?=\.js")/g;
 const MAP_COMMENT = /^\/\/# sourceMappingURL=.*/m;
 
 /** For bundles. Names stay, for stack traces. */
-export const COMPACT = { minifyWhitespace: true, lineLimit: 200 };
+export const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
 
 export async function build(options) {
   // In a fresh clone, prepare.mjs installs esbuild after it has loaded this module.
