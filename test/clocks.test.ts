@@ -73,7 +73,7 @@ describe("one wrong clock of three", () => {
     await clocks.set(wrong.name, YEAR);
     const refused = await put(wrong.http, "newest", "v");
     expect([refused.status, json<Problem>(refused).type]).toEqual([503, "urn:kvorum:clock-skew"]);
-    expect(json<Problem>(refused).detail).toMatch(/365 days ahead of the other members'.*docs\/guide\/clocks\.md/);
+    expect(json<Problem>(refused).detail).toMatch(/365 days ahead of the other members'.*operating\.md#clock-skew/);
     expect((await put(right, "newest", "v")).status).toBe(204);
     await clocks.set(wrong.name, 0);
     expect((await put(wrong.http, "newest", "w")).status).toBe(204);
