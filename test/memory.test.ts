@@ -1,5 +1,5 @@
 // tier: more
-/** A real node stays within 1 GB while its cache is full and both of its ports are flooded at once (I153, I198). */
+/** A real node stays within 1 GB while its cache is full and both of its ports are flooded at once (I153, I198, I1391). */
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { bytes, connect, type Kvorum } from "@kvorum/client";
@@ -10,7 +10,8 @@ import { bin } from "./support/program.js";
 import { until } from "./support/until.js";
 
 const VALUE = new Uint8Array(1024 * 1024);
-const cluster = useCluster({ count: 1, program: bin });
+// The default budget depends on the machine, and can be 2 GiB.
+const cluster = useCluster({ count: 1, program: bin, flags: ["--memory", "256mb"] });
 const times = <T>(length: number, make: (at: number) => T): T[] => Array.from({ length }, (_, at) => make(at));
 
 /** Sends the parts over HTTP and reads nothing. */

@@ -10,6 +10,7 @@ import { keepOwner, ownerFor, type Owner } from "./data-folder/owner.js";
 import { checkMoved, pin } from "./data-folder/pinned.js";
 import { PRIVATE_FILE } from "./data-folder/private.js";
 import { CommitThread } from "./commit-thread.js";
+import { ReadQueue } from "./read-queue.js";
 
 /** Without an error, Node.js passes null to the callback, and Deno undefined. */
 type Failure = Pick<NodeJS.ErrnoException, "code"> | null | undefined;
@@ -28,6 +29,7 @@ const LOCK_FILE = "LOCK";
 export class NodeDisk implements Disk {
   /** Ends when the folder is unlocked. */
   readonly #thread: CommitThread;
+  readonly #reads = new ReadQueue();
   readonly #owner: Owner | undefined;
 
   /**
@@ -52,7 +54,7 @@ export class NodeDisk implements Disk {
       fs.open(this.#path(name), this.flags, (error, descriptor) => {
         if (error) return done(error.code === "ENOENT" ? "absent" : "failed");
         fs.fstat(descriptor, (failed, stats) =>
-          done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread, this.onTruncated)),
+          done(failed ? "failed" : new NodeFile(descriptor, stats.size, this.#thread, this.#reads, this.onTruncated)),
         );
       });
     });
@@ -62,7 +64,7 @@ export class NodeDisk implements Disk {
     this.#unlessMoved(done, () => {
       fs.open(this.#path(name), "w+", PRIVATE_FILE.mode, (error, descriptor) => {
         if (!error && this.#owner !== undefined) keepOwner(this.#path(name), this.#owner);
-        done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread, this.onTruncated));
+        done(errorOf(error) ?? new NodeFile(descriptor, 0, this.#thread, this.#reads, this.onTruncated));
       });
     });
   }
@@ -140,6 +142,7 @@ class NodeFile implements DiskFile {
     /** Where the next append begins. */
     public length: number,
     readonly thread: CommitThread,
+    readonly reads: ReadQueue,
     readonly onTruncated: () => void,
   ) {}
 
@@ -158,7 +161,17 @@ class NodeFile implements DiskFile {
   }
 
   read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void {
-    const bytes = room !== undefined && room.length >= length ? room.subarray(0, length) : new Uint8Array(length);
+    if (room !== undefined && room.length >= length) return this.#fill(room.subarray(0, length), at, done);
+    this.reads.enter(length, () =>
+      this.#fill(new Uint8Array(length), at, (bytes) => {
+        this.reads.leave(length);
+        done(bytes);
+      }),
+    );
+  }
+
+  #fill(bytes: Uint8Array, at: number, done: (bytes: Uint8Array | undefined) => void): void {
+    const { length } = bytes;
     const more = (from: number): void => {
       fs.read(this.descriptor, bytes, from, length - from, at + from, (error, read) => {
         if (error) return done(undefined);
