@@ -48,10 +48,15 @@ export function someOld<T>(rng: Rng, writes: readonly T[], each = 4): T[] {
   return [...writes.slice(0, each), ...rng.shuffle(writes.slice(each)).slice(0, each)];
 }
 
-/** Only damage, a lost disk or a journal without room may cost receipts. A restart or a ring change may not. */
+/** Only damage, a lost disk or a small budget may cost receipts. A restart or a ring change may not. */
 export function mayHaveLostReceipts({ faults, shape }: SimulatedWorld): boolean {
   return (
     shape.journalBytesMax !== undefined ||
-    ["wipe", "damage", "damage-fact", "rot-journal", "torn", "journal-full"].some((fault) => faults.has(fault))
+    ["wipe", "damage", "damage-fact", "rot-journal", "torn"].some((fault) => faults.has(fault))
   );
+}
+
+/** A journal that has reported a full disk may refuse a retry. That is no excuse for a write that takes effect twice. */
+export function mayRefuseRetries(world: SimulatedWorld): boolean {
+  return mayHaveLostReceipts(world) || world.faults.has("journal-full");
 }

@@ -2,7 +2,7 @@
 import { KVORUM_PATCH_TYPE, live, MERGE_PATCH_TYPE, operationTag } from "@kvorum/core";
 import type { GetCommand, Got, Message, PutCommand, PutDone, QuorumArg, Rng, Sibling } from "@kvorum/core";
 import { TOTALS } from "../../world/world.js";
-import { mayHaveLostReceipts, sleep, type Stage, Unanswered } from "../stage.js";
+import { mayRefuseRetries, sleep, type Stage, Unanswered } from "../stage.js";
 
 export interface Place {
   readonly bucket: string;
@@ -192,7 +192,7 @@ export class NamedWrites {
       report(
         "no-outcome-is-needlessly-unknown",
         `${described(write)}, attempt ${number}, although no receipt was lost`,
-        mayHaveLostReceipts(world) && "receipts-lost",
+        mayRefuseRetries(world) && "receipts-lost",
       );
     return hasLost || code === "exists" || code === "outcome-unknown";
   }

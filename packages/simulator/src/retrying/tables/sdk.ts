@@ -1,7 +1,7 @@
 /** Calls as an SDK makes them, through a balancer that loses answers and delays requests. */
 import type { Rng } from "@kvorum/core";
 import type { Answer } from "kvorum/internal";
-import { mayHaveLostReceipts, sleep, someOld, type Stage, Unanswered } from "../stage.js";
+import { mayRefuseRetries, sleep, someOld, type Stage, Unanswered } from "../stage.js";
 import type { TableApis } from "./apis.js";
 
 export interface Call {
@@ -81,7 +81,7 @@ export class Sdk {
     const text = `${id} (${operation}), attempt ${attempt} through ${member}: ${error} ${message}`;
     tell(text);
     if (error === "outcome-unknown" || message.includes("not remembered"))
-      report("no-outcome-is-needlessly-unknown", text, mayHaveLostReceipts(world) && "receipts-lost");
+      report("no-outcome-is-needlessly-unknown", text, mayRefuseRetries(world) && "receipts-lost");
     return answer;
   }
 
