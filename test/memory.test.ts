@@ -1,5 +1,5 @@
 // tier: more
-/** A real node stays within 1 GB while its cache is full and both of its ports are flooded at once (I153, I198, I1391). */
+/** A real node stays within 900 MB while its cache is full and both of its ports are flooded at once (I153, I198, I1391). */
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { bytes, connect, type Kvorum } from "@kvorum/client";
@@ -34,7 +34,7 @@ async function greedy(client: Kvorum, name: number): Promise<void> {
   await client.close();
 }
 
-it("needs less than 1 GB under floods at both ports, and serves on", async () => {
+it("needs less than 900 MB under floods at both ports, and serves on", async () => {
   const { http, peer, pid } = cluster().node(0);
   for (let at = 0; at < 300; at++) expect((await http.put(kv("large", `k${at}`), VALUE)).status).toBe(204);
   const clients = await Promise.all(times(12, () => connect(peer, { timeout: 10_000 })));
@@ -48,5 +48,5 @@ it("needs less than 1 GB under floods at both ports, and serves on", async () =>
   // The floods leave work behind. On a slow machine, the first attempt may time out.
   await until("it takes writes", async () => (await http.put(kv("large", "after"), VALUE)).status === 204, 180_000);
   const [, peakKiB] = /VmHWM:\s*(\d+)/.exec(await readFile(`/proc/${pid}/status`, "utf8")) ?? [];
-  expect(Number(peakKiB) * 1024).toBeLessThan(1e9);
+  expect(Number(peakKiB) * 1024).toBeLessThan(900e6);
 });
