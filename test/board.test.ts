@@ -10,6 +10,7 @@ import { DEADLINE_MS, until } from "./support/until.js";
 const main = fileURLToPath(new URL("../examples/dist/board/main.js", import.meta.url));
 const MARKUP = '<img src=x onerror="alert(1)"> <b>bold</b>';
 const OFFLINE = "Offline, kept on this device";
+const NOT_KEPT = "Offline, not saved yet";
 const TIMEOUT_MS = 300_000;
 
 useBrowser();
@@ -49,6 +50,32 @@ const notes = (page: Page) =>
 async function moveTo(page: Page, side: "Home" | "End"): Promise<void> {
   await page.getByRole("textbox", { name: "Notes" }).press("Control+Home");
   if (side === "End") await page.keyboard.press("End");
+}
+
+const asksBeforeLeaving = (page: Page) =>
+  soon("whether the page asks before it is left", () =>
+    page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true }))),
+  );
+
+/** As a user who heeds the page's warning. Playwright would overrule it. */
+async function reload(page: Page): Promise<void> {
+  await asksBeforeLeaving(page).toBe(false);
+  await page.reload();
+}
+
+/** Stands for a slow disk: later writes of Ada's notes wait behind this transaction, until the returned function is called. */
+async function stallLocalCopy(page: Page): Promise<() => Promise<void>> {
+  const stall = await page.evaluateHandle(async () => {
+    const opening = indexedDB.open(`Ada/notes/${location.hash.slice(1)}`);
+    await new Promise((resolve) => opening.addEventListener("success", resolve));
+    const store = opening.result.transaction("updates", "readwrite").objectStore("updates");
+    const state = { isOver: false };
+    const keepBusy = () => state.isOver || store.count().addEventListener("success", keepBusy);
+    keepBusy();
+    opening.result.close();
+    return state;
+  });
+  return () => stall.evaluate((state) => void (state.isOver = true));
 }
 
 let example: ChildProcess;
@@ -187,7 +214,7 @@ it(
     await soon("the service worker", () => ada.evaluate(() => navigator.serviceWorker.controller !== null)).toBe(true);
     await ada.context().setOffline(true);
     await typeBoth("nop", "NOP");
-    await ada.reload();
+    await reload(ada);
     await notes(ada).toBe("abcdefghijklmnop|ABCDEFGHIJKLM");
     await status(ada).toEqual([OFFLINE]);
     await texts(ada, "nav [aria-current=true]").toEqual(["Summer party"]);
@@ -213,7 +240,7 @@ it(
     await context.setOffline(true);
     await moveTo(ada, "Home");
     await ada.keyboard.type("unsent ");
-    await ada.reload();
+    await reload(ada);
     await notes(ada).toContain("unsent ");
     // Ada leaves the page offline, and her session ends without a sign-out.
     await ada.goto("about:blank");
@@ -236,6 +263,50 @@ it(
     await click(ada, "Sign in as Ada");
     await visit(ada, "Summer party");
     await notes(bob).toMatch(/^unsent >abc.*!$/);
+  },
+);
+
+it(
+  "I1392: the page says that text is kept only once it is, and until then asks before it is left",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    await status(ada).toEqual(["Saved"]);
+    await ada.context().setOffline(true);
+    await reload(ada);
+    await notes(ada).toMatch(/^unsent >abc/);
+    await status(ada).toEqual([OFFLINE]);
+
+    const resume = await stallLocalCopy(ada);
+    await moveTo(ada, "Home");
+    await ada.keyboard.type("slow ");
+    await status(ada).toEqual([NOT_KEPT]);
+    await asksBeforeLeaving(ada).toBe(true);
+    await resume();
+    await status(ada).toEqual([OFFLINE]);
+    await reload(ada);
+    await notes(ada).toMatch(/^slow unsent >abc/);
+
+    // A full disk aborts the transaction. The text after the gap is of no use to Yjs, even if it can be written.
+    await ada.evaluate(() => {
+      const { prototype } = IDBObjectStore;
+      const add = Object.getOwnPropertyDescriptor(prototype, "add") as PropertyDescriptor;
+      prototype.add = function (value) {
+        Object.defineProperty(prototype, "add", add);
+        const request = this.add(value);
+        request.addEventListener("success", () => this.transaction.abort());
+        return request;
+      };
+    });
+    await moveTo(ada, "Home");
+    await ada.keyboard.type("full ");
+    await texts(ada, ".notes [role=alert]").toEqual(["This browser cannot keep a copy of the notes."]);
+    await status(ada).toEqual([NOT_KEPT]);
+    await asksBeforeLeaving(ada).toBe(true);
+
+    await ada.context().setOffline(false);
+    await notes(bob).toMatch(/^full slow unsent >abc/);
+    await status(ada).toEqual(["Saved"]);
+    await asksBeforeLeaving(ada).toBe(false);
   },
 );
 

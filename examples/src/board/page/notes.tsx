@@ -2,23 +2,24 @@
 import { standardKeymap } from "@codemirror/commands";
 import { EditorView, keymap, placeholder } from "@codemirror/view";
 import { KvorumProvider } from "@kvorum/client/yjs";
-import { useEffect, useRef, useState } from "react";
+import { useEffect, useRef, useState, useSyncExternalStore } from "react";
 import { yCollab, yUndoManagerKeymap } from "y-codemirror.next";
-import { IndexeddbPersistence } from "y-indexeddb";
 import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { USERS } from "../model.js";
+import { LocalCopy } from "./local-copy.js";
 import { Problem, Status } from "./parts.js";
 import type { ProjectProps } from "./project.js";
 import { user } from "./session.js";
 
 /** As those of the avatars. */
 const COLORS = ["#b03a7e", "#0b7285", "#5f6b00"];
-const OFFLINE = "Offline, kept on this device";
+const OFFLINE = "Offline";
 
 export function Notes({ kv, project, isOffline }: ProjectProps & { isOffline: boolean }) {
   const parent = useRef<HTMLDivElement>(null);
   const [awareness, setAwareness] = useState<Awareness>();
+  const [copy, setCopy] = useState<LocalCopy>();
 
   // The editor needs no connection, so the user can type before the page has one.
   useEffect(() => {
@@ -27,7 +28,7 @@ export function Notes({ kv, project, isOffline }: ProjectProps & { isOffline: bo
     const color = COLORS[USERS.indexOf(user)];
     awareness.setLocalStateField("user", { name: user, color, colorLight: `${color}55` });
     // The name has the user in it, so that the next user of this browser neither sees nor uploads this copy.
-    new IndexeddbPersistence(`${user}/notes/${project}`, doc);
+    setCopy(new LocalCopy(`${user}/notes/${project}`, doc));
     const view = new EditorView({
       parent: parent.current as Element,
       extensions: [
@@ -47,16 +48,33 @@ export function Notes({ kv, project, isOffline }: ProjectProps & { isOffline: bo
   }, [project]);
 
   const { status, error } = useProvider({ kv, project }, awareness);
+  const subscribe = copy?.subscribe ?? noChanges;
+  const isKept = useSyncExternalStore(subscribe, () => copy?.isComplete ?? true);
+  const copyError = useSyncExternalStore(subscribe, () => copy?.error);
+  useAskBeforeLeaving(!isKept && status !== "Saved");
+  const offline = isKept ? "Offline, kept on this device" : "Offline, not saved yet";
   return (
     <section className="notes">
       <div className="heading">
         <h2>Notes</h2>
-        <Status text={isOffline ? OFFLINE : status} isGood={status === "Saved"} />
+        <Status text={isOffline || status === OFFLINE ? offline : status} isGood={status === "Saved"} />
       </div>
       <Problem error={error} />
+      <Problem error={copyError} headline="This browser cannot keep a copy of the notes." />
       <div className="editor" ref={parent} />
     </section>
   );
+}
+
+const noChanges = () => () => {};
+
+function useAskBeforeLeaving(isNeeded: boolean): void {
+  useEffect(() => {
+    if (!isNeeded) return;
+    const ask = (event: Event): void => event.preventDefault();
+    addEventListener("beforeunload", ask);
+    return () => removeEventListener("beforeunload", ask);
+  }, [isNeeded]);
 }
 
 /** Connects the document to Kvorum, which also uploads what was typed offline. */
