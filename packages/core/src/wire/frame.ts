@@ -13,9 +13,9 @@ export const FRAME_MAGIC = 0x4b56; // "KV"
 /** How an answer over HTTP begins. */
 const HTTP_MAGIC = 0x4854; // "HT"
 /** The version of the packages, for messages about other releases. `npm run release` sets it. */
-export const RELEASE = "0.5.0";
+export const RELEASE = "0.6.0";
 /** Becomes one higher with the first change of any message after a release (decision 47). */
-export const PROTOCOL_VERSION = 5;
+export const PROTOCOL_VERSION = 6;
 /** Members greet each other in a frame of this protocol, which release 0.3 reads and release 0.2 refuses. */
 export const MEMBERS_PROTOCOL = 4;
 /** The kind of `refused`. It is the same in all versions, so that any release can tell any other why they cannot work together. */

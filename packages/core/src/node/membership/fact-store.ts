@@ -22,6 +22,7 @@ import {
   protocol3Key,
   protocol4Key,
   protocol5Key,
+  protocol6Key,
   YES,
 } from "./facts.js";
 import type { StartProof } from "./start-proof.js";
@@ -89,7 +90,7 @@ export class FactStore {
   static load(options: FactStoreOptions, done: (store: FactStore) => void): void {
     const { primitives, storage, instance, boot, rng } = options;
     const republish = new Map([[START_KEY, options.proof.entry(boot)]]);
-    for (const key of [adminKey, protocol3Key, protocol4Key, protocol5Key]) republish.set(key, YES);
+    for (const key of [adminKey, protocol3Key, protocol4Key, protocol5Key, protocol6Key]) republish.set(key, YES);
     const skipped: string[] = [];
     const snapshots: OriginSnapshot[] = [];
     const ownDamaged: string[] = [];

@@ -42,6 +42,7 @@ export const protocol4Key = "fact/protocol4";
 /** From when the edits of a value expire together in this cluster. The earliest of these facts counts. */
 export const sharedExpiryKey = "fact/shared-expiry";
 export const protocol5Key = "fact/protocol5";
+export const protocol6Key = "fact/protocol6";
 export const addressKey = "fact/address";
 /** The member's release answers challenges in greetings (decision 50). */
 export const proofKey = "fact/proof";

@@ -14,6 +14,7 @@ import {
   protocol3Key,
   protocol4Key,
   protocol5Key,
+  protocol6Key,
   sharedExpiryKey,
   upgradedKey,
   YES,
@@ -106,6 +107,7 @@ export class Releases {
   protocolOf(name: string): number {
     const instance = this.memberTable.instanceOf(name);
     const has = (key: string): boolean => instance !== undefined && this.facts.gossip.get(instance, key) !== undefined;
+    if (has(protocol6Key)) return 6;
     return has(protocol5Key) ? 5 : has(protocol4Key) ? 4 : 3;
   }
 
