@@ -21,6 +21,7 @@ export interface ClusterView {
     readonly address: string;
     readonly http: string;
     readonly zone: string;
+    readonly weight?: number;
     readonly status: string;
     readonly ownership: number;
     readonly hints: number;

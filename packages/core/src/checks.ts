@@ -36,4 +36,5 @@ export { partsOf } from "./merging/values/shapes.js";
 export type * from "./merging/types.js";
 export { bareCursor, boundCursor, KEY_CURSOR_MARK } from "./ordering/list-cursor.js";
 export { indexesToBuild, indexNameProblem, indexSettingsProblem } from "./node/api/index-settings.js";
+export { WEIGHT_DEFAULT, WEIGHT_MAX } from "./ring/membership-log.js";
 export { indexFilterProblem, indexValueOf, indexValueProblem, jsonOfTyped } from "./ordering/index-values.js";

@@ -13,7 +13,7 @@ import type { WatchParts } from "./compose/watch.js";
 import type { LinkingParts } from "./links/compose.js";
 import { Namesake } from "./membership/namesake.js";
 import { oldMemberRefusal } from "./membership/old-members.js";
-import { settleOwnZone } from "./membership/own-zone.js";
+import { settleOwnPlacing } from "./membership/own-placing.js";
 import { encodeBoot } from "./replica/actors.js";
 import type { Intake } from "./requests/intake.js";
 import { STOPPING } from "./rpc/serve.js";
@@ -72,7 +72,7 @@ export class Lifecycle {
     jobs.add("pause watch", parts.pauses.run(environment.settings.gossipIntervalMs));
     parts.releases.start();
     jobs.add("ticks", parts.ticks.run());
-    jobs.add("zone change", settleOwnZone(parts));
+    jobs.add("zone or weight change", settleOwnPlacing(parts));
     parts.order.start();
     jobs.add("key count", parts.keyCount.run(identity.partitions));
     parts.entryCount.start();

@@ -56,6 +56,8 @@ export type MembershipEvent = Joined | Replaced | Leaving | Staying | Removed | 
 
 /** Weights are whole numbers from 1 to this. */
 export const WEIGHT_MAX = 1_000_000;
+/** The weight of a member that joins without one. */
+export const WEIGHT_DEFAULT = 1;
 
 const FORMAT_VERSION = 1;
 const KIND_CODES = { joined: 1, replaced: 2, leaving: 3, removed: 4, changed: 5, staying: 6 } as const;

@@ -67,7 +67,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum leave n3 --cancel            # keep n3 in the cluster",
   ],
   remove: ["kvorum remove n3"],
-  plan: ["kvorum plan join n4 --zone eu-2", "kvorum plan leave n3"],
+  plan: ["kvorum plan join n4 --zone eu-2 --weight 2", "kvorum plan leave n3"],
   repair: ["kvorum repair --wait"],
   risk: ["kvorum risk --check || echo 'look at the cluster'"],
   import: [

@@ -12,6 +12,10 @@ export interface NodeConfig {
   readonly zone: string;
   /** Move this member to `zone` if it has joined in another. */
   readonly changesZone?: boolean;
+  /** Left out if not set: a new member then has the default, and any other keeps its weight. */
+  readonly weight?: number;
+  /** Give this member `weight` if it has joined with another. */
+  readonly changesWeight?: boolean;
   readonly http: Address;
   readonly listen: Address;
   /** Where DynamoDB's API is served, if it is. */

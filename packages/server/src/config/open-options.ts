@@ -43,6 +43,10 @@ export interface NodeOptions {
   /** Origins of web pages that may use this node over HTTP, such as `https://app.example`. */
   readonly corsOrigin?: readonly string[] | undefined;
   readonly zone?: string | undefined;
+  /** A whole number (default 1). With weight N, the node gets N times the share of one with weight 1. */
+  readonly weight?: number | undefined;
+  /** Gives `weight` to a node that has joined with another weight, which moves replicas. Without it, the node keeps its weight. */
+  readonly changeWeight?: boolean | undefined;
   /** The address that this node tells others, if they cannot reach it at `listen`. */
   readonly advertise?: string | undefined;
   readonly httpAdvertise?: string | undefined;
@@ -114,6 +118,8 @@ export function openConfigOf(options: NodeOptions): OpenConfig {
   }
   // `kvorum start` has default addresses. An embedded node opens only the ports that were asked for.
   const asked = toNodeConfig(parsed.data);
+  if (asked.changesWeight === true && asked.weight === undefined)
+    throw new ConfigError("changeWeight requires weight, the new weight of this node");
   const config = options.listen === undefined ? asked : withReachableAddresses(asked);
   const opened = {
     ...config,

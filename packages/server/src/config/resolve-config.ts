@@ -51,6 +51,8 @@ export function checkedConfig(raw: ReadonlyMap<SettingName, RawSetting>): Resolv
   // With --processes, the machine's name is the zone.
   if (config.changesZone === true && raw.get("zone")?.origin === "default" && !raw.has("processes"))
     throw new ConfigError(`${raw.get("change-zone")?.origin} needs --zone, the zone to move this member to`);
+  if (config.changesWeight === true && config.weight === undefined)
+    throw new ConfigError(`${raw.get("change-weight")?.origin} needs --weight, the new weight of this member`);
   return { config, raw };
 }
 

@@ -3,7 +3,7 @@
  * are in settings.ts.
  */
 import { existsSync } from "node:fs";
-import { limits, memberProblem, MEMORY_BYTES_MIN, parseDuration, tokenIdOf } from "@kvorum/core/checks";
+import { limits, memberProblem, MEMORY_BYTES_MIN, parseDuration, tokenIdOf, WEIGHT_MAX } from "@kvorum/core/checks";
 import { z } from "zod";
 import { normalizedOrigin, ORIGIN_FORMS } from "./allowed-origins.js";
 import { formatAddress, parseAddress, type Address } from "./address.js";
@@ -140,6 +140,8 @@ export const schema = z.strictObject({
   "cors-origin": list("origins", text(ORIGIN_FORMS, normalizedOrigin)).optional(),
   zone: member,
   "change-zone": flag.optional(),
+  weight: whole(1, WEIGHT_MAX).optional(),
+  "change-weight": flag.optional(),
   processes: text(`auto, or a whole number from 1 to ${PROCESSES_MAX}`, (written) =>
     written.toLowerCase() === "auto" ? "auto" : whole(1, PROCESSES_MAX).safeParse(written).data,
   ).optional(),
@@ -188,6 +190,8 @@ export function toNodeConfig(from: Settings): NodeConfig {
     data: from.data,
     zone: from.zone,
     ...(from["change-zone"] === true && { changesZone: true }),
+    ...(from.weight !== undefined && { weight: from.weight }),
+    ...(from["change-weight"] === true && { changesWeight: true }),
     http: from.http,
     listen: from.listen,
     ...(from.dynamodb && { dynamodb: from.dynamodb }),

@@ -72,6 +72,15 @@ export const settings = {
     help: "move a node that joined in another zone to --zone; replicas are rebalanced accordingly",
     own: true,
   },
+  weight: {
+    argument: "<weight>",
+    help: "the node's capacity: with weight N, it gets N times the data and requests of a node with weight 1 (default 1)",
+    own: true,
+  },
+  "change-weight": {
+    help: "give --weight to a node that joined with another weight; replicas are rebalanced accordingly",
+    own: true,
+  },
   processes: {
     argument: "<count>",
     help: "run this many nodes on this machine, or auto for one per CPU core (docs/guide/sizing.md)",

@@ -360,6 +360,12 @@ describe("commands for the cluster", () => {
     expect((await kvorum(["members", "--json"])).json).toEqual(cluster);
   });
 
+  test.each(["status", "members"])("%s shows the weights, and why they are not met", async (command) => {
+    const members = [{ ...cluster.members[0], weight: 7 }];
+    fake.documents.set("/v1/cluster", { ...cluster, members, unmetWeights: "The weight 7 asks for too much." });
+    expect((await kvorum([command])).out).toMatch(/WEIGHT\n.* 7\nThe weight 7 asks for too much\.\n/);
+  });
+
   test("I933: status --jobs prints each member's jobs, or why it has reported none", async () => {
     const lastFailure = { reason: "n2 is down\u001b[2J", at: 2_000 };
     const jobs = [

@@ -110,6 +110,8 @@ describe("the configuration of a node", () => {
       "log-format": "json",
       "log-level": "warn",
       "change-zone": true,
+      weight: "4",
+      "change-weight": true,
       "dynamodb-provided": "encryption,recovery",
       "dynamodb-account": "012345678901",
     };
@@ -125,6 +127,8 @@ describe("the configuration of a node", () => {
     const toml = Object.entries(native).map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
     expect(resolve({}, { KVORUM_CONFIG: file(toml.join("\n")) }).config).toEqual(byFlags);
     expect(byFlags).toMatchObject({
+      weight: 4,
+      changesWeight: true,
       http: { host: "::1", port: 1 },
       seeds: [
         { host: "a", port: 1 },
@@ -206,6 +210,11 @@ describe("an invalid configuration is refused with one line", () => {
       {},
       /^--partitions is "100": a power of two from 64/,
     ],
+    ...["0", "-1", "1.5", "1e3", "1000001", "heavy"].map(
+      (weight) =>
+        [`the weight ${weight}`, { weight }, {}, /^--weight is ".*": a whole number from 1 to 1000000$/] as const,
+    ),
+    ["a change of weight without a weight", {}, { KVORUM_CHANGE_WEIGHT: "1" }, /^KVORUM_CHANGE_WEIGHT needs --weight/],
     ["too few partitions", { partitions: "32" }, {}, /^--partitions is "32": a whole number from 64 to 65536/],
     [
       "a duration without a unit",

@@ -34,6 +34,7 @@ import { touches } from "./touches.js";
 import { transactions } from "./transactions.js";
 import { transfers } from "./transfers.js";
 import { watch } from "./watch.js";
+import { weights } from "./weights.js";
 
 export const scenarios: readonly Scenario[] = [
   ...acknowledgements,
@@ -70,4 +71,5 @@ export const scenarios: readonly Scenario[] = [
   ...transactions,
   ...transfers,
   ...watch,
+  ...weights,
 ];

@@ -10,6 +10,7 @@ import {
   type StartOptions,
   type Storage,
   type Tick,
+  type NodeSettings,
 } from "@kvorum/core";
 import { reporting } from "./batch-answers.js";
 import type { Chronicle } from "./chronicle.js";
@@ -56,12 +57,16 @@ const BELIEVED = "no other member could confirm";
 /** How long it takes until a process that has ended by itself is started again. */
 const RESTART_MS = 400;
 
+export type Weighting = Pick<NodeSettings, "weight" | "changesWeight">;
+
 export class Member {
   readonly disk: Disk;
   readonly wall: WallClock;
   readonly indexes = new KnownIndexes();
   extension: Extension | undefined;
   startedAtMs = 0;
+  /** The settings of the weight with which its next process starts. */
+  weighting: Weighting = {};
   #address: string;
   /** The member should run: if its process ends by itself, it is started again. */
   #wanted = false;
@@ -314,7 +319,10 @@ export class Member {
           world.chronicle.bit("journal-full");
         if (text === "ring") world.chronicle.tell({ kind: "ring", node: name, version: String(about?.["version"]) });
       },
-      settings: settingsOf(shape, zone, this.seeds(boot === 1, this.disk.proven.metaNames("identity").length === 0)),
+      settings: {
+        ...settingsOf(shape, zone, this.seeds(boot === 1, this.disk.proven.metaNames("identity").length === 0)),
+        ...this.weighting,
+      },
       partitions: boot === 1 ? shape.partitions : undefined,
       replicas: boot === 1 ? shape.replicas : undefined,
       onNode: (node, begin) => {

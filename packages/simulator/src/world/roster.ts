@@ -1,6 +1,6 @@
 /** The members of a world by name. Each has its own machine from its first start on. */
 import type { Rng } from "@kvorum/core";
-import { addressOf, Member, type Surroundings } from "./member.js";
+import { addressOf, Member, type Surroundings, type Weighting } from "./member.js";
 
 /** Operators name only some members of a large cluster as seeds. */
 export const SEEDS_MAX = 12;
@@ -72,9 +72,10 @@ export class Roster {
     });
   }
 
-  start(name: string): void {
+  start(name: string, weighting?: Weighting): void {
     if (this.#departed.has(name) || this.absent.has(name)) return;
     const member = this.#members.get(name) ?? this.#add(name);
+    if (weighting !== undefined) member.weighting = weighting;
     member.start();
   }
 

@@ -21,7 +21,7 @@ import { RunDigest } from "../digest.js";
 import { Chronicle } from "./chronicle.js";
 import { ClientHost } from "./client-host.js";
 import { Distortion } from "./distortion.js";
-import type { Member, Surroundings } from "./member.js";
+import type { Member, Surroundings, Weighting } from "./member.js";
 import { SimNetwork } from "./network.js";
 import { Operator } from "./operator.js";
 import { OwnersSoFar } from "./owners-so-far.js";
@@ -238,8 +238,8 @@ export class SimulatedWorld implements World {
 
   // ── What can be done to them ──
 
-  start(name: string): void {
-    this.roster.start(name);
+  start(name: string, weighting?: Weighting): void {
+    this.roster.start(name, weighting);
   }
 
   depart(name: string): void {

@@ -5,6 +5,7 @@ import { get } from "../../data/api.js";
 import { cluster, ring } from "../../data/live.js";
 import { useResource, type Resource } from "../../data/resource.js";
 import type { LinkStatus, RiskView } from "../../data/types.js";
+import { Icon } from "../../parts/icon.js";
 import { Loading } from "../../parts/states.js";
 import { count } from "../../parts/text.js";
 import { Chart } from "../traffic/chart.js";
@@ -54,6 +55,11 @@ export function ClusterPage() {
         ) : (
           <>
             <Members of={view} usage={usage.value} traffic={traffic} />
+            {view.unmetWeights !== undefined && (
+              <p>
+                <Icon shape="open" /> {view.unmetWeights}
+              </p>
+            )}
             <Jobs members={view.members.map(({ name }) => name)} />
           </>
         )}

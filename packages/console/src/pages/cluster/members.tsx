@@ -49,6 +49,7 @@ export function Members({ of: { members }, usage, traffic }: Props) {
             <th class="num">Hints</th>
             <th class="num">Uptime</th>
             <th>Version</th>
+            <th class="num">Weight</th>
             <th>Zone</th>
             <th>Address</th>
           </tr>
@@ -73,7 +74,7 @@ function Row(props: {
   readonly traffic: MemberTraffic | undefined;
 }) {
   const { member, usage, traffic } = props;
-  const { name, status, zone, hints, version, http } = member;
+  const { name, status, zone, weight, hints, version, http } = member;
   const shape = shapes[status];
   const reads = traffic?.reads.at(-1);
   return (
@@ -91,6 +92,7 @@ function Row(props: {
       <td class="num">{status === "down" ? "–" : number(hints)}</td>
       <td class="num">{known(usage?.upMs, duration)}</td>
       <td>{version ?? "–"}</td>
+      <td class="num">{known(weight, number)}</td>
       <td>{zone}</td>
       <td>{http}</td>
     </tr>

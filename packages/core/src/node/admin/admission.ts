@@ -9,7 +9,7 @@ import { isNarrow } from "../../links/narrowing.js";
 import type { Link } from "../../ports/network.js";
 import { encodeAssignments } from "../../ring/assignment-codec.js";
 import type { Member } from "../../ring/members.js";
-import type { MembershipEvent } from "../../ring/membership-log.js";
+import { WEIGHT_MAX, type MembershipEvent } from "../../ring/membership-log.js";
 import { warnTooFewReplicas } from "../../ring/too-few-replicas.js";
 import { RELEASE } from "../../wire/frame.js";
 import type { Join, Message } from "../../wire/messages.js";
@@ -27,7 +27,6 @@ import type { AdminRequests } from "./requests.js";
 const NOT_KEPT = fail("storage-failed", "this member could not write the join to its disk; ask another");
 /** How long a member whose name a joiner wants may take to show that it still runs. */
 const ALIVE_MS = 1_000;
-const WEIGHT_MAX = 1_000_000;
 
 export interface AdmissionOptions {
   readonly environment: Environment;

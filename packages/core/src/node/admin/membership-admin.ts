@@ -12,6 +12,7 @@ import { majority } from "../../quorum/needed.js";
 import type { MembershipEvent } from "../../ring/membership-log.js";
 import { movesTo, type Moves, type PartitionWeight } from "../../ring/moves.js";
 import { foldRing, type Ring } from "../../ring/ring.js";
+import { unmetWeights } from "../../ring/unmet-weights.js";
 import { waitingText } from "../../ring/waiting.js";
 import type { ChangeView, MemberChange, RemovalFlags, RemovalView, StayView } from "../api/api.js";
 import type { Buckets } from "../membership/buckets.js";
@@ -169,6 +170,8 @@ export class MembershipAdmin {
       warnings.unshift(
         `If ${unknown.join(" and ")} ${unknown.length === 1 ? "does" : "do"} not come back either, consistent buckets may lose acknowledged writes that the disk of ${lost} still has.`,
       );
+    const unmet = unmetWeights(after);
+    if (unmet !== undefined) warnings.push(unmet);
     const areDown = awaited.every(({ name }) => membership.seemsOf(name) === "down");
     const waiting = waitingText(awaited, [], areDown);
     if (waiting !== undefined) warnings.push(waiting.replace(/^the/, "The"));

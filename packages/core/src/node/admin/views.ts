@@ -2,6 +2,8 @@
  * What a node reports about itself, its cluster and its ring: over HTTP, and to clients that choose nodes by the ring.
  */
 import type { Forest } from "../../merkle/forest.js";
+import type { Member } from "../../ring/members.js";
+import { unmetWeights } from "../../ring/unmet-weights.js";
 import { waitingText, type Awaited } from "../../ring/waiting.js";
 import type { RingTable } from "../../wire/messages.js";
 import type {
@@ -35,6 +37,7 @@ export function clusterView(options: ClusterViewOptions): ClusterView {
   const { partitions, replicas } = identity;
   const { count, bytes, oldestSinceMs } = hints.queue;
   const waiting = waitingText(awaited, membership.memberTable.members());
+  const unmet = unmetWeights(membership.memberTable.ring);
   return {
     cluster: clusterIdText(identity.clusterId),
     node: self,
@@ -44,7 +47,8 @@ export function clusterView(options: ClusterViewOptions): ClusterView {
     ...(waiting !== undefined && { waitingFor: awaited.map(({ name }) => name), waiting }),
     isolated: membership.isIsolated,
     underReplicated: membership.memberTable.members().length < replicas,
-    members: membership.memberTable.members().map(({ name, zone }) => memberView(options, name, zone)),
+    ...(unmet !== undefined && { unmetWeights: unmet }),
+    members: membership.memberTable.members().map((member) => memberView(options, member)),
     transfers,
     hints: { count, bytes, oldest: oldestSinceMs ?? null },
     tombstones,
@@ -53,8 +57,7 @@ export function clusterView(options: ClusterViewOptions): ClusterView {
 
 function memberView(
   { environment, membership, hints: { queue } }: ClusterViewOptions,
-  name: string,
-  zone: string,
+  { name, zone, weight }: Member,
 ): MemberView {
   const { address = "", http = "" } = membership.memberTable.addressOf(name) ?? {};
   const hints = name === environment.self ? queue.count : (membership.backlogOf(name)?.hints ?? 0);
@@ -62,7 +65,7 @@ function memberView(
   const exposed = membership.isExposed(name);
   const status = membership.status(name);
   const version = membership.versionOf(name) ?? null;
-  return { name, address, http, zone, status, ownership, hints, exposed, version, ...membership.health(name) };
+  return { name, address, http, zone, weight, status, ownership, hints, exposed, version, ...membership.health(name) };
 }
 
 export function ringView(placements: Placements): RingView {

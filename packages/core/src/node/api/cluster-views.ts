@@ -27,6 +27,8 @@ export interface MemberView extends MemberHealth {
   /** `host:port` of the HTTP API. */
   readonly http: string;
   readonly zone: string;
+  /** Shares are in proportion to it, as far as zones and the number of members allow. Earlier releases do not tell. */
+  readonly weight?: number | undefined;
   readonly status: MemberStatus;
   /** Its share of all replicas, from 0 to 1. */
   readonly ownership: number;
@@ -67,6 +69,8 @@ export interface ClusterView {
   readonly waiting?: string | undefined;
   /** Whether the cluster has fewer members than replicas of each key. */
   readonly underReplicated: boolean;
+  /** Only while the shares cannot follow the weights: for people, why, and what to do. */
+  readonly unmetWeights?: string | undefined;
   /** Whether there are other members, but this node has reached none since its start. Their addresses may have changed. */
   readonly isolated: boolean;
   readonly members: readonly MemberView[];

@@ -18,8 +18,10 @@ export interface NodeSettings extends MemoryLimits {
   readonly zone: string;
   /** Move this member to `zone` if it has joined in another. */
   readonly changesZone?: boolean;
-  /** How much of the ring this member gets, compared with the weights of the others. */
-  readonly weight: number;
+  /** How much of the ring this member gets, compared with the weights of the others. Undefined if none was given. */
+  readonly weight?: number | undefined;
+  /** Give this member `weight` if it has joined with another. */
+  readonly changesWeight?: boolean;
   /** Peer addresses through which the node joins a cluster. It also gossips with them from time to time. */
   readonly seeds: readonly string[];
   readonly gossipIntervalMs: number;
@@ -61,7 +63,6 @@ export interface NodeSettings extends MemoryLimits {
 export const defaultSettings: NodeSettings = {
   ...ampleMemory,
   zone: "default",
-  weight: 1,
   seeds: [],
   gossipIntervalMs: limits.gossipIntervalMs,
   siblingsMax: limits.siblingsMax,

@@ -6,7 +6,7 @@ import type { MetaWrite } from "../../ports/storage.js";
 import { assignmentProblem } from "../../ring/assignment-check.js";
 import { decodeAssignments } from "../../ring/assignment-codec.js";
 import { STABLE, type Assignment, type PartitionAssignment } from "../../ring/assignment.js";
-import { membershipEventId, type MembershipEvent } from "../../ring/membership-log.js";
+import { membershipEventId, WEIGHT_DEFAULT, type MembershipEvent } from "../../ring/membership-log.js";
 import { isRingConfig, PARTITIONS_DEFAULT, REPLICAS_DEFAULT } from "../../ring/ring.js";
 import type { Welcome } from "../../wire/messages.js";
 import { encodeIdentity, joiningMetaName, type Identity } from "../api/identity.js";
@@ -41,7 +41,7 @@ export function asFounder(
   const clusterId = new DataView(entropy(8).buffer).getBigUint64(0) | 1n;
   const identity: Identity = { clusterId, secret: entropy(SECRET_BYTES), name, instance, partitions, replicas };
   const stamp = stampAt(wallMsOf(clock));
-  const { zone, weight } = settings;
+  const { zone, weight = WEIGHT_DEFAULT } = settings;
   const event: MembershipEvent = { kind: "joined", stamp, by: instance, name, instance, zone, weight };
   const [key, value] = [memberPrefix + membershipEventId(event), encodeMemberFact(primitives, event)];
   const problem = factProblem(primitives, key, value);

@@ -5,6 +5,7 @@
 import { first, Signal, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
+import { WEIGHT_DEFAULT } from "../../ring/membership-log.js";
 import { PROTOCOL_VERSION } from "../../wire/frame.js";
 import type { Message, Waiting, Welcome } from "../../wire/messages.js";
 import type { RefusalKind } from "../../wire/refusal.js";
@@ -85,7 +86,7 @@ export class Joining {
 
   #askOne(seed: Address): void {
     const { name, instance, settings, network, clock } = this.#options;
-    const { zone, weight } = settings;
+    const { zone, weight = WEIGHT_DEFAULT } = settings;
     this.#asked++;
     this.#questions.set(this.#asked, { seed, atMs: clock.monotonicMs() });
     this.#questions.delete(this.#asked - QUESTIONS_MAX);

@@ -130,7 +130,7 @@ function tombstoneLine({ count, oldest }: ClusterView["tombstones"]): string {
   return `${line}; the oldest (${printable(shownNames(oldest))}, ${formatTime(since)}): ${printable(why)}`;
 }
 
-function memberTable({ members }: ClusterView, colours: Colours): string {
+function memberTable({ members, unmetWeights }: ClusterView, colours: Colours): string {
   const rows = members.map((member) => [
     printable(member.name),
     statusCell(member.status, colours),
@@ -140,8 +140,11 @@ function memberTable({ members }: ClusterView, colours: Colours): string {
     printable(member.address),
     member.hints,
     printable(member.version ?? "-"),
+    member.weight ?? "-",
   ]);
-  return columns(colours, ["name", "status", "owns", "zone", "http", "peer", "hints", "version"], rows);
+  const head = ["name", "status", "owns", "zone", "http", "peer", "hints", "version", "weight"];
+  const warning = unmetWeights === undefined ? "" : `${colours.yellow(printable(unmetWeights))}\n`;
+  return `${columns(colours, head, rows)}${warning}`;
 }
 
 /** Why this node considers each member up, suspect or down. */

@@ -1,5 +1,6 @@
 /** `leave`, `remove`, `plan`: change who is a member, or show what a change would move. */
 import type { ChangeView, RemovalView } from "@kvorum/core";
+import { WEIGHT_MAX } from "@kvorum/core/checks";
 import { Argument, type Command } from "commander";
 import { addClientCommand, wholeNumber, type Cli, type ClientOptions } from "../cli.js";
 import type { KvorumApi } from "../api.js";
@@ -20,8 +21,6 @@ interface PlanOptions extends RemoveOptions {
   readonly zone?: string;
   readonly weight?: number;
 }
-
-const WEIGHT_MAX = 1_000_000;
 
 export function addMemberCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "leave", "decommission a node: move its data to the other nodes, then stop its process")
@@ -47,7 +46,11 @@ export function addMemberCommands(program: Command, cli: Cli): void {
     .addArgument(new Argument("<change>").choices(["join", "leave", "remove"]))
     .argument("<name>")
     .option("--zone <zone>", "for join: the zone of the new node")
-    .option("--weight <weight>", "for join: the weight of the new node", wholeNumber(1, WEIGHT_MAX))
+    .option(
+      "--weight <weight>",
+      "for join: the weight of the new node, as in start --weight",
+      wholeNumber(1, WEIGHT_MAX),
+    )
     .option("--yes", "for leave and remove: apply the change after showing the plan")
     .option("--force", "with --yes: remove the node even if it is up")
     .option("--lose-writes", "with --yes: remove the node even if strongly consistent buckets may lose writes")

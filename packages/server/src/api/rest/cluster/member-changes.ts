@@ -1,5 +1,6 @@
 /** Changes of the membership over HTTP: shows what a change would move, lets a member leave or stay, and removes a dead one. */
 import type { ChangeView, MemberChange, RemovalView, StayView } from "@kvorum/core";
+import { WEIGHT_DEFAULT, WEIGHT_MAX } from "@kvorum/core/checks";
 import type { Exchange } from "../exchange.js";
 import { flag, wholeNumber } from "../parameters.js";
 import { ProblemError } from "../problem.js";
@@ -7,7 +8,6 @@ import { decodeSegment, parseQuery } from "../target.js";
 import type { Query, Target } from "../target.js";
 
 const PLACE_OF_NAME = 4;
-const WEIGHT_MAX = 1_000_000;
 const changes = ["join", "leave", "remove"] as const;
 
 /** Returns what a change would move, without making it. */
@@ -56,6 +56,6 @@ function changeOf(query: Query): MemberChange {
     throw new ProblemError("bad-parameter", "give change=join, leave or remove, and name, the member's");
   }
   if (change !== "join") return { change, name };
-  const weight = wholeNumber(query, "weight", { least: 1, most: WEIGHT_MAX, unless: 1 });
+  const weight = wholeNumber(query, "weight", { least: 1, most: WEIGHT_MAX, unless: WEIGHT_DEFAULT });
   return { change, name, zone: query.get("zone") || "default", weight };
 }

@@ -32,6 +32,10 @@ export const cluster = z.object({
   waiting: z.string().optional().meta({ description: "The same for people, with what to do" }),
   links: z.array(linkStatus).optional().meta({ description: "Left out if the cluster has no links" }),
   underReplicated: z.boolean().meta({ description: "Fewer members than replicas wanted" }),
+  unmetWeights: z
+    .string()
+    .optional()
+    .meta({ description: "Only while the members' shares cannot follow their weights: why, and what to do" }),
   isolated: z.boolean().meta({
     description: "Since this node was started it has reached no other member: give it the address of one as a seed",
   }),
@@ -41,6 +45,9 @@ export const cluster = z.object({
       address: z.string(),
       http: z.string(),
       zone: z.string(),
+      weight: count.optional().meta({
+        description: "Shares are in proportion to it (`--weight`); left out by releases that do not report it",
+      }),
       status,
       ownership: z.number().min(0).max(1).meta({ description: "The member's share of all partition replicas" }),
       hints: count.meta({ description: "Hints that it keeps for others" }),

@@ -1,5 +1,6 @@
 /** The parameters and headers of the API in the OpenAPI document. */
 import { limits } from "@kvorum/core";
+import { WEIGHT_DEFAULT, WEIGHT_MAX } from "@kvorum/core/checks";
 import { LIFETIME } from "../../../config/duration.js";
 import { itemAnswers, siblingsAnswers } from "../parameters.js";
 
@@ -84,8 +85,8 @@ export const zone = query("zone", "The zone of the joining node", { ...text, def
 export const weight = query("weight", "The weight of the joining node", {
   type: "integer",
   minimum: 1,
-  maximum: 1_000_000,
-  default: 1,
+  maximum: WEIGHT_MAX,
+  default: WEIGHT_DEFAULT,
 });
 
 export const force = query(

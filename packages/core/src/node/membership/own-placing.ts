@@ -1,0 +1,68 @@
+/**
+ * A member's zone and weight are recorded when it joins, and a later setting alone does not change them: that moves
+ * replicas, and a mistyped flag or a rescheduled pod must not begin a move.
+ */
+import { sleep, wait, type Task } from "../../base/task.js";
+import type { Member } from "../../ring/members.js";
+import { unmetWeights } from "../../ring/unmet-weights.js";
+import { defaultSettings } from "../api/settings.js";
+import type { Environment } from "../environment.js";
+import type { Membership } from "./membership.js";
+
+const AGAIN_MS = 500;
+
+/** What the log says of a setting that differs from the recorded one. */
+const TOLD = {
+  zone: {
+    ignored: "--zone is ignored: this member stays in its zone; to move it, start it with --zone and --change-zone",
+    changed: "zone changed; replicas move so that they are spread again",
+  },
+  weight: {
+    ignored:
+      "--weight is ignored: this member keeps its weight; to change it, start it with --weight and --change-weight",
+    changed: "weight changed; replicas move so that the shares follow the weights",
+  },
+} as const;
+const SETTINGS = ["zone", "weight"] as const;
+
+interface OwnPlacingOptions {
+  readonly environment: Environment;
+  readonly membership: Membership;
+  readonly boot: { readonly isInQuestion: boolean };
+}
+
+/** Records the zone and the weight that the operator has asked to change, and warns of settings that have no effect. */
+export function* settleOwnPlacing({ environment, membership, boot }: OwnPlacingOptions): Task {
+  const { self: name, identity, settings, clock, log } = environment;
+  const { memberTable } = membership;
+  for (; ; yield* sleep(clock, AGAIN_MS, "the next attempt to record the zone and the weight")) {
+    const own = memberTable.member(name);
+    if (own?.instance !== identity.instance) return;
+    const wanted = {
+      zone: settings.changesZone === true ? settings.zone : own.zone,
+      weight: settings.changesWeight === true ? (settings.weight ?? own.weight) : own.weight,
+    };
+    const changed = SETTINGS.filter((setting) => wanted[setting] !== own[setting]);
+    if (changed.length > 0) {
+      // An old copy of a data folder must change nothing.
+      if (boot.isInQuestion) continue;
+      const stamp = membership.stamp(memberTable.newestStamp);
+      const event = { kind: "changed", stamp, by: identity.instance, name, ...wanted } as const;
+      if (!(yield* wait<boolean>((done) => memberTable.record(event, done)))) continue;
+    }
+    for (const setting of changed) log("info", TOLD[setting].changed, { from: own[setting], to: wanted[setting] });
+    warnOfIgnored(environment, wanted);
+    const unmet = settings.weight === undefined ? undefined : unmetWeights(memberTable.ring);
+    if (unmet !== undefined) log("warn", "the shares cannot follow the weights", { why: unmet });
+    return;
+  }
+}
+
+/** A restart needs no settings that the folder knows, so only those that were given are compared. */
+function warnOfIgnored({ settings, log }: Environment, recorded: Pick<Member, "zone" | "weight">): void {
+  const given = { zone: settings.zone === defaultSettings.zone ? undefined : settings.zone, weight: settings.weight };
+  for (const setting of SETTINGS) {
+    if (given[setting] === undefined || given[setting] === recorded[setting]) continue;
+    log("warn", TOLD[setting].ignored, { [setting]: recorded[setting], given: given[setting] });
+  }
+}
