@@ -6,8 +6,8 @@ import type { PlacedMember } from "./targets.js";
 import { targetsOf } from "./targets.js";
 import { PARTITIONS_MAX } from "./ring.js";
 
-/** From this number on, one replica more or less changes a member's load by less than 2 %. */
-export const REPLICAS_PER_MEMBER_MIN = 60;
+/** From this number on, rounding to whole replicas changes a member's share by less than 10 %. */
+export const REPLICAS_PER_MEMBER_MIN = 10;
 
 export interface TooFewReplicas {
   /** The number of replicas that the member with the lowest share should hold. */

@@ -39,21 +39,16 @@ function expectSpread(step: Step): void {
   expect(wrong).toEqual([]);
 }
 
-/**
- * I3: replicas and first positions are at the ideal number rounded down or up. With N = 3 and at least 60 replicas that
- * is at most 5 % above it.
- */
+/** I3: replicas and first positions are at the ideal number rounded down or up. */
 function expectBalanced(step: Step): void {
-  const { targets, loads, firsts, ring } = step;
+  const { targets, loads, firsts } = step;
   const wrong = targets.ideal.filter((ideal, number) => {
     const load = loads[number] as number;
     const first = firsts[number] as number;
     const idealFirst = ideal / targets.width;
     const isFair = load >= fairLeast(ideal) && load <= fairMost(ideal);
     const isFairFirst = first >= fairLeast(idealFirst) && first <= fairMost(idealFirst);
-    const isWithin = ideal < 60 || load / ideal <= 1.05;
-    const isWithinFirst = ideal < 60 || ring.replicas > 3 || first / idealFirst <= 1.05;
-    return !isFair || !isFairFirst || !isWithin || !isWithinFirst;
+    return !isFair || !isFairFirst;
   });
   expect(wrong).toEqual([]);
 }

@@ -151,13 +151,13 @@ describe("preference lists", () => {
 });
 
 describe("too few replicas a member", () => {
-  test("warns when a member would hold fewer than 60 replicas, and names the Q to found the cluster with", () => {
+  test("warns when a member would hold fewer than 10 replicas, and names the Q to found the cluster with", () => {
     const members = (n: number): { name: string; zone: string; weight: number }[] =>
       Array.from({ length: n }, (_, i) => ({ name: `n${i}`, zone: "z", weight: 1 }));
     expect(warnTooFewReplicas([], 256, 3)).toBeUndefined();
-    expect(warnTooFewReplicas(members(12), 256, 3)).toBeUndefined();
-    expect(warnTooFewReplicas(members(13), 256, 3)).toMatchObject({ foundWith: 512 });
-    expect(warnTooFewReplicas(members(200), 256, 3)).toMatchObject({ foundWith: 4096 });
+    expect(warnTooFewReplicas(members(76), 256, 3)).toBeUndefined();
+    expect(warnTooFewReplicas(members(77), 256, 3)).toMatchObject({ foundWith: 512 });
+    expect(warnTooFewReplicas(members(200), 256, 3)).toMatchObject({ foundWith: 1024 });
     expect(warnTooFewReplicas(members(200), 65_536, 1)).toBeUndefined();
   });
 });
