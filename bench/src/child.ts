@@ -1,9 +1,9 @@
 /** The server processes of a benchmark and their folders. All of them go when this process exits, also after an error. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 
 const READY_TIMEOUT_MS = 30_000;
@@ -21,6 +21,10 @@ export function scratchFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-bench-"));
   folders.push(folder);
   return folder;
+}
+
+export function isOnPath(program: string): boolean {
+  return (process.env["PATH"] ?? "").split(delimiter).some((folder) => existsSync(join(folder, program)));
 }
 
 export class Child {
@@ -76,9 +80,17 @@ export class Child {
     return this.#words;
   }
 
+  get hasEnded(): boolean {
+    return this.#process.exitCode !== null || this.#process.signalCode !== null;
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#process.kill(signal);
+  }
+
   /** Sends the signal, and SIGKILL if the process does not end in time. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
-    if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
+    if (this.hasEnded) return;
     this.#process.kill(signal);
     try {
       await withDeadline(this.#exit, STOP_TIMEOUT_MS, `${this.name} does not stop`);
@@ -89,7 +101,7 @@ export class Child {
   }
 }
 
-async function withDeadline<T>(promise: Promise<T>, ms: number, what: string): Promise<T> {
+export async function withDeadline<T>(promise: Promise<T>, ms: number, what: string): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`${what} after ${ms / 1000} s`)), ms);

@@ -33,7 +33,7 @@ export interface ClusterOptions {
 export interface ClusterDocument {
   readonly settled: boolean;
   readonly transfers: readonly unknown[];
-  readonly members: readonly { readonly name: string; readonly status: string }[];
+  readonly members: readonly { readonly name: string; readonly status: string; readonly slow?: boolean }[];
 }
 
 export class Cluster {
@@ -124,11 +124,12 @@ export class Cluster {
   }
 
   /** Waits until every running member sees the others up and no partition moves. */
-  settled(): Promise<void> {
-    return this.#allSee("a settled cluster", ({ settled, transfers, members }) => {
+  settled(pollMs = POLL_MS): Promise<void> {
+    const isSettled = ({ settled, transfers, members }: ClusterDocument): boolean => {
       const up = members.filter(({ name, status }) => status === "up" && this.#running.has(name));
       return settled && transfers.length === 0 && up.length >= this.#running.size;
-    });
+    };
+    return this.#allSee("a settled cluster", isSettled, pollMs);
   }
 
   seenDown(name: string): Promise<void> {
@@ -149,9 +150,9 @@ export class Cluster {
     return JSON.parse(body.toString()) as T;
   }
 
-  async #allSee(what: string, isSeen: (document: ClusterDocument) => boolean): Promise<void> {
+  async #allSee(what: string, isSeen: (document: ClusterDocument) => boolean, pollMs = POLL_MS): Promise<void> {
     for (const name of this.#running.keys()) {
-      await until(`${name} sees ${what}`, async () => isSeen(await this.json(name, "/v1/cluster")));
+      await until(`${name} sees ${what}`, async () => isSeen(await this.json(name, "/v1/cluster")), pollMs);
     }
   }
 
@@ -172,6 +173,6 @@ export function runNode(...args: readonly string[]): Promise<{ stdout: string; s
 }
 
 /** Checks often, because some waiting times are measured. */
-export function until<T>(what: string, look: Look<T>): Promise<T> {
-  return lookUntil(what, look, { deadlineMs: DEADLINE_MS, pauseMs: POLL_MS, pauseMsMax: POLL_MS });
+export function until<T>(what: string, look: Look<T>, pollMs = POLL_MS): Promise<T> {
+  return lookUntil(what, look, { deadlineMs: DEADLINE_MS, pauseMs: pollMs, pauseMsMax: pollMs });
 }

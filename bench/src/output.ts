@@ -1,5 +1,8 @@
-/** The Markdown tables that the benchmarks print. */
+/** The output of the benchmarks: the Markdown tables that they print, and the files that they save. */
+import { mkdir, writeFile } from "node:fs/promises";
 import { cpus } from "node:os";
+import { dirname, relative } from "node:path";
+import { fileURLToPath } from "node:url";
 import type { BenchArguments } from "./arguments.js";
 import { rows, stages } from "./rows.js";
 import { isSame, type Goal, type Line } from "./summary.js";
@@ -61,8 +64,19 @@ export function matrixText(lines: readonly Line[], args: BenchArguments, date: s
     args.rounds === 1 ? `one round of ${args.seconds} s` : `medians of ${args.rounds} rounds of ${args.seconds} s`,
     `after ${args.warmupSeconds} s of warm-up`,
   ];
-  const where = `${machine.model ?? "An unknown processor"}, ${machine.cpus} cores, Node ${machine.node}, ${date.slice(0, 10)}`;
-  return `${method.join(", ")}. ${where}.\n\n${markdown(cells)}`;
+  return `${method.join(", ")}. ${machineText(date)}.\n\n${markdown(cells)}`;
+}
+
+export function machineText(date: string): string {
+  return `${machine.model ?? "An unknown processor"}, ${machine.cpus} cores, Node ${machine.node}, ${date.slice(0, 10)}`;
+}
+
+/** Writes a result to `file`, or else to bench/results/`name`. */
+export async function save(file: string | undefined, name: string, text: string): Promise<void> {
+  const path = file ?? fileURLToPath(new URL(`../results/${name.replaceAll(":", "")}`, import.meta.url));
+  await mkdir(dirname(path), { recursive: true });
+  await writeFile(path, text);
+  console.error(`written to ${relative(process.cwd(), path)}`);
 }
 
 export function loadText({ rate, concurrency }: Pick<Line, "rate" | "concurrency">): string {

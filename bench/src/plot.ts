@@ -9,7 +9,7 @@ export interface Series {
 const SIZE = { width: 720, height: 360 };
 const AREA = { left: 56, right: 470, top: 36, bottom: 308 };
 const LABEL_HEIGHT = 16;
-const COLORS = ["#0072b2", "#009e73", "#d55e00", "#a0489a", "#b07800", "#444444"];
+export const COLORS = ["#0072b2", "#009e73", "#d55e00", "#a0489a", "#b07800", "#444444"];
 const TICKS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000];
 
 /** `xs`: in ascending order. */
@@ -22,8 +22,6 @@ export function linePlot(
   const ticks = TICKS.filter((_, at) => (TICKS[at - 1] ?? 0) < highest);
   const xOf = scale(xs, AREA.left + 16, AREA.right);
   const yOf = scale(ticks, AREA.bottom, AREA.top);
-  const text = (x: number, y: number, anchor: string, words: string | number, color = "#222"): string =>
-    `<text x="${x}" y="${y + 4}" text-anchor="${anchor}" fill="${color}">${words}</text>`;
 
   let labelY = Infinity;
   const lines = series
@@ -39,21 +37,32 @@ export function linePlot(
         text(AREA.right + 12, labelY, "start", title, color),
       ];
     });
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${SIZE.width} ${SIZE.height}" width="${SIZE.width}" font-family="system-ui, sans-serif" font-size="13">`,
-    `<rect width="100%" height="100%" rx="6" fill="#fff"/>`,
+  return svg(SIZE, [
     ...ticks.map((tick) => `<path d="M${AREA.left} ${yOf(tick)}H${AREA.right}" stroke="#e2e2e2"/>`),
     ...ticks.map((tick) => text(AREA.left - 8, yOf(tick), "end", tick)),
     ...xs.map((x) => text(xOf(x), AREA.bottom + 14, "middle", x)),
     text((AREA.left + AREA.right) / 2, AREA.bottom + 34, "middle", axes.x),
     text(AREA.left - 32, AREA.top - 20, "start", axes.y),
     ...lines,
+  ]);
+}
+
+export function svg({ width, height }: typeof SIZE, elements: readonly string[]): string {
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" font-family="system-ui, sans-serif" font-size="13">`,
+    `<rect width="100%" height="100%" rx="6" fill="#fff"/>`,
+    ...elements,
     "</svg>\n",
   ].join("\n");
 }
 
+/** `y`: of the middle of the letters. */
+export function text(x: number, y: number, anchor: string, words: string | number, color = "#222"): string {
+  return `<text x="${x}" y="${y + 4}" text-anchor="${anchor}" fill="${color}">${words}</text>`;
+}
+
 /** Maps the first of the values to `from`, and the last to `to`. */
-function scale(values: readonly number[], from: number, to: number): (value: number) => number {
+export function scale(values: readonly number[], from: number, to: number): (value: number) => number {
   const [first, last] = [values[0] ?? 1, values.at(-1) ?? 1];
   return (value) => Math.round(from + ((to - from) * Math.log(value / first)) / (Math.log(last / first) || 1));
 }

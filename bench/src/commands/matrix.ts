@@ -1,9 +1,6 @@
 /** `npm run bench`: compares Kvorum with the null Dynamo and other stores, with the same load generator and in the same run. */
-import { mkdir, writeFile } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArguments } from "../arguments.js";
-import { goalText, loadText, machine, matrixText } from "../output.js";
+import { goalText, loadText, machine, matrixText, save } from "../output.js";
 import { runRounds, type Round } from "../rounds.js";
 import { goalsOf, linesOf } from "../summary.js";
 import { startBareHttp } from "../systems/bare-http.js";
@@ -34,13 +31,9 @@ console.log(
   [matrixText(lines, args, date), "", ...[...about, ...goals.map(goalText)].map((text) => `- ${text}`)].join("\n"),
 );
 
-const results = fileURLToPath(new URL("../../results/", import.meta.url));
-const file = args.out ?? join(results, `${date.slice(0, 19).replaceAll(":", "")}.json`);
 const workloads = [...new Set(lines.map(({ workload }) => workload))];
 const document = { date, machine, arguments: { ...args, workloads }, about, lines, goals, rounds };
-await mkdir(dirname(file), { recursive: true });
-await writeFile(file, `${JSON.stringify(document, undefined, 2)}\n`);
-console.error(`written to ${relative(process.cwd(), file)}`);
+await save(args.out, `${date.slice(0, 19)}.json`, `${JSON.stringify(document, undefined, 2)}\n`);
 if (args.check && goals.some((goal) => !goal.met)) process.exitCode = 1;
 
 function readyPeers(): readonly Peer[] {

@@ -1,10 +1,8 @@
 /** What the other replicating stores have in common. They run as installed, with three replicas. */
 import { connect } from "node:net";
-import { delimiter, join } from "node:path";
-import { existsSync } from "node:fs";
 import { KvorumError } from "@kvorum/client";
 import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
-import { Child, scratchFolder } from "../child.js";
+import { Child, isOnPath, scratchFolder } from "../child.js";
 import { freePorts } from "../ports.js";
 import { rows, type RowName } from "../rows.js";
 import { lookUntil } from "../until.js";
@@ -43,10 +41,10 @@ export interface Peer {
 const PATIENCE = { deadlineMs: 30_000, pauseMs: 50, pauseMsMax: 500 };
 
 export function isInstalled({ program }: Peer): boolean {
-  return (process.env["PATH"] ?? "").split(delimiter).some((folder) => existsSync(join(folder, program)));
+  return isOnPath(program);
 }
 
-export function hasLibrary({ library }: Peer): boolean {
+export function hasLibrary({ library }: Pick<Peer, "library">): boolean {
   try {
     if (library !== undefined) import.meta.resolve(library);
     return true;

@@ -1,0 +1,102 @@
+/**
+ * The requests of a plain HTTP caller. It keeps connections alive, opens a new one whenever all are busy, and retries nothing but a write
+ * whose condition has failed.
+ */
+import { Agent, request, type IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import { issueKey, issueOf, PAGE, type Issue } from "../commands/indexes-issues.js";
+import { ISSUES, STRONG } from "./client-requests.js";
+import { checkPage, Failed, viewed, type Keys, type Requests } from "./requests.js";
+
+const CONDITION_FAILED = "HTTP 412";
+/** Without a limit, the retries of an overloaded cluster would keep it overloaded. */
+const ATTEMPTS_MAX = 5;
+
+interface Read {
+  readonly etag: string;
+  readonly value: string;
+}
+
+export class HttpCaller {
+  readonly #agent = new Agent({ keepAlive: true });
+  readonly sockets = new WeakSet<Socket>();
+
+  /** `url`: of the node that gets the next requests. */
+  constructor(public url: string) {}
+
+  /** @throws Failed if the status is not one of success. */
+  async send(method: string, path: string, body?: object, headers: Record<string, string> = {}) {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const options = { method, agent: this.#agent, headers: { "content-type": "application/json", ...headers } };
+      request(`${this.url}/v1/${path}`, options, resolve)
+        .on("socket", (socket) => this.sockets.add(socket))
+        .on("error", reject)
+        .end(body && JSON.stringify(body));
+    });
+    const [status, received] = [response.statusCode ?? 0, await text(response)];
+    if (status >= 300) throw new Failed(`HTTP ${status}`, received);
+    return { body: received, context: String(response.headers["kvorum-context"]) };
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+}
+
+export function httpRequests(http: HttpCaller, keys: Keys): Requests {
+  const document = (key: string): string => `kv/${ISSUES}/${key}?siblings=document`;
+  const update = async (key: string): Promise<void> => {
+    const { body, context } = await http.send("GET", document(key));
+    const changed = viewed(JSON.parse(body) as Issue, 1);
+    await http.send("PUT", `${document(key)}&rebase=true`, changed, { "kvorum-context": context });
+  };
+  const transfer = async (accounts: readonly string[]): Promise<void> => {
+    const reads = accounts.map((key) => ({ op: "get", bucket: STRONG, key }));
+    const { body } = await http.send("POST", "transactions", { operations: reads });
+    const operations = (JSON.parse(body) as { results: Read[] }).results.map(({ etag, value }, at) => ({
+      ...{ op: "put", bucket: STRONG, key: accounts[at], ifMatch: etag },
+      value: JSON.stringify(viewed(JSON.parse(value) as Issue, at === 0 ? -1 : 1)),
+    }));
+    await http.send("POST", "transactions", { operations });
+  };
+  return {
+    get: () => http.send("GET", document(keys.issue())),
+    put() {
+      const number = keys.issueNumber();
+      return http.send("PUT", document(issueKey(number)), issueOf(number));
+    },
+    patch() {
+      const headers = { "content-type": "application/merge-patch+json" };
+      return http.send("PATCH", document(keys.issue()), { state: `seen at ${Date.now()}` }, headers);
+    },
+    update: () => untilWritten(update, keys.issue()),
+    async find() {
+      const query = new URLSearchParams({ equal: JSON.stringify([keys.owner()]), siblings: "document" });
+      let count = 0;
+      // A node may end a page early, and then gives a cursor.
+      while (count < PAGE) {
+        query.set("limit", String(PAGE - count));
+        const { body } = await http.send("GET", `indexes/${ISSUES}/byOwner?${query}`);
+        const { entries, cursor } = JSON.parse(body) as { entries: unknown[]; cursor?: string | null };
+        count += entries.length;
+        if (!cursor) break;
+        query.set("cursor", cursor);
+      }
+      checkPage(count);
+    },
+    "strong read": () => http.send("GET", `kv/${STRONG}/${keys.register()}`),
+    "strong write": () => http.send("PUT", `kv/${STRONG}/${keys.register()}`, issueOf(keys.issueNumber())),
+    transaction: () => untilWritten(transfer, keys.twoAccounts()),
+  };
+}
+
+async function untilWritten<Key>(readAndWrite: (key: Key) => Promise<void>, key: Key): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readAndWrite(key);
+    } catch (error) {
+      if (attempt === ATTEMPTS_MAX || !(error instanceof Failed && error.code === CONDITION_FAILED)) throw error;
+    }
+  }
+}
