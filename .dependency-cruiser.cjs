@@ -182,7 +182,7 @@ module.exports = {
       name: "simulator-imports-only-core-and-store",
       comment: "except where it runs the DynamoDB API or the typed client, which need Node.js",
       severity: "error",
-      from: { path: "^packages/simulator/src/(?!retrying/|applications/|administration/)" },
+      from: { path: "^packages/simulator/src/(?!retrying/|applications/|administration/|slow/)" },
       to: { pathNot: "^packages/(simulator|core|store)/src" },
     },
     {

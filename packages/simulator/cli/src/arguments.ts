@@ -1,6 +1,8 @@
 /** Parses the command line of the simulator. */
 import { parseArgs } from "node:util";
 import { LARGE_NODES_MIN, NODES_MAX, type Retried, retriedKinds } from "@kvorum/simulator";
+import { describeSlowness, slowChecks, slownesses, slownessesNamed } from "@kvorum/simulator";
+import type { SlowCheck, SlowChoices } from "@kvorum/simulator";
 import { readBugs, ROOT } from "./bugs/bug.js";
 import { ownWorlds, type OwnWorld } from "./own-worlds.js";
 
@@ -32,6 +34,8 @@ export interface Arguments {
   readonly lull: boolean;
   /** The flag of a kind of run that has a world of its own, and no script. */
   readonly world: OwnWorld | undefined;
+  /** What is fixed in the runs of `--slow`. */
+  readonly slow: SlowChoices & { readonly check?: SlowCheck | undefined };
   readonly workers: number;
   /** The file that `--shrink` has saved. */
   readonly replay: string;
@@ -66,6 +70,11 @@ export const USAGE = `Usage: npm run sim -- [options]
   --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
   --applications   in each run, four of ten applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
   --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
+  --slow           in each run, a member is slow, and no request of the real client may be; limited like --links, but takes --nodes
+  --check NAME     with --slow, another check than that of latency: ${Object.keys(slowChecks).join(", ")}
+  --fault NAME     with --slow, this fault, such as hang, limp, limp:500/600 or lines-in:400
+  --rate N         with --slow, each caller sends N requests a second
+  --request N      with --slow and --seed, tell the messages of this request; with --trace, also all others of that time
   --workers N      threads (default 2)
   --json           one JSON document on stdout, nothing else
 
@@ -96,6 +105,7 @@ export function readArguments(argv: readonly string[]): Arguments {
     longOutages: values["long-outages"],
     lull: values.lull,
     world: worldIn(values),
+    slow: slowIn(values),
     workers: wholeNumber("workers", values.workers),
     replay: values.replay ?? "",
     scenario: values.scenario ?? "",
@@ -127,9 +137,32 @@ function worldIn(values: ReturnType<typeof parse>["values"]): OwnWorld | undefin
     "lull",
     ...kinds,
   ] as const;
-  const other = others.find((name) => name !== kind && (values[name] ?? false) !== false);
+  const isTaken = (name: string): boolean => name === kind || (name === "nodes" && kind === "slow");
+  const other = others.find((name) => !isTaken(name) && (values[name] ?? false) !== false);
   if (kind !== undefined && other !== undefined) throw new UsageError(`--${kind} excludes --${other}`);
   return kind;
+}
+
+function slowIn(values: ReturnType<typeof parse>["values"]): Arguments["slow"] {
+  const { check, fault, rate, request, nodes } = values;
+  const stray = (["check", "fault", "rate", "request"] as const).find((name) => values[name] !== undefined);
+  if (!values.slow && stray !== undefined) throw new UsageError(`--${stray} needs --slow`);
+  if (!values.slow) return {};
+  if (request !== undefined && values.seed === undefined) throw new UsageError("--request needs --seed");
+  if (nodes !== undefined && nodeCount(nodes) < 3)
+    throw new UsageError(`--slow needs at least 3 members, not ${nodes}`);
+  if (check !== undefined && !Object.hasOwn(slowChecks, check))
+    throw new UsageError(`--check is one of ${Object.keys(slowChecks).join(", ")}, not ${check}`);
+  if (fault !== undefined && slownessesNamed(fault).length === 0) {
+    const names = slownesses.flat().map(describeSlowness).sort().join(", ");
+    throw new UsageError(`--fault is one of ${names}, or the word before a colon, not ${fault}`);
+  }
+  return {
+    ...{ check: check as SlowCheck | undefined, fault },
+    nodes: nodes === undefined ? undefined : nodeCount(nodes),
+    rate: rate === undefined ? undefined : positive("rate", rate),
+    request: request === undefined ? undefined : wholeNumber("request", request),
+  };
 }
 
 function retriedIn({
@@ -175,6 +208,11 @@ function parse(argv: readonly string[]) {
         links: { type: "boolean", default: false },
         applications: { type: "boolean", default: false },
         administration: { type: "boolean", default: false },
+        slow: { type: "boolean", default: false },
+        check: { type: "string" },
+        fault: { type: "string" },
+        rate: { type: "string" },
+        request: { type: "string" },
         workers: { type: "string", default: "2" },
         json: { type: "boolean", default: false },
         help: { type: "boolean", default: false },

@@ -96,7 +96,7 @@ async function tell(given: Arguments, script: Script | OwnWorld): Promise<number
   }
   const options = { primitives, ...(!given.json && { story }) };
   const result = await (typeof script === "string"
-    ? ownWorlds[script].run(given.first, options)
+    ? ownWorlds[script].run(given.first, { ...options, ...given.slow })
     : run(script, options));
   const totals = new Totals(given.plant, optionsOf(given));
   totals.add(result);
@@ -133,6 +133,7 @@ async function runMany(given: Arguments): Promise<number> {
   await runSeeds({
     given: configOf(given),
     world: given.world,
+    slow: given.slow,
     workers: given.workers,
     first: given.first,
     wants: (count) => (endsAt === undefined ? count < given.seeds : Date.now() < endsAt),
@@ -197,7 +198,7 @@ function configOf({ nodes, erring, contending, ordering, retrying, longOutages, 
 }
 
 function optionsOf(given: Arguments): string[] {
-  const { nodes, erring, contending, ordering, retrying, longOutages, lull, world } = given;
+  const { nodes, erring, contending, ordering, retrying, longOutages, lull, world, slow } = given;
   const options = [
     nodes !== undefined && `--nodes ${nodes}`,
     contending && "--contending",
@@ -207,6 +208,7 @@ function optionsOf(given: Arguments): string[] {
     longOutages && "--long-outages",
     lull && "--lull",
     world !== undefined && `--${world}`,
+    ...(["check", "fault", "rate"] as const).map((name) => slow[name] !== undefined && `--${name} ${slow[name]}`),
   ];
   return options.filter((option) => option !== false);
 }

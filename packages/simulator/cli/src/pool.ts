@@ -29,12 +29,12 @@ class Pool {
     readonly resolve: () => void,
     readonly reject: (error: unknown) => void,
   ) {
-    const { workers, given, world } = options;
+    const { workers, given, world, slow } = options;
     // With a planted bug, the program is a bundle in another folder.
     const program = join(process.argv[1] ?? "", "../worker.js");
     this.#workers = Array.from(
       { length: workers },
-      () => new Worker(program, { workerData: { given, world } satisfies WorkerSetup }),
+      () => new Worker(program, { workerData: { given, world, slow } satisfies WorkerSetup }),
     );
     for (const worker of this.#workers) {
       worker.on("error", (error) => this.#end(() => reject(error)));

@@ -1,5 +1,6 @@
 /** Prints the totals, as text or as one JSON document. */
 import { excuses } from "@kvorum/simulator";
+import { latencyLines } from "./latency-report.js";
 import type { Totals } from "./totals.js";
 
 export interface Spent {
@@ -25,21 +26,24 @@ export function jsonReport(totals: Totals, spent: Spent): string {
 export function textReport(totals: Totals, spent: Spent): string {
   const { seeds, acknowledged, unknown, virtualMs, steps, violations } = totals;
   const speed = speedOf(totals, spent);
+  const inTables = new Set(totals.latencies.map(({ invariant }) => invariant));
+  const listed = violations.filter(({ invariant }) => !inTables.has(invariant));
   return [
-    ...violations
+    ...latencyLines(totals.latencies),
+    ...listed
       .slice(0, VIOLATIONS_SHOWN)
       .flatMap(({ seed, invariant, what, replay }) => [
         `VIOLATED ${invariant} at seed ${seed}, commit ${spent.commit}`,
         `  ${what}`,
         `  ${replay}`,
       ]),
-    ...(violations.length > VIOLATIONS_SHOWN ? [`… and ${violations.length - VIOLATIONS_SHOWN} more`] : []),
+    ...(listed.length > VIOLATIONS_SHOWN ? [`… and ${listed.length - VIOLATIONS_SHOWN} more`] : []),
     `${seeds} seeds, ${violations.length} violations, digest ${totals.digest}`,
     `${acknowledged} acknowledged writes (${(acknowledged / Math.max(1, seeds)).toFixed(0)} a seed), ${unknown} of unknown outcome`,
     `${steps} events in ${(virtualMs / 1000).toFixed(0)} virtual seconds; took ${spent.seconds.toFixed(1)} s: ${speed.seedsPerMinute} seeds a minute, ${speed.eventsPerCpuSecond} events a second of CPU, ${speed.virtualPerRealSecond} virtual seconds a second`,
     `faults that bit: ${words(totals.faults)}`,
     `sometimes: ${words(totals.sometimes)}`,
-    ...excusedLines(totals),
+    ...(totals.options.includes("--slow") ? [] : excusedLines(totals)),
     ...totals.void.map((reason) => `VOID: ${reason}`),
   ].join("\n");
 }

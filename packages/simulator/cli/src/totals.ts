@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { families, rarePaths } from "@kvorum/simulator";
 import type { Played, RunResult, RunSummary } from "@kvorum/simulator";
+import type { SeedsLatency } from "./latency-report.js";
 import { ownWorlds } from "./own-worlds.js";
 
 export interface FoundViolation {
@@ -33,6 +34,7 @@ export class Totals {
   /** By excuse: how often it applied, and in how many runs. A scenario is one run. */
   readonly excused = new Map<string, Applied>();
   readonly violations: FoundViolation[] = [];
+  readonly latencies: SeedsLatency[] = [];
   /** Kinds of faults that at least one seed's configuration allowed. */
   readonly #enabled = new Set<string>();
   readonly #digest = createHash("sha256");
@@ -54,10 +56,12 @@ export class Totals {
     this.#addExcused(Object.entries(result.excused));
     for (const family of result.config?.families ?? [])
       for (const kind of families[family].bites) this.#enabled.add(kind);
-    for (const { invariant, what } of result.violations) {
-      const replay = `npm run sim -- --seed ${result.seed}${this.#sized}${this.#planted} --trace`;
-      this.violations.push({ seed: result.seed, invariant, what, replay });
-    }
+    const { seed } = result;
+    const command = `npm run sim -- --seed ${seed}${this.#sized}${this.#planted}`;
+    for (const { invariant, what } of result.violations)
+      this.violations.push({ seed, invariant, what, replay: `${command} --trace` });
+    for (const count of result.latencies ?? [])
+      this.latencies.push({ ...count, seed, replay: `${command} --request ${count.worst.number}` });
     this.#digest.update(`${result.seed} ${result.digest} ${result.violations.length}\n`);
   }
 

@@ -2,24 +2,32 @@
 import { EventEmitter } from "node:events";
 import { ClientSession, Kvorum, RawClient, stackOver, type FrameSocket } from "@kvorum/client/internal";
 import { allMessages, encodeFrame, FrameParser, Writer } from "@kvorum/core";
-import type { Site } from "../sites/site.js";
 import type { SimNetwork } from "../world/network.js";
 import { SimPipe } from "../world/pipe.js";
+import type { SimulatedWorld } from "../world/simulated-world.js";
 
 export interface Connected {
   readonly kv: Kvorum;
   readonly transport: ReturnType<typeof stackOver>;
 }
 
-/** A client with all members as its seeds. It adds each socket that it opens to `sockets`. */
-export async function connectOver(site: Site, name: string, sockets: SimSocket[] = []): Promise<Connected> {
+/**
+ * A client with all members as its seeds. It adds each socket that it opens to `sockets`. With `hasUrls`, it takes them
+ * for URLs, and so sends all requests to one of them.
+ */
+export async function connectOver(
+  site: SimulatedWorld,
+  name: string,
+  sockets: SimSocket[] = [],
+  hasUrls = false,
+): Promise<Connected> {
   const dial = (address: string): SimSocket => {
     const socket = new SimSocket(site.network, name, address);
     sockets.push(socket);
     return socket;
   };
   const seeds = site.names.map((member) => site.member(member).address);
-  const session = new ClientSession(site.primitives, { seeds, hasUrls: false, dial }, {});
+  const session = new ClientSession(site.primitives, { seeds, hasUrls, dial }, {});
   const transport = stackOver(await RawClient.over(session));
   return { kv: new Kvorum(transport), transport };
 }

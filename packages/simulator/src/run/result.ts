@@ -8,6 +8,19 @@ export interface Violation {
   readonly what: string;
 }
 
+/** The requests of one run of `--slow` that have the same kind, entrance and verdict. */
+export interface LatencyCount {
+  /** What they have violated; undefined if they were answered in time. */
+  readonly invariant: string | undefined;
+  readonly kind: string;
+  readonly entrance: string;
+  readonly fault: string;
+  readonly nodes: number;
+  readonly rate: number;
+  readonly count: number;
+  readonly worst: { readonly number: number; readonly tookMs: number; readonly what: string };
+}
+
 export interface RunResult extends RunSummary {
   readonly config: RunConfig;
 }
@@ -28,6 +41,7 @@ export interface RunSummary {
   /** How often each excuse of the checkers applied. */
   readonly excused: Readonly<Record<string, number>>;
   readonly violations: readonly Violation[];
+  readonly latencies?: readonly LatencyCount[];
   /** A hash over every event, 16 hex digits. */
   readonly digest: string;
 }

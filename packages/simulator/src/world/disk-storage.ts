@@ -54,7 +54,7 @@ export class DiskStorage implements Storage {
 
   /** A damaged record is in no memory: only a read of the disk meets it. */
   peek(key: RecordKey): Uint8Array | "absent" | undefined {
-    if (this.#failed || this.times.slowReads || this.disk.slowness > 1) return undefined;
+    if (this.#failed || this.times.slowReads || this.#hasSlowedReads) return undefined;
     const record = this.disk.visible.get(key);
     if (record === undefined) return "absent";
     return decodeRecord(this.primitives, key.hash, record) === undefined ? undefined : record;
@@ -129,10 +129,14 @@ export class DiskStorage implements Storage {
 
   /** Returns what was there when the read began, after the time that the disk needs. */
   #read<T>(found: T, done: (found: T) => void): void {
-    const { slowness } = this.disk;
-    if (!this.times.slowReads && slowness === 1) return done(found);
-    if (slowness > 1) this.watch.slowed();
-    this.#later(READ_MS * slowness * this.#rng.float(), () => done(found));
+    const { slowness, lateness } = this.disk;
+    if (this.#hasSlowedReads) this.watch.slowed();
+    else if (!this.times.slowReads) return done(found);
+    this.#later(READ_MS * slowness * this.#rng.float() + lateness.readMs, () => done(found));
+  }
+
+  get #hasSlowedReads(): boolean {
+    return this.disk.slowness > 1 || this.disk.lateness.readMs > 0;
   }
 
   #startFlush(): void {
@@ -141,8 +145,9 @@ export class DiskStorage implements Storage {
     this.#later(GATHER_MS, () => {
       const batches = this.#waiting.length;
       const upTo = this.disk.writtenUpTo;
-      const takesMs = this.times.flushMs * (0.5 + this.#rng.float()) * this.disk.slowness;
-      if (this.disk.slowness > 1) this.watch.slowed();
+      const { slowness, lateness } = this.disk;
+      const takesMs = this.times.flushMs * (0.5 + this.#rng.float()) * slowness + lateness.flushMs;
+      if (slowness > 1 || lateness.flushMs > 0) this.watch.slowed();
       // Set the timer before telling the watchers, because one of them may end this process.
       this.#later(takesMs, () => this.#endFlush(batches, upTo));
       this.watch.flushing(batches);

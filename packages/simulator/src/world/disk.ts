@@ -7,6 +7,13 @@ import type { SimulatedDisk } from "@kvorum/store";
 
 const READS_TO_DAMAGE_MAX = 8;
 
+export interface Lateness {
+  readonly flushMs: number;
+  readonly readMs: number;
+}
+
+export const PROMPT: Lateness = { flushMs: 0, readMs: 0 };
+
 export interface DiskCopy {
   readonly image: Image;
   /** Only of a disk that simulates files. */
@@ -34,6 +41,8 @@ export class Disk {
   failNextFlush = false;
   /** Reads and flushes take this many times as long. */
   slowness = 1;
+  /** Each flush, and each read that no cache answers, takes this much longer. */
+  lateness = PROMPT;
   /** Called before a batch becomes visible. */
   onWrite: ((batch: Batch) => void) | undefined;
 
@@ -189,5 +198,6 @@ export class Disk {
     this.full = false;
     this.failNextFlush = false;
     this.slowness = 1;
+    this.lateness = PROMPT;
   }
 }

@@ -10,6 +10,8 @@ export interface EndpointOptions extends EndpointIdentity {
   readonly name: string;
   readonly address: string;
   readonly process: Process;
+  /** The process is never one of those with long turns. */
+  readonly hasShortTurns?: boolean | undefined;
 }
 
 export type SimSession = Session<SimPipe>;
@@ -29,7 +31,7 @@ export class Endpoint extends PipedEndpoint<SimPipe> {
   ) {
     super(options);
     this.#turns = network.rng.fork(`turns/${options.name}/${network.timeline.nowMs}`);
-    this.#turnMs = this.#turns.chance(0.25) ? BUSY_TURN_MS : TURN_MS;
+    this.#turnMs = this.#turns.chance(0.25) && options.hasShortTurns !== true ? BUSY_TURN_MS : TURN_MS;
   }
 
   get name(): string {

@@ -22,8 +22,14 @@ export interface NetworkOptions {
   readonly onMalformed: (path: Path, reason: string) => void;
 }
 
+/** One end of a connection. */
+export interface Sender {
+  readonly open: boolean;
+  readonly other: Sender | undefined;
+}
+
 /** Is told of each frame that sets out. It only looks, so a run is the same with and without it. */
-export type Tap = (path: Path, frame: Uint8Array, arrivesAtMs: number) => void;
+export type Tap = (path: Path, frame: Uint8Array, arrivesAtMs: number, sender: Sender) => void;
 
 export interface Wires {
   readonly timeline: Timeline;
@@ -32,6 +38,8 @@ export interface Wires {
   readonly writer: Writer;
   readonly alter: ((path: Path, frame: Uint8Array) => Uint8Array | undefined) | undefined;
   readonly tap: Tap | undefined;
+  /** Is told of each frame just before a process reads it. Like the tap, it only looks. */
+  readonly onRead: ((frame: Uint8Array) => void) | undefined;
   /** Whether a scenario keeps this frame back. It calls `send` if it lets the frame go later. */
   keepsBack(path: Path, kind: MessageKind, send: () => void): boolean;
   isReached(address: string): boolean;

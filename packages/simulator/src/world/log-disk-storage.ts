@@ -16,6 +16,9 @@ export class LogDiskStorage implements Storage {
   #log: LogStorage | undefined;
   /** Calls that arrived before the log was open. */
   #waiting: ((log: LogStorage) => void)[] = [];
+  /** The files do not say what an answer is for. It is for a flush if it follows that step, and for a read if their count of bytes has grown. */
+  #isFlushing = false;
+  #bytesRead = 0;
 
   constructor(
     readonly disk: LogDisk,
@@ -135,14 +138,19 @@ export class LogDiskStorage implements Storage {
   #answer(answer: () => void): void {
     const { disk, times } = this;
     disk.aim("");
-    if (disk.slowness > 1) this.watch.slowed();
-    this.process.clock.after(times.flushMs * STEP_SHARE * disk.rng.float() * disk.slowness, answer);
+    const { flushMs, readMs } = disk.lateness;
+    const lateMs = this.#isFlushing ? flushMs : disk.files.bytesRead > this.#bytesRead ? readMs : 0;
+    this.#isFlushing = false;
+    this.#bytesRead = disk.files.bytesRead;
+    if (disk.slowness > 1 || lateMs > 0) this.watch.slowed();
+    this.process.clock.after(times.flushMs * STEP_SHARE * disk.rng.float() * disk.slowness + lateMs, answer);
   }
 
   /** Faults that were requested for the disk take effect at the next step, answer or batch. */
   #step(step: string): void {
     const { disk } = this;
     disk.aim(step);
+    this.#isFlushing = step.startsWith("flush");
     if (step.startsWith("flush") && step.endsWith(".log")) this.watch.flushing(disk.unflushedBatches);
   }
 }

@@ -1,5 +1,6 @@
 /** A member's machine. Its disk and wall clock persist while processes come and go; each process is the real node over simulated ports. */
 import {
+  defaultSettings,
   refusalKindOf,
   Starter,
   type Envelope,
@@ -14,7 +15,7 @@ import {
 } from "@kvorum/core";
 import { reporting } from "./batch-answers.js";
 import type { Chronicle } from "./chronicle.js";
-import { Disk, type DiskCopy, type OrderDamage } from "./disk.js";
+import { Disk, PROMPT, type DiskCopy, type OrderDamage } from "./disk.js";
 import { DiskStorage, type FlushWatch } from "./disk-storage.js";
 import { LogDisk } from "./log-disk.js";
 import { LogDiskStorage } from "./log-disk-storage.js";
@@ -25,6 +26,7 @@ import { Process } from "./process.js";
 import { recorderOf } from "./stream.js";
 import { settingsOf } from "./settings.js";
 import type { WorldShape } from "./shape.js";
+import type { Slowness } from "./slowness.js";
 import { lastTickIn } from "./ticks.js";
 import { WallClock } from "./wall-clock.js";
 import type { CrashKind } from "./world.js";
@@ -56,6 +58,8 @@ export interface CopiedMoment {
 const BELIEVED = "no other member could confirm";
 /** How long it takes until a process that has ended by itself is started again. */
 const RESTART_MS = 400;
+/** Longer than any run. */
+const HANG_MS = 86_400_000;
 
 export type Weighting = Pick<NodeSettings, "weight" | "changesWeight">;
 
@@ -163,11 +167,32 @@ export class Member {
     );
   }
 
-  /** Sets its clock right, mends its disk and ends a pause. Connections that died unnoticed are closed, as keep-alive does it with time. */
+  /** The returned function ends it. A slow process is also over when the process is. */
+  slowDown(slowness: Slowness): () => void {
+    const process = this.#process;
+    switch (slowness.kind) {
+      case "late-disk":
+        this.disk.lateness = slowness;
+        return () => void (this.disk.lateness = PROMPT);
+      case "slow-lines":
+        return this.world.network.lag(this.name, slowness);
+      case "limp":
+        process?.limp(slowness.stillMs, slowness.everyMs);
+        break;
+      case "crawl":
+        process?.crawl(slowness.taskMs);
+        break;
+      case "hang":
+        process?.pause(HANG_MS);
+    }
+    return () => process?.recover();
+  }
+
+  /** Sets its clock right, mends its disk, and ends a pause or any other slowness. Connections that died unnoticed are closed, as keep-alive does it with time. */
   heal(): void {
     this.wall.heal();
     this.disk.heal();
-    this.#process?.resume();
+    this.#process?.recover();
     this.#endpoint?.probeConnections();
   }
 
@@ -299,6 +324,7 @@ export class Member {
     const boot = this.#boots;
     const rng = this.rng.fork(`boot/${boot}`);
     const storage = this.#openStorage(process);
+    const seeds = this.seeds(boot === 1, this.disk.proven.metaNames("identity").length === 0);
     const starter: Starter = new Starter({
       ...{ primitives: world.network.options.primitives, clock: process.clock, storage, name },
       ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
@@ -320,7 +346,7 @@ export class Member {
         if (text === "ring") world.chronicle.tell({ kind: "ring", node: name, version: String(about?.["version"]) });
       },
       settings: {
-        ...settingsOf(shape, zone, this.seeds(boot === 1, this.disk.proven.metaNames("identity").length === 0)),
+        ...(shape.isAsShipped === true ? { ...defaultSettings, zone, seeds } : settingsOf(shape, zone, seeds)),
         ...this.weighting,
       },
       partitions: boot === 1 ? shape.partitions : undefined,
@@ -338,7 +364,7 @@ export class Member {
       onFatal: (kind, reason) => this.#fatal(process, kind, reason),
     });
     const endpoint = new Endpoint(world.network, {
-      ...{ name, address, process },
+      ...{ name, address, process, hasShortTurns: shape.isAsShipped },
       hello: () => starter.hello(),
       clusterId: () => starter.clusterId(),
       handler: {

@@ -13,11 +13,18 @@ interface Listener extends Host {
   accept(from: Host, opener: SimPipe): SimPipe;
 }
 
+/** How much later frames reach a host, and leave it. */
+export interface Lag {
+  readonly inMs: number;
+  readonly outMs: number;
+}
+
 export class SimNetwork implements Wires {
   /** By address: the name of its host, which never changes, and the endpoint of its current process. */
   readonly #hosts = new Map<string, string>();
   readonly #endpoints = new Map<string, Listener>();
   readonly #paths = new Map<string, Path>();
+  readonly #lags = new Map<string, Lag>();
   readonly #holds: Hold[] = [];
   /** All frames are encoded here, one at a time, and then copied. */
   readonly writer: Writer;
@@ -25,6 +32,7 @@ export class SimNetwork implements Wires {
   /** Returns what a member that errs sends on this path in place of a frame; undefined if it sends the right one. */
   alter: ((path: Path, frame: Uint8Array) => Uint8Array | undefined) | undefined;
   tap: Tap | undefined;
+  onRead: Wires["onRead"];
 
   constructor(
     readonly timeline: Timeline,
@@ -59,6 +67,7 @@ export class SimNetwork implements Wires {
     const { delayMinMs, delayMaxMs } = this.options;
     const path = new Path(name, this.#paths.size, this.rng.fork(name), delayMinMs, delayMaxMs);
     this.#paths.set(name, path);
+    this.#setLag(path);
     return path;
   }
 
@@ -89,6 +98,22 @@ export class SimNetwork implements Wires {
     };
   }
 
+  /** Delays all lines of a host, also those to hosts that it has not met yet. The returned function ends that. */
+  lag(host: string, lag: Lag): () => void {
+    const apply = (): void => this.#paths.forEach((path) => this.#setLag(path));
+    this.#lags.set(host, lag);
+    apply();
+    return () => {
+      this.#lags.delete(host);
+      apply();
+    };
+  }
+
+  #setLag(path: Path): void {
+    const [from = "", to = ""] = path.name.split(">");
+    path.lagMs = (this.#lags.get(from)?.outMs ?? 0) + (this.#lags.get(to)?.inMs ?? 0);
+  }
+
   /** Keeps certain frames back from now on, while all others pass. */
   hold(frames: Frames): Hold {
     const hold = new Hold(frames);
@@ -103,6 +128,7 @@ export class SimNetwork implements Wires {
   /** Opens every path and removes all disturbances. */
   heal(): void {
     for (const hold of this.#holds.splice(0)) hold.release();
+    this.#lags.clear();
     for (const path of this.#paths.values()) path.heal();
   }
 

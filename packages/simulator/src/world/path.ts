@@ -22,6 +22,8 @@ export interface Traveller {
 
 export class Path {
   weather: Weather = FAIR;
+  /** What slow lines at its ends add to each delay. */
+  lagMs = 0;
   /** How many partitions and clogs close the path now, and the kind of the latest. */
   #closures = 0;
   closedBy: Closure = "held";
@@ -63,11 +65,12 @@ export class Path {
 
   travelMs(): number {
     const { delayMinMs, delayMaxMs, weather } = this;
-    return (delayMinMs + this.rng.float() * (delayMaxMs - delayMinMs)) * weather.delayFactor;
+    return (delayMinMs + this.rng.float() * (delayMaxMs - delayMinMs)) * weather.delayFactor + this.lagMs;
   }
 
   heal(): void {
     this.weather = FAIR;
+    this.lagMs = 0;
     this.#closures = 0;
     this.#age++;
     this.#release();

@@ -189,7 +189,7 @@ export class SimPipe implements Pipe {
       return;
     }
     this.#arriveAfter(this.path.travelMs(), () => this.#arrive(parcel));
-    this.from.network.tap?.(this.path, parcel.bytes, this.#lastArrivalMs);
+    this.from.network.tap?.(this.path, parcel.bytes, this.#lastArrivalMs, this);
   }
 
   /** Delivers in the order of sending. */
@@ -207,7 +207,7 @@ export class SimPipe implements Pipe {
     const delayMs = this.path.travelMs() * (1 + 4 * this.path.rng.float());
     const afterMs = this.other?.handshaken === true ? delayMs : earliestMs + delayMs;
     timeline.after(afterMs, () => this.#arrive(parcel));
-    this.from.network.tap?.(this.path, parcel.bytes, timeline.nowMs + afterMs);
+    this.from.network.tap?.(this.path, parcel.bytes, timeline.nowMs + afterMs, this);
   }
 
   #arrive(parcel: Parcel): void {
@@ -218,6 +218,7 @@ export class SimPipe implements Pipe {
     if (other.#state === "closed") return this.#unheard(other.from);
     other.from.run(() => {
       this.#queuedBytes -= parcel.bytes.length;
+      from.network.onRead?.(parcel.bytes);
       other.#take(parcel.bytes);
     });
   }

@@ -1,4 +1,4 @@
-/** One process. Everything that happens inside runs through it, so that a dead process does nothing and a paused one does it later. */
+/** One process. Everything that happens inside runs through it, so that a dead process does nothing, and a paused or slow one does it later. */
 import type { Clock } from "@kvorum/core";
 import type { Timeline } from "./timeline.js";
 import type { WallClock } from "./wall-clock.js";
@@ -10,6 +10,11 @@ export class Process {
   #paused = false;
   #waiting: Task[] = [];
   #cancelResume: Task = () => {};
+  /** While the process crawls: what it has yet to do. The first task is being worked on. */
+  #backlog: Task[] = [];
+  #taskMs = 0;
+  #cancelWork: Task = () => {};
+  #cancelLimp: Task = () => {};
   readonly clock: Clock;
 
   constructor(
@@ -35,8 +40,43 @@ export class Process {
     return this.#paused;
   }
 
-  /** Runs `task` now, or after the pause; never in a dead process. */
+  /** Runs `task` now, or after the pause and the earlier tasks; never in a dead process. */
   run(task: Task): void {
+    if (this.#taskMs === 0) this.#perform(task);
+    else if (this.#alive && this.#backlog.push(task) === 1) this.#work();
+  }
+
+  /** Stands still for `stillMs` of each `everyMs`, until {@link recover}. */
+  limp(stillMs: number, everyMs: number): void {
+    if (!this.#alive) return;
+    this.#cancelLimp();
+    this.pause(stillMs);
+    this.#cancelLimp = this.timeline.after(everyMs, () => this.limp(stillMs, everyMs));
+  }
+
+  /** Needs `taskMs` for each message, timer and answer of its disk, until {@link recover}. Tasks that come faster pile up. */
+  crawl(taskMs: number): void {
+    this.#taskMs = taskMs;
+  }
+
+  /** Ends a pause, a limp and a crawl. */
+  recover(): void {
+    this.#cancelLimp();
+    this.#cancelWork();
+    this.#taskMs = 0;
+    this.resume();
+    for (const task of this.#backlog.splice(0)) this.#perform(task);
+  }
+
+  #work(): void {
+    this.#cancelWork = this.timeline.after(this.#taskMs, () => {
+      const task = this.#backlog.shift() as Task;
+      if (this.#backlog.length > 0) this.#work();
+      this.#perform(task);
+    });
+  }
+
+  #perform(task: Task): void {
     if (!this.#alive) return;
     if (this.#paused) {
       this.#waiting.push(task);
@@ -62,13 +102,14 @@ export class Process {
     this.#paused = false;
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const task of waiting) this.run(task);
+    for (const task of waiting) this.#perform(task);
   }
 
   end(): void {
     this.#alive = false;
-    this.#cancelResume();
+    for (const cancel of [this.#cancelResume, this.#cancelLimp, this.#cancelWork]) cancel();
     this.#waiting = [];
+    this.#backlog = [];
   }
 
   #after(delayMs: number, run: Task): Task {

@@ -11,6 +11,8 @@ export interface WorldShape {
   readonly replicas: number;
   readonly partitions: number;
   readonly zones: number;
+  /** Nodes have the product's default settings in place of those below, connections its time limit, and only a fault makes a process slow. */
+  readonly isAsShipped?: boolean;
   readonly gossipIntervalMs: number;
   /** Which healers are enabled. */
   readonly healers: Healers;

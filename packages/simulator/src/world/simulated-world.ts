@@ -29,6 +29,7 @@ import type { Weather } from "./path.js";
 import { Roster } from "./roster.js";
 import { hasLaterMark } from "./ticks.js";
 import type { WorldShape } from "./shape.js";
+import { describeSlowness, type Slowness } from "./slowness.js";
 import { Timeline } from "./timeline.js";
 import { REGISTERS, TOTALS, type CrashKind, type World, type WorldListener } from "./world.js";
 
@@ -92,7 +93,10 @@ export class SimulatedWorld implements World {
     this.network = new SimNetwork(this.timeline, this.rng("network"), this.digest, {
       ...{ primitives: options.primitives, delayMinMs, delayMaxMs, queueBytesMax },
       frameBytesMax: limits.frameBytesMax,
-      ...{ dialTimeoutMs: DIAL_TIMEOUT_MS, stallMs: STALL_MS },
+      ...{
+        dialTimeoutMs: DIAL_TIMEOUT_MS,
+        stallMs: options.shape.isAsShipped === true ? limits.stallTimeoutMs : STALL_MS,
+      },
       onWeather: (kind) => this.chronicle.bit(kind),
       onFull: () => this.chronicle.bit("queue-full"),
       onMalformed: (path, reason) => {
@@ -276,6 +280,16 @@ export class SimulatedWorld implements World {
     this.chronicle.fault("pause", name, `${Math.round(forMs)} ms`);
     this.member(name).process?.pause(forMs);
     this.chronicle.bit("pause");
+  }
+
+  slow(name: string, slowness: Slowness): () => void {
+    this.chronicle.fault("slow", name, describeSlowness(slowness));
+    this.chronicle.bit(slowness.kind);
+    const end = this.member(name).slowDown(slowness);
+    return () => {
+      this.chronicle.fault("prompt", name);
+      end();
+    };
   }
 
   wipe(name: string): void {

@@ -17,6 +17,7 @@ import type {
 } from "@kvorum/core";
 import type { Weather } from "./path.js";
 import type { WorldShape } from "./shape.js";
+import type { Slowness } from "./slowness.js";
 
 /** The consistent buckets: of the clients that compete, and of those that retry late. */
 export const REGISTERS = "registers";
@@ -142,6 +143,8 @@ export interface World {
   stop(name: string): void;
   /** Pauses the process. Messages that reach it meanwhile wait. */
   pause(name: string, forMs: number): void;
+  /** Makes a member's current process, its disk or its lines slow. The returned function ends that. */
+  slow(name: string, slowness: Slowness): () => void;
   /** Empties the disk of a dead member. */
   wipe(name: string): void;
   /** Copies the folder of a member, dead or running; later, when it is dead, puts that copy back. Returns false if there is no copy. */

@@ -1,0 +1,56 @@
+/** The three ways into a cluster, each with the typed client and its defaults. */
+import { Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
+import { limits, type Node } from "@kvorum/core";
+import { connectOver } from "../administration/socket.js";
+import type { SimulatedWorld } from "../world/simulated-world.js";
+
+/** `tcp`: a client that knows the ring. `urls`: one with the URL of each member. `http`: a caller that knows only one member. */
+export const entrances = ["tcp", "urls", "http"] as const;
+export type Entrance = (typeof entrances)[number];
+
+export interface Caller {
+  /** The name of its host. */
+  readonly name: string;
+  readonly entrance: Entrance;
+  /** The only member that it knows. */
+  readonly member?: string;
+  readonly kv: Kvorum;
+}
+
+export async function clientOver(
+  world: SimulatedWorld,
+  entrance: "tcp" | "urls",
+  name: string = entrance,
+): Promise<Caller> {
+  const { kv } = await connectOver(world, name, [], entrance === "urls");
+  return { name, entrance, kv };
+}
+
+/** It calls the member's node as the routes of HTTP do, so all decisions about other members are that node's. */
+export function callerAt(world: SimulatedWorld, member: string): Caller {
+  const { process } = world.member(member);
+  const node = world.node(member) as Node;
+  const inProcess =
+    <A extends unknown[]>(call: (...given: A) => void) =>
+    (...given: A): void =>
+      process?.run(() => call(...given));
+  const api = {
+    cluster: node.cluster.bind(node),
+    keyOf: node.keyOf.bind(node),
+    request: node.request.bind(node),
+    bucketConfig: node.bucketConfig.bind(node),
+    readBucketConfig: inProcess(node.readBucketConfig.bind(node)),
+    get: inProcess(node.get.bind(node)),
+    put: inProcess(node.put.bind(node)),
+    transact: inProcess(node.transact.bind(node)),
+    listKeys: inProcess(node.listKeys.bind(node)),
+    find: inProcess(node.find.bind(node)),
+    ranges: {
+      range: inProcess(node.ranges.range.bind(node.ranges)),
+      scan: inProcess(node.ranges.scan.bind(node.ranges)),
+    },
+  } as EmbeddedApi;
+  const { primitives } = world;
+  const transport = new NodeTransport({ api, primitives, timeoutMs: limits.requestTimeoutMs, close: async () => {} });
+  return { name: `http@${member}`, entrance: "http", member, kv: new Kvorum(stackOver(transport)) };
+}
