@@ -8,14 +8,15 @@ import { expect, it, onTestFinished } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import { jsonOf, kv } from "./support/http.js";
 import { until } from "./support/until.js";
-import { useRelease } from "./upgrade/releases.js";
+import { LAST_RELEASE, useRelease } from "./upgrade/releases.js";
 
 const JSON_TYPE = { "content-type": "application/json" };
 /** Well above what counts as a pause. The calls during it usually take longer anyway. */
 const HANG_MS = 3_000;
 const DAY = 86_400;
 
-const release = useRelease("4c1a4222");
+/** The client of 0.4 is the last one that a node cannot ask to send a request again. */
+const releases = ["4c1a4222", LAST_RELEASE].map(useRelease);
 const cluster = useCluster({ count: 4, flags: ["--auth", "--join-token", `kvorum_${"2e".repeat(26)}`] });
 const tables = useCluster({ hasDynamodb: true, prefix: "t" });
 
@@ -52,9 +53,11 @@ async function insist(call: () => Promise<unknown>): Promise<void> {
   );
 }
 
-it("I1141, I1142: the late attempts of today's client and of release 0.4 undo nothing", async () => {
-  const earlier = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;
-  const connected = [today, earlier].flatMap((library, age) =>
+it("I1141, I1142: the late attempts of today's client and of earlier ones undo nothing", async () => {
+  const earlier = await Promise.all(
+    releases.map(({ client }) => import(/* @vite-ignore */ pathToFileURL(client).href) as Promise<typeof today>),
+  );
+  const connected = [today, ...earlier].flatMap((library, age) =>
     // A client that has given a node up avoids it, so each story has its own.
     names(`c${age}-`, 12).map(async (name, at) => {
       const client = await library.connect([cluster().node(0).peer], { token: http(0).token });

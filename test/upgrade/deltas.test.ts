@@ -16,7 +16,12 @@ interface Note {
   readonly n: number;
 }
 
-const RELEASES = { "0.2": useRelease("cddfcbf4"), "0.3": useRelease("e7eaa80e"), "0.4": useRelease("4c1a4222") };
+const RELEASES = {
+  "0.2": useRelease("cddfcbf4"),
+  "0.3": useRelease("e7eaa80e"),
+  "0.4": useRelease("4c1a4222"),
+  "0.5": useRelease("0.5.0"),
+};
 const cluster = useCluster({ count: 1 });
 const clients: today.Kvorum[] = [];
 afterAll(() => Promise.all(clients.map((kv) => kv.close())));

@@ -1,13 +1,14 @@
 /**
  * `node test/upgrade/keep-data.mjs CHECKOUT NAME`: lets a release, installed and built in CHECKOUT, write data folders and
- * backups, and packs them into `stored/NAME.tar.gz`. `contents.json` in that archive lists them, with what the release
+ * backups, and packs them into `stored/NAME.tar.br`. `contents.json` in that archive lists them, with what the release
  * itself answered for each key. stored-data.test.ts opens every archive.
  */
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { features } from "./keep-features.mjs";
+import { models } from "./keep-models.mjs";
 import { narrow } from "./keep-narrow.mjs";
 import { sites } from "./keep-sites.mjs";
 import { runRelease, WRITTEN_AT } from "./run-release.mjs";
@@ -161,5 +162,6 @@ const contents = { writtenAt: WRITTEN_AT, singles, embedded: await embedded(), .
 if (kvorum("start", "--help").includes("--dynamodb")) contents.features = await features({ ...tools, contextOf });
 if (/^ +link /m.test(kvorum("--help"))) contents.sites = await sites(tools);
 if (kvorum("token", "--help").includes("--grants")) contents.narrow = await narrow(tools, packageUrl);
+if (existsSync(join(server, "dist/yjs.js"))) contents.models = models(tools, packageUrl);
 writeFileSync(join(cwd, "contents.json"), JSON.stringify({ ...contents, endedAt: tools.nowMs() }));
-tools.pack(new URL(`stored/${release}.tar.gz`, import.meta.url));
+tools.pack(new URL(`stored/${release}.tar.br`, import.meta.url));

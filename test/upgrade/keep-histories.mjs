@@ -1,6 +1,6 @@
 /**
  * `node test/upgrade/keep-histories.mjs NAME`: lets the build in `releases/` write some hundreds of seeded histories on two
- * members, and read them. `histories/NAME.tar.gz` gets the folders and those readings, for stored-histories.test.ts.
+ * members, and read them. `histories/NAME.tar.br` gets the folders and those readings, for stored-histories.test.ts.
  */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -133,4 +133,4 @@ const told = [...histories, ...copies].map(({ bucket, key, story }, at) => ({
   ...Object.fromEntries(Object.keys(MOMENTS).map((moment) => [moment, readings[moment][at]])),
 }));
 writeFileSync(join(cwd, "contents.json"), JSON.stringify({ endedAt, hasDocuments, histories: told }));
-release.pack(new URL(`histories/${name}.tar.gz`, import.meta.url));
+release.pack(new URL(`histories/${name}.tar.br`, import.meta.url));

@@ -3,7 +3,7 @@
  * `releases/NAME.json.br` gets its command (without the console and LMDB), its client, and the programs that were written for it.
  * `releases/NAME.types.json.br` gets its declarations. Its public face is added to `public-face.txt`.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { brotliCompressSync, constants } from "node:zlib";
@@ -19,15 +19,20 @@ const read = (path: string): string => readFileSync(join(root, path), "utf8");
 const { version } = JSON.parse(read("packages/server/package.json")) as { version: string };
 const name = process.argv[2] ?? version;
 
-/** Replaces what modules read from the package's folder at run time. */
+/** Replaces what modules read from the package's folder at run time. Fails if one of them has moved. */
 const withoutFolder: Plugin = {
   name: "without-folder",
   setup(bundler) {
-    const replace = (filter: RegExp, contents: string): void => bundler.onLoad({ filter }, () => ({ contents }));
-    replace(/server[\\/]dist[\\/]version\.js$/, `export const version = "${version}";`);
-    replace(/package-folder\.js$/, `export const packageFolder = new URL("./", import.meta.url);`);
-    replace(/lmdb-storage\.js$/, "export const loadLmdb = undefined, openLmdb = undefined;");
-    replace(/console-folder\.js$/, "export const readConsole = () => [];");
+    const replace = (path: string, contents: string): void => {
+      const file = realpathSync(join(root, "packages/server/dist", path));
+      const filter = new RegExp(`${basename(path)}$`);
+      bundler.onLoad({ filter }, (loaded) => (loaded.path === file ? { contents } : undefined));
+    };
+    replace("base/version.js", `export const version = "${version}";`);
+    replace("base/package-folder.js", `export const packageFolder = new URL("./", import.meta.url);`);
+    replace("runtime/workers/program.js", "export const workerProgram = new URL(import.meta.url);");
+    replace("storage/lmdb-storage.js", "export const loadLmdb = undefined, openLmdb = undefined;");
+    replace("api/rest/console/folder.js", "export const readConsole = () => [];");
   },
 };
 
@@ -47,8 +52,12 @@ const programs = [
     .map((file) => `examples/src/${file}`),
   ...["program.ts", "client-only.ts", "smoke.mjs"].map((file) => `test/packages/${file}`),
 ];
+const command = `import { main } from "./packages/server/dist/cli/main.js";
+  import { WORKER_ARGUMENT } from "./packages/server/dist/runtime/workers/messages.js";
+  if (process.argv[2] === WORKER_ARGUMENT) await import("./packages/server/dist/runtime/workers/worker-main.js");
+  else await main(process.argv);`;
 const files = {
-  "kvorum.mjs": await bundle('import { main } from "./packages/server/dist/cli/main.js"; await main(process.argv);'),
+  "kvorum.mjs": await bundle(command),
   "client.mjs": await bundle('export * from "./packages/client/dist/index.js";'),
   ...Object.fromEntries(programs.map((path) => [`programs/${basename(path)}`, read(path)])),
 };

@@ -112,7 +112,10 @@ describe("a program that reads the exported types of a release (I1170)", () => {
         ["@kvorum/client", "kvorum"].flatMap((name) => [
           [
             `${name}/package.json`,
-            JSON.stringify({ type: "module", exports: { ".": "./a.js", "./testing": "./b.js" } }),
+            JSON.stringify({
+              type: "module",
+              exports: { ".": { types: "./a.d.ts" }, "./testing": { types: "./b.d.ts" } },
+            }),
           ],
           [`${name}/a.d.ts`, name === "kvorum" ? text : "export {};"],
           [`${name}/b.d.ts`, "export {};"],

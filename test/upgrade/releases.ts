@@ -22,11 +22,19 @@ export const versions = JSON.parse(readFileSync(pathOf("versions.json"), "utf8")
 export const releases = versions.flatMap(({ release }) => release ?? []);
 /** The only release whose clients cannot talk to today's members. */
 export const FIRST_RELEASE = "b8fd16d";
+export const LAST_RELEASE = releases.at(-1) as string;
 /** The releases whose members can be in one cluster with today's. */
 export const rollingReleases = versions.flatMap(({ release, protocol }) => (protocol >= 3 ? (release ?? []) : []));
 
 /** Whether all tests of a release run. Those between the first and the last have only a part in a short run, which so takes no longer with each release. */
-export const runsAll = (release: string): boolean => isLong || release === releases[0] || release === releases.at(-1);
+export const runsAll = (release: string): boolean => isLong || release === releases[0] || release === LAST_RELEASE;
+
+/** Of the releases that have a feature, a short run takes the first, whose data is the oldest, and the last. */
+export const firstAndLast = (all: readonly string[]): readonly string[] =>
+  all.filter((release) => isLong || release === all[0] || release === all.at(-1));
+
+/** This release and all later ones. */
+export const releasesFrom = (first: string): readonly string[] => releases.slice(releases.indexOf(first));
 
 /** The way from the other releases: stops all members, and then starts them with today's. */
 export async function upgradeAllAtOnce(cluster: Cluster): Promise<void> {

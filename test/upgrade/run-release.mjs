@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { brotliCompressSync, constants } from "node:zlib";
 
 /** The release's clock is years behind, so that the tests open old data from their first day on. */
 export const WRITTEN_AT = Date.UTC(2024, 0, 1);
@@ -67,7 +67,10 @@ export function runRelease(programIn) {
     const reserves = readdirSync(cwd, { recursive: true }).filter((path) => basename(path) === "RESERVE");
     for (const path of reserves) writeFileSync(join(cwd, path), Buffer.alloc(statSync(join(cwd, path)).size));
     const plain = ["--owner=0", "--group=0", "--numeric-owner", "--sort=name", "--hard-dereference"];
-    execFileSync("tar", ["-czf", fileURLToPath(archive), ...plain, "-C", cwd, "."]);
+    const tar = execFileSync("tar", ["-cf", "-", ...plain, "-C", cwd, "."], { maxBuffer: Infinity });
+    // Replicas and backups repeat each other megabytes apart. Brotli's window reaches that far, and gzip's does not.
+    const params = { [constants.BROTLI_PARAM_QUALITY]: 11, [constants.BROTLI_PARAM_LGWIN]: 24 };
+    writeFileSync(archive, brotliCompressSync(tar, { params }));
   }
 
   return {

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { until } from "../support/until.js";
 import { ask, balancesOf, featuresOf, order, transfer } from "./features.mjs";
-import { runsAll } from "./releases.js";
-import { clockAt, releases, started, succeeds, unpack } from "./stored.js";
+import { firstAndLast, releasesFrom, runsAll } from "./releases.js";
+import { clockAt, started, succeeds, unpack } from "./stored.js";
 
 /** Starts the members at the time of their end, so that streams and receipts have not expired. */
 async function apisOf(folders, endedAt) {
@@ -36,7 +36,7 @@ async function expectTableGoesOn(node, { stream, orders }) {
   });
 }
 
-describe.each(releases.filter((release) => !["b8fd16d", "e6a9945"].includes(release)))("what %s stored", (release) => {
+describe.each(firstAndLast(releasesFrom("cddfcbf4")))("what %s stored", (release) => {
   it("a cluster that was killed during transactions starts with all that it had", async () => {
     const { root, features, endedAt } = unpack(release);
     const folders = features.folders.map((folder) => join(root, folder));

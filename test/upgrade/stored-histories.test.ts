@@ -1,25 +1,24 @@
 // tier: more
 /** Stored data keeps its meaning: for each recorded history, today's build reads what the release that wrote it read (I903). */
-import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import * as client from "@kvorum/client";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { BEFORE_04, corrections, takeOutRacedDelete } from "./histories/corrections.mjs";
 import { inBatches, MOMENTS, readingOf } from "./histories/reads.mjs";
-import { clockAt, started, unpack } from "./stored.js";
+import { runsAll } from "./releases.js";
+import { clockAt, releasesIn, started, unpack } from "./stored.js";
 
 const ARCHIVES = join(import.meta.dirname, "histories");
-const releases = readdirSync(ARCHIVES).flatMap((file) => /(.*)\.tar\.gz$/.exec(file)?.[1] ?? []);
+const releases = releasesIn(ARCHIVES);
 // The client advises against `resolvers.lww()` once for each of these buckets.
 process.removeAllListeners("warning");
 
 const expires = ({ soon }) => soon.siblings?.some((sibling) => sibling.expires !== undefined);
 
 describe.each(releases)("the histories of %s", (release) => {
-  it.each([
-    { moment: "soon", isRead: () => true, countMin: 500 },
-    { moment: "later", isRead: expires, countMin: 50 },
-  ])("read the same $moment", async ({ moment, isRead, countMin }) => {
+  const soon = { moment: "soon", isRead: () => true, countMin: 500 };
+  const later = { moment: "later", isRead: expires, countMin: 50 };
+  it.each(runsAll(release) ? [soon, later] : [soon])("read the same $moment", async ({ moment, isRead, countMin }) => {
     const { root, endedAt, hasDocuments, histories } = unpack(release, ARCHIVES);
     const nowMs = endedAt + MOMENTS[moment];
     const [node] = await started([join(root, "n1"), join(root, "n2")], clockAt(nowMs));

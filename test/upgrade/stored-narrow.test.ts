@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { until } from "../support/until.js";
 import { documentOf, found, officeContent, signedIn, statusOf } from "./narrow.mjs";
+import { firstAndLast, releasesFrom, runsAll } from "./releases.js";
 import { send } from "./sites.mjs";
-import { clockAt, forward, nodeOn, releases, succeeds, unpack } from "./stored.js";
+import { clockAt, forward, nodeOn, succeeds, unpack } from "./stored.js";
 
 /** Starts the office, and compares all that it holds. The release's token and cursor still work. */
 async function startedOffice(data, clock, { token, grant, cursor, content }) {
@@ -24,9 +25,7 @@ async function startedOffice(data, clock, { token, grant, cursor, content }) {
   return { node, office };
 }
 
-const from04 = releases.filter((release) => !["b8fd16d", "e6a9945", "cddfcbf4", "e7eaa80e"].includes(release));
-
-describe.each(from04)("what %s stored", (release) => {
+describe.each(firstAndLast(releasesFrom("4c1a4222")))("what %s stored", (release) => {
   it("two killed sites start with all that they had, and send each other only what their links allow", async () => {
     const { root, narrow, endedAt } = unpack(release);
     const clock = clockAt(endedAt);
@@ -46,7 +45,7 @@ describe.each(from04)("what %s stored", (release) => {
     expect(await documentOf(shop, "prices/ink")).toEqual({ value: { price: 5 }, questions: [] });
   });
 
-  it("a backup that builds on an earlier one is restored with all that it had", async () => {
+  it.runIf(runsAll(release))("a backup that builds on an earlier one is restored with all that it had", async () => {
     const { root, narrow, endedAt } = unpack(release);
     await succeeds(root, "restore", "--from", narrow.place, "--data", "restored");
     // Backups have no grant keys, so the administrator reads in the user's place.

@@ -3,9 +3,9 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { until } from "../support/until.js";
-import { runsAll } from "./releases.js";
+import { firstAndLast, releasesFrom, runsAll } from "./releases.js";
 import { contentAt, documentAt, edit, namedWrites } from "./sites.mjs";
-import { clockAt, forward, nodeOn, releases, started, succeeds, unpack } from "./stored.js";
+import { clockAt, forward, nodeOn, started, succeeds, unpack } from "./stored.js";
 
 /** Neither retry takes effect, although only the journal knows of its first attempt. */
 async function expectContent(office, { content, firstTicket }) {
@@ -14,9 +14,7 @@ async function expectContent(office, { content, firstTicket }) {
   expect(await contentAt(office)).toEqual(content);
 }
 
-const withLinks = releases.filter((release) => !["b8fd16d", "e6a9945", "cddfcbf4"].includes(release));
-
-describe.each(withLinks)("what %s stored", (release) => {
+describe.each(firstAndLast(releasesFrom("e7eaa80e")))("what %s stored", (release) => {
   it("two linked sites that were killed start, send what the other lacks, and resolve their conflict", async () => {
     const { root, sites, endedAt } = unpack(release);
     const clock = clockAt(endedAt);

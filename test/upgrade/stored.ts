@@ -1,11 +1,12 @@
 /** The archives in `stored/`, which keep-data.mjs made with each release, and how their contents are compared. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
+import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { expect, onTestFinished } from "vitest";
 import { Clocks } from "../support/clocks.js";
 import type { ClusterView } from "../support/cluster.js";
@@ -37,6 +38,8 @@ export interface Stored {
   readonly sites: object;
   /** From 0.4.0 on: see keep-narrow.mjs. */
   readonly narrow: object;
+  /** From 0.5.0 on: see keep-models.mjs. */
+  readonly models: { readonly folder: string; readonly text: string };
   readonly singles: readonly { readonly folder: string; readonly engine: string; readonly content: Content }[];
   readonly embedded: { readonly folder: string; readonly content: Content };
   readonly cluster: {
@@ -55,13 +58,24 @@ export interface Stored {
 }
 
 const ARCHIVES = join(import.meta.dirname, "stored");
-export const releases = readdirSync(ARCHIVES).map((name) => name.replace(".tar.gz", ""));
+
+/** The releases that have an archive in this folder. Those before 0.5.0 are compressed with gzip, and later ones with Brotli. */
+export function releasesIn(archives: string): string[] {
+  return readdirSync(archives).flatMap((file) => /(.*)\.tar\.(gz|br)$/.exec(file)?.[1] ?? []);
+}
+
+export const releases = releasesIn(ARCHIVES);
 
 /** Unpacks a release's archive for the running test. */
 export function unpack(release: string, archives = ARCHIVES): Stored {
   const root = mkdtempSync(join(tmpdir(), "kvorum-stored-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  execFileSync("tar", ["--no-same-owner", "-xzf", join(archives, `${release}.tar.gz`), "-C", root]);
+  const tar = join(archives, `${release}.tar`);
+  const input = existsSync(`${tar}.br`)
+    ? brotliDecompressSync(readFileSync(`${tar}.br`))
+    : gunzipSync(readFileSync(`${tar}.gz`));
+  // Without `--ignore-zeros`, tar may end before it has taken the archive's padding from the pipe.
+  execFileSync("tar", ["--no-same-owner", "--ignore-zeros", "-xf", "-", "-C", root], { input });
   return { root, ...(JSON.parse(readFileSync(join(root, "contents.json"), "utf8")) as Omit<Stored, "root">) };
 }
 

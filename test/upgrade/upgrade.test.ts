@@ -17,7 +17,15 @@ import { kvorum } from "../support/program.js";
 import { restartAll, ServiceClients } from "../support/service.js";
 import { until } from "../support/until.js";
 import { addBatch, createOrders, expectBatches } from "./ordered-reads.js";
-import { FIRST_RELEASE, releases, rollingReleases, runsAll, upgradeAllAtOnce, useRelease } from "./releases.js";
+import {
+  FIRST_RELEASE,
+  firstAndLast,
+  releases,
+  rollingReleases,
+  runsAll,
+  upgradeAllAtOnce,
+  useRelease,
+} from "./releases.js";
 import { inRounds, keyWrites, tableWrites } from "./retried-writes.js";
 import { nodeOn } from "./stored.js";
 
@@ -211,7 +219,7 @@ describe.each(rollingReleases.filter(runsAll))("a cluster of %s with a table", (
   });
 });
 
-describe.each(rollingReleases)("a member of %s", (releaseName) => {
+describe.each(firstAndLast(rollingReleases))("a member of %s", (releaseName) => {
   const cluster = useCluster({ count: 1, program: useRelease(releaseName).program });
 
   it("admits a node of today, which admits another of that release", async () => {

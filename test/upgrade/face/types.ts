@@ -11,6 +11,11 @@ export const entryPoints = {
   "@kvorum/client/testing": "client/dist/testing.d.ts",
   kvorum: "server/dist/index.d.ts",
   "kvorum/testing": "server/dist/testing.d.ts",
+  "kvorum/client": "server/dist/client.d.ts",
+  "@kvorum/client/react": "client/dist/react.d.ts",
+  "kvorum/react": "server/dist/react.d.ts",
+  "@kvorum/client/yjs": "client/dist/yjs.d.ts",
+  "kvorum/yjs": "server/dist/yjs.d.ts",
 };
 
 /** Who makes a value: the program, Kvorum, or either of them, as with an exported interface. */

@@ -5,7 +5,7 @@
  * The compiler cannot be asked whether today's type is assignable to the release's: classes with private members never are,
  * and it would take a callback's argument either way. So this walks both types side by side.
  */
-import { dirname, join } from "node:path";
+import { dirname, join, posix } from "node:path";
 import ts from "typescript";
 import { entryPoints, HIDDEN, isInternal } from "./types.js";
 
@@ -34,10 +34,12 @@ export function wideningsOf(
   const folderOf = (build: string): string => join(base, ".builds", build);
   const files = new Map<string, string>();
   const entries = Object.keys(entryPoints);
-  const imports = entries.map((entry, at) => `export * as entry${at} from "${entry}";`).join("\n");
   for (const [build, declarations] of Object.entries({ ...releases, today })) {
     for (const [path, text] of Object.entries(declarations)) files.set(`${folderOf(build)}/node_modules/${path}`, text);
-    files.set(`${folderOf(build)}/entries.mts`, imports);
+    const imports = entries.map((entry, at) =>
+      hasEntry(declarations, entry) ? `export * as entry${at} from "${entry}";` : "",
+    );
+    files.set(`${folderOf(build)}/entries.mts`, imports.join("\n"));
     // Otherwise `kvorum` would be the package around `base`, which has that name too.
     files.set(`${folderOf(build)}/package.json`, "{}");
   }
@@ -71,6 +73,16 @@ export function wideningsOf(
       return [release, [...new Map(found.map((each) => [`${each.name} ${each.now}`, each])).values()]];
     }),
   );
+}
+
+/** Releases before 0.5.0 were stored with only some of the entry points. */
+function hasEntry(declarations: Declarations, entry: string): boolean {
+  const name = entry.startsWith("@kvorum/client") ? "@kvorum/client" : "kvorum";
+  const { exports } = JSON.parse(declarations[`${name}/package.json`] as string) as {
+    exports: Record<string, { types: string } | undefined>;
+  };
+  const target = exports[entry.replace(name, ".")];
+  return target !== undefined && posix.join(name, target.types) in declarations;
 }
 
 /** Compiles files that are in memory, and parses each once. */

@@ -161,6 +161,11 @@ const contested = {
   },
 };
 
+/** Makes the first value so long that the record of an edit has a delta in the place of the earlier value. */
+const lengthened = (kind, first) => ({ ...kind, first: () => first, since: "0.5.0" });
+const LONG_LIST = Array.from({ length: 16 }, (_, at) => ({ title: `${WORDS[at % WORDS.length]} ${at}`, ticks: 0 }));
+const LONG_LINE = LONG_LIST.map(({ title }) => `buy some ${title}`).join(", ");
+
 const UPDATES = ["update", "update", "update", "update", "update", "form"];
 /** Most of these histories have a common ancestor, and end with the siblings of the two sides. */
 const edited = {
@@ -222,6 +227,10 @@ export const buckets = {
     // Only a put without a context sets a counter, and so can conflict.
     ways: (phase) => (phase === "after" ? editedOn.ways() : ["put", "put", "update"]),
   },
+  "long-list": { settings: {}, ...edited, ...lengthened(unnamed.todos, LONG_LIST) },
+  "long-line": { ...edited, ...ruled("text", lengthened(unnamed.typing, `Minutes\n${LONG_LINE}`)) },
+  "open-long-list": { settings: {}, ...editedOn, ...lengthened(contested.list, LONG_LIST) },
+  "open-long-string": { settings: {}, ...editedOn, ...lengthened(contested.text, LONG_LINE) },
 };
 
 /** An available table, whose items merge by the rule `attributes`. */
