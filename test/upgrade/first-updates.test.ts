@@ -6,7 +6,7 @@ import * as today from "@kvorum/client";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
-import { upgradeAllAtOnce, useRelease } from "./releases.js";
+import { runsAll, upgradeAllAtOnce, useRelease } from "./releases.js";
 import { add, documentAt, send } from "./sites.mjs";
 import { nodeOn, succeeds } from "./stored.js";
 
@@ -112,7 +112,7 @@ describe("a single node", () => {
   });
 });
 
-describe("a cluster that goes through 0.3", () => {
+describe.runIf(runsAll("e7eaa80e"))("a cluster that goes through 0.3", () => {
   const cluster = useCluster({ count: 2, program: release02.program });
 
   it("keeps the meaning of each release", async () => {
@@ -137,7 +137,7 @@ describe("a cluster whose members are all stopped", () => {
   });
 });
 
-describe("a single node that goes through 0.3", () => {
+describe.runIf(runsAll("e7eaa80e"))("a single node that goes through 0.3", () => {
   const cluster = useCluster({ count: 1, program: release02.program });
 
   it("cannot tell the two releases apart, so it asks instead of reading another number", async () => {

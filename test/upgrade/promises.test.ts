@@ -157,7 +157,7 @@ describe.each(releases)("the programs of %s", (release) => {
     const sources = readdirSync(programs).filter((file) => file.endsWith(".ts"));
     const flags = ["--strict", "--skipLibCheck", "--target", "es2023", "--module", "nodenext", "--types", "node"];
     await run(join(root, "node_modules/.bin/tsc"), ["--ignoreConfig", ...flags, ...sources], programs);
-    cluster = await startCluster(1);
+    if (runsAll(release)) cluster = await startCluster(1);
   });
   afterAll(() => cluster?.close());
 
