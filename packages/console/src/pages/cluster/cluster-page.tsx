@@ -56,7 +56,7 @@ export function ClusterPage() {
           <>
             <Members of={view} usage={usage.value} traffic={traffic} />
             {view.unmetWeights !== undefined && (
-              <p>
+              <p class="unmet-weights">
                 <Icon shape="open" /> {view.unmetWeights}
               </p>
             )}
