@@ -17,6 +17,8 @@ export * from "./base/key-id.js";
 export * from "./base/limits.js";
 export * from "./base/names.js";
 export * from "./base/pending-requests.js";
+export * from "./base/promptness.js";
+export * from "./base/slow-peers.js";
 export type * from "./base/primitives.js";
 export type * from "./base/requester.js";
 export * from "./base/quorum-arg.js";

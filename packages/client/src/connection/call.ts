@@ -9,6 +9,7 @@ import {
   type Message,
   type RefusalKind,
   type PutCommand,
+  type SlowPeers,
 } from "@kvorum/core/client";
 import { knowsNoParts, laterFeatureOf } from "./earlier-release.js";
 import {
@@ -21,10 +22,11 @@ import {
   ValidationError,
 } from "../errors.js";
 import type { GrantReview } from "./grant-review.js";
-import { mayWrite } from "./may-write.js";
+import { isHedgeable, mayWrite } from "./may-write.js";
 import { isPassing } from "../base/retryable.js";
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
+import { eitherOfTwo, type Settle } from "./settle.js";
 import type { Tokens } from "./tokens.js";
 import type { RequestTrace } from "../transports/trace.js";
 
@@ -54,6 +56,8 @@ export interface Asked<T> {
   readonly timeoutMs: number;
   /** See the option of this name. */
   readonly limitMs?: number | undefined;
+  /** After this time a read goes to a second member too. Without it, it does so when the first falls behind the others. */
+  readonly hedgeMs?: number | undefined;
   readonly isImpatient?: boolean | undefined;
   readonly isUrgent?: boolean | undefined;
   readonly trace: Pick<RequestTrace, "target" | "retries" | "hedged"> | undefined;
@@ -64,11 +68,15 @@ export interface Dispatcher {
   readonly closed: boolean;
   readonly tokens: Tokens;
   readonly review: GrantReview;
+  readonly slowPeers: Pick<SlowPeers, "countRead" | "takeHedge">;
   nowMs(): number;
   next(question: CallRequest<unknown>, tried: readonly Member[]): Member | undefined;
-  /** The call begins, and has its result. */
-  begun(question: CallRequest<unknown>): void;
-  ended(question: CallRequest<unknown>): void;
+  after(delayMs: number, run: () => void): () => void;
+  /** Starts a call that asks none of `tried`. */
+  start<T>(asked: Asked<T>, settle: Settle<T>, tried: readonly Member[]): Call<T>;
+  /** The call begins. Returns false if it must wait until it is resumed. */
+  begun(call: Call<unknown>): boolean;
+  ended(call: Call<unknown>): void;
   /** Reports that a member could not answer or does not own the partition any more. The client then requests a new ring. */
   doubtRing(): void;
   /** Gives up the token and the connections that have it. The next request connects with a new one. */
@@ -80,7 +88,7 @@ export interface Dispatcher {
  * it.
  */
 const GRACE_MS = 100;
-/** A shorter timeout says nothing against the member behind a URL. */
+/** A shorter timeout says nothing against the member. */
 const FAIR_WAIT_MS = 500;
 const SIGNED_OUT =
   'the user is signed out: the token function returned "", and this cluster requires a token or a grant';
@@ -114,16 +122,23 @@ export class Call<T> implements Waiter {
   #metOther = false;
   #metOwn = false;
   #settled = false;
+  #settle: Settle<T>;
+  /** Whether it is a read that may go to a second member, and has not done so. */
+  isHedged: boolean;
+  /** Ends the timer of `hedgeMs`, or the second attempt. */
+  #stopHedge: ((reason: unknown) => void) | undefined;
 
   /** Members in `tried` are not asked. */
   constructor(
     readonly asked: Asked<T>,
     readonly dispatcher: Dispatcher,
-    readonly settle: Settle<T>,
+    settle: Settle<T>,
     tried: readonly Member[],
     nowMs: number,
   ) {
+    this.#settle = settle;
     this.#tried = tried;
+    this.isHedged = tried.length === 0 && isHedgeable(asked.question.message);
     this.#asks = dispatcher.tokens.asks;
     this.#message = asked.question.message;
     this.#begunMs = this.sentMs = nowMs;
@@ -132,8 +147,36 @@ export class Call<T> implements Waiter {
   }
 
   start(): void {
-    this.dispatcher.begun(this.asked.question);
-    this.#dispatch(this.asked.timeoutMs);
+    const { hedgeMs, timeoutMs } = this.asked;
+    if (this.isHedged && hedgeMs !== undefined) this.#stopHedge = this.dispatcher.after(hedgeMs, () => this.#hedge());
+    else if (this.isHedged) this.dispatcher.slowPeers.countRead();
+    if (this.dispatcher.begun(this as Call<unknown>)) this.#dispatch(timeoutMs);
+  }
+
+  fellBehind(): void {
+    const { question, hedgeMs } = this.asked;
+    const member = this.#member;
+    if (this.#settled || hedgeMs !== undefined || member === undefined) return;
+    // The read of an update takes its turn at the owner that will write, so it follows only when that role moves.
+    if (question.isForProposer === true && !member.promptness.isSlow) return;
+    const other = this.dispatcher.next(question, [member]);
+    const isBetter = other?.ready === true && other.promptness.rank < member.promptness.rank;
+    if (isBetter && this.dispatcher.slowPeers.takeHedge()) this.#hedge();
+  }
+
+  /** Sends the read to a second member too. The first answer counts (Dean and Barroso 2013). */
+  #hedge(): void {
+    const { asked, dispatcher } = this;
+    const spentMs = dispatcher.nowMs() - this.#begunMs;
+    const timeoutMs = asked.timeoutMs - spentMs;
+    this.isHedged = false;
+    if (this.#settled || timeoutMs < 1 || this.#member === undefined) return;
+    if (asked.trace !== undefined) asked.trace.hedged = true;
+    const limitMs = asked.limitMs && asked.limitMs - spentMs;
+    // The attempt that has lost must not be repeated at a third member.
+    this.#settle = eitherOfTwo(this.#settle, () => this.abort(undefined));
+    const second = dispatcher.start({ ...asked, timeoutMs, limitMs }, this.#settle, [this.#member]);
+    this.#stopHedge = (reason) => second.fail(reason);
   }
 
   get expiresAtMs(): number {
@@ -148,25 +191,19 @@ export class Call<T> implements Waiter {
     return this.asked.isImpatient === true;
   }
 
-  /** The member that was asked last. */
-  get member(): Member | undefined {
-    return this.#member;
-  }
-
   answered(message: Message): void {
     if (message.kind === "failed") return this.#failed(message.failure);
     if (message.kind === "send-again") return this.#sendAgain();
     // An owner that has just been cut off waits for the others at each step, before it asks a fallback.
     if (this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0)
-      this.#member?.shun("slow");
+      this.#member?.promptness.blame();
     const value = this.asked.question.accept(message);
     if (value === undefined)
       return this.fail(this.#error("protocol", `${message.kind} is not a valid response to this request`));
     if (this.#settled) return;
-    this.#settled = true;
     if (this.#isReviewed) this.dispatcher.review.helped();
-    this.dispatcher.ended(this.asked.question);
-    this.settle.resolve(value);
+    this.#end();
+    this.#settle.resolve(value);
   }
 
   lost(reason: string, sent: boolean, isForeign: boolean, refusal?: RefusalKind): void {
@@ -191,8 +228,7 @@ export class Call<T> implements Waiter {
   }
 
   expired(): void {
-    this.#member?.shun("failed");
-    if (this.dispatcher.nowMs() - this.sentMs >= FAIR_WAIT_MS) this.#member?.leave(this.sentMs);
+    if (this.dispatcher.nowMs() - this.sentMs >= FAIR_WAIT_MS) this.#leaveMember();
     this.dispatcher.doubtRing();
     this.#mayHaveArrived = true;
     const { timeoutMs } = this.asked;
@@ -208,15 +244,27 @@ export class Call<T> implements Waiter {
     if (!this.#settled && this.#message.kind === "client-watch" && isGrant(this.dispatcher.tokens.current ?? ""))
       this.#member?.tell({ ...this.#message, waitMs: 0 });
     this.fail(reason);
+    this.#stopHedge?.(reason);
     if (isChange) this.#member?.close("a change of a bucket was aborted");
   }
 
   /** Ends the call with an error, or with the caller's abort reason. Later answers are ignored. */
   fail(reason: unknown): void {
     if (this.#settled) return;
+    this.#end();
+    this.#settle.reject(reason);
+  }
+
+  #end(): void {
     this.#settled = true;
-    this.dispatcher.ended(this.asked.question);
-    this.settle.reject(reason);
+    if (this.isHedged) this.#stopHedge?.(undefined);
+    this.dispatcher.ended(this as Call<unknown>);
+  }
+
+  /** The member has failed in a way that another might not, as one does that is cut off from the others. */
+  #leaveMember(): void {
+    this.#member?.promptness.blame();
+    this.#member?.leave(this.sentMs);
   }
 
   /** Sends the request to the next member that accepts it. */
@@ -272,8 +320,8 @@ export class Call<T> implements Waiter {
     // A user who went from node to node would get the share of each (I1273).
     if (isPassing(failure) && failure.code !== "transaction-conflict" && failure.reason !== "user-share") {
       this.#member?.refused();
-      this.#member?.shun(failure.code === "overloaded" ? "slow" : "failed");
-      this.#member?.leave(this.sentMs);
+      if (failure.code === "overloaded") this.#member?.leave(this.sentMs);
+      else this.#leaveMember();
     }
     if (failure.code === "bad-context" && this.#message.kind === "put" && this.#message.document !== undefined)
       return this.#passEarlierRelease(this.#message, failure);
@@ -298,7 +346,7 @@ export class Call<T> implements Waiter {
   #passEarlierRelease({ context, document }: PutCommand, failure: Failure): void {
     const need = "documents need every member to run a release later than 0.2";
     const isCertain = context.length === 0 || document?.action === "update";
-    if (isCertain) this.#member?.shun("failed");
+    if (isCertain) this.#member?.promptness.blame();
     this.#refusal = isCertain
       ? { code: "bad-parameter", detail: `${need}: upgrade ${this.#member?.address}` }
       : { code: "bad-context", detail: `${failure.detail} (also, ${need})` };
@@ -418,10 +466,4 @@ function repeated(message: Message, afterMs: number): Message {
   const { maybeRetry, ageMs: before = maybeRetry ? undefined : 0 } = message.operation;
   const ageMs = before === undefined ? undefined : Math.ceil(before + afterMs);
   return { ...message, operation: { ...message.operation, maybeRetry: true, ageMs } };
-}
-
-/** The two ends of a call's promise. */
-export interface Settle<T> {
-  readonly resolve: (value: T) => void;
-  readonly reject: (reason: unknown) => void;
 }

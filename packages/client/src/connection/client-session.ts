@@ -6,19 +6,21 @@ import {
   messagesOfClients,
   PROTOCOL_VERSION,
   sharedLimits,
+  SlowPeers,
   MalformedError,
   NO_CLUSTER,
   type Clock,
   type Message,
   type Primitives,
 } from "@kvorum/core/client";
-import { Call, type Asked, type Dispatcher, type CallRequest, type Settle } from "./call.js";
+import { Call, type Asked, type Dispatcher, type CallRequest } from "./call.js";
 import type { Dialer } from "./dialer.js";
 import { ClosedError, ValidationError } from "../errors.js";
 import { GrantReview } from "./grant-review.js";
 import type { ClientPeer } from "./member-connection.js";
-import { abortable, startHedged } from "./settle.js";
+import { abortable, type Settle } from "./settle.js";
 import type { Member } from "./member.js";
+import { OverlappingWrites } from "./overlapping-writes.js";
 import { RingCache } from "./ring-cache.js";
 import { ANY_PARTITION, Router } from "./router.js";
 import type { HedgeOptions } from "./request-options.js";
@@ -83,12 +85,12 @@ export class ClientSession implements Dispatcher {
   readonly writer: string | undefined;
   readonly tokens: Tokens;
   readonly review: GrantReview;
+  readonly slowPeers: SlowPeers;
   readonly #stopListening: (() => void) | undefined;
   readonly #timeoutMs: number | undefined;
   readonly #ringMaxAgeMs: number;
   readonly #keepAlive = new KeepAlive(() => this.#isAwaited());
-  /** By the hash of a key: how many writes of it have not ended, and the member that got the last one. */
-  readonly #writing = new Map<number, { count: number; member: Member | undefined }>();
+  readonly #writes = new OverlappingWrites();
   #ringAskedMs = 0;
   #askingRing = false;
   #ringDoubted = false;
@@ -111,6 +113,10 @@ export class ClientSession implements Dispatcher {
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
     // By this number a node lets the client renew its grant although its user may open no further connection (I1267).
     const instance = this.tokens.isRenewable ? 1 + Math.floor(Math.random() * 2 ** 47) : 0;
+    this.slowPeers = new SlowPeers({
+      clock: this.#clock,
+      peers: () => this.#router.members.map(({ promptness }) => promptness),
+    });
     this.#router = new Router({
       hello: { kind: "hello", role: "client", name: options.name ?? "client", instance, process: PROTOCOL_VERSION },
       tokens: this.tokens,
@@ -123,6 +129,8 @@ export class ClientSession implements Dispatcher {
         queueBytesMax: sharedLimits.peerQueueBytesMax,
       },
       dialer,
+      slowPeers: this.slowPeers,
+      hasChoice: false,
       clusterId,
       roundTripMs: 0,
     });
@@ -165,10 +173,10 @@ export class ClientSession implements Dispatcher {
     return new Promise((resolve, reject) => {
       if (this.closed) return reject(new ClosedError());
       if (signal?.aborted === true) return reject(signal.reason);
-      const asked = { question, timeoutMs, limitMs, isImpatient, isUrgent, trace };
+      const asked = { question, timeoutMs, limitMs, hedgeMs, isImpatient, isUrgent, trace };
       const nowMs = this.nowMs();
-      if (signal === undefined && hedgeMs === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
-      else this.#startWith(signal, hedgeMs, asked, { resolve, reject });
+      if (signal === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
+      else this.#startAbortable(signal, asked, { resolve, reject });
       // A page that only watches needs no ring. Asking for it would double the requests, and its short timeout would make
       // all pages of a busy member connect anew.
       if (!this.dialer.hasUrls || question.message.kind !== "client-watch") this.#keepRingFresh(nowMs);
@@ -180,6 +188,7 @@ export class ClientSession implements Dispatcher {
     this.#end.abort();
     this.#stopListening?.();
     this.review.close();
+    this.slowPeers.stop();
     for (const member of this.#router.members) member.close("the client is closed");
   }
 
@@ -206,41 +215,37 @@ export class ClientSession implements Dispatcher {
     return this.#clock.monotonicMs();
   }
 
-  /**
-   * Writes of one key that overlap in time go to the same member, where each replaces the one before. At two coordinators
-   * they would become siblings, although one program has written them.
-   */
   next(
     { partition, writtenKey, isForProposer, isOfDocument }: CallRequest<unknown>,
     tried: readonly Member[],
   ): Member | undefined {
-    if (this.dialer.hasUrls) return this.#router.chooseUrl(tried);
-    if (isOfDocument === true) return this.#router.chooseEditor(partition, tried);
-    if (isForProposer === true) return this.#router.chooseProposer(partition, tried);
+    const router = this.#router;
+    const { hasUrls } = this.dialer;
+    const writes = this.#writes.of(writtenKey);
+    if (writes !== undefined) {
+      const { member } = writes;
+      return (writes.member = hasUrls ? router.chooseUrl(tried, member) : router.choose(partition, tried, member));
+    }
+    if (hasUrls) return router.chooseUrl(tried);
+    if (isOfDocument === true || isForProposer === true) return router.chooseFirst(partition, tried);
     // Beside writes, a key is best read where it is written: the other owners are often a moment behind.
-    if (writtenKey === undefined && this.#writing.size === 0) return this.#router.chooseReader(partition, tried);
-    const writes = writtenKey === undefined ? undefined : this.#writing.get(writtenKey);
-    if (writes === undefined) return this.#router.choose(partition, tried);
-    return (writes.member = this.#router.choose(partition, tried, writes.member));
+    return this.#writes.isEmpty ? router.chooseReader(partition, tried) : router.choose(partition, tried);
   }
 
   isWriting(writtenKey: number): boolean {
-    return this.#writing.has(writtenKey);
+    return this.#writes.of(writtenKey) !== undefined;
   }
 
-  begun({ message, writtenKey }: CallRequest<unknown>): void {
-    if (message.kind !== "client-watch") this.#calls++;
-    if (writtenKey === undefined) return;
-    const writes = this.#writing.get(writtenKey);
-    if (writes === undefined) this.#writing.set(writtenKey, { count: 1, member: undefined });
-    else writes.count++;
+  begun(call: Call<unknown>): boolean {
+    const { writtenKey } = call.asked.question;
+    if (!call.isWatch) this.#calls++;
+    return writtenKey === undefined || this.#writes.begin(writtenKey, call);
   }
 
-  ended({ message, writtenKey }: CallRequest<unknown>): void {
-    if (message.kind !== "client-watch") this.#calls--;
-    if (writtenKey === undefined) return;
-    const writes = this.#writing.get(writtenKey);
-    if (writes !== undefined && --writes.count === 0) this.#writing.delete(writtenKey);
+  ended(call: Call<unknown>): void {
+    const { writtenKey } = call.asked.question;
+    if (!call.isWatch) this.#calls--;
+    if (writtenKey !== undefined) this.#writes.end(writtenKey, call);
   }
 
   doubtRing(): void {
@@ -280,14 +285,9 @@ export class ClientSession implements Dispatcher {
     return call;
   }
 
-  /** Starts a call that can be aborted or sent to a second member. */
-  #startWith<T>(signal: AbortSignal | undefined, hedgeMs: number | undefined, asked: Asked<T>, each: Settle<T>): void {
-    const settle = signal === undefined ? each : abortable(signal, each, () => stop);
-    let stop = (_reason: unknown): void => {};
-    if (hedgeMs === undefined) {
-      const call = this.start(asked, settle);
-      stop = (reason) => call.abort(reason);
-    } else stop = startHedged(this, asked, hedgeMs, settle);
+  #startAbortable<T>(signal: AbortSignal, asked: Asked<T>, settle: Settle<T>): void {
+    const abort = (reason: unknown): void => call.abort(reason);
+    const call = this.start(asked, abortable(signal, settle, abort));
   }
 
   #keepRingFresh(nowMs: number): void {

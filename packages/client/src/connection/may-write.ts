@@ -11,3 +11,9 @@ export function mayWrite(request: RequestKind): boolean {
   const { kind } = request;
   return kind === "put" || kind === "client-puts" || kind === "client-set-bucket" || kind === "client-delete-bucket";
 }
+
+/** Whether two members may get the request at the same time. A watch waits on purpose, and a transaction with a key leaves a record. */
+export function isHedgeable(message: Message): boolean {
+  if (message.kind === "transact" && message.idempotencyKey !== undefined) return false;
+  return message.kind !== "client-watch" && !mayWrite(message);
+}

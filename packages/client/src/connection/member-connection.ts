@@ -3,14 +3,19 @@ import {
   Handshake,
   isLaterRequest,
   sharedLimits,
+  SILENT_MS,
   NO_CLUSTER,
+  NO_REPORT,
   PendingRequests,
   type Address,
   type Clock,
   type Frame,
   type Hello,
   type Message,
+  type PeerReport,
+  type Promptness,
   type RefusalKind,
+  type SlowPeers,
 } from "@kvorum/core/client";
 import type { Dialer } from "./dialer.js";
 import { reasonOf } from "../errors.js";
@@ -27,6 +32,9 @@ export interface ClientPeer {
   readonly clock: Clock;
   readonly frames: FrameConnectionOptions;
   readonly dialer: Dialer;
+  readonly slowPeers: SlowPeers;
+  /** Whether the client knows more than one member. Only then is it of use to know that one is slow. */
+  hasChoice: boolean;
   /** {@link NO_CLUSTER} until the first member has greeted. After that the client refuses members of other clusters. */
   clusterId: bigint;
   /** That of the connection which has heard from its member last. */
@@ -35,7 +43,7 @@ export interface ClientPeer {
   onUnmet?: ((address: Address, ending: Pick<FrameConnection, "isCutOff" | "error">) => void) | undefined;
 }
 
-/** Receives the outcome of one request: exactly one of its four functions is called, once. Times are on the monotonic clock. */
+/** Receives the outcome of one request: exactly one of `answered`, `lost`, `expired` and `resume` is called, once. Times are on the monotonic clock. */
 export interface Waiter {
   readonly sentMs: number;
   /** When the reply is due, if the network takes no time. */
@@ -46,6 +54,8 @@ export interface Waiter {
   readonly isImpatient: boolean;
   /** Whether it only waits for changes, so that another connection can serve it as well. */
   readonly isWatch: boolean;
+  /** Whether a second member is asked if this one falls behind. Any other request is sent only to a member that was checked. */
+  readonly isHedged: boolean;
   /** Set by the connection: where the request ends in its stream. */
   streamBytes: number;
   answered(message: Message): void;
@@ -57,6 +67,8 @@ export interface Waiter {
   expired(): void;
   /** The request must be made again now: it was held back while the connection opened, or it is a watch that moves. */
   resume(): void;
+  /** The member is late or slow. Unlike the four functions above, this is called many times, and the request goes on waiting. */
+  fellBehind(): void;
 }
 
 /** How a connection has ended. `wasAwaited`: requests were waiting for replies. */
@@ -69,13 +81,6 @@ export interface Ending {
 
 /** If a request times out and no byte arrived for this long, the connection is closed. */
 const SILENCE_MS = 500;
-/**
- * A request may have to wait at its member, so only one that is answered at once tells a slow member from a machine that has died.
- * This probe is sent when an impatient request has heard nothing for so long. After a further {@link SILENCE_MS}, the member is silent.
- */
-const PROBE_AFTER_MS = 200;
-/** If two checks are further apart, this process was busy, and the probe's answer may be waiting to be read. */
-const CHECKS_APART_MS = 100;
 /** A URL takes up to six round trips until the greeting: DNS, TCP, two for TLS, the upgrade, and the greeting itself. */
 export const URL_OPENING_MS = 15_000;
 
@@ -101,14 +106,13 @@ export class MemberConnection {
   #generation = 0;
   #bytesSeen = 0;
   #quietSinceMs: number | undefined;
-  #checkedMs = 0;
-  /** For how long no byte has followed the probe; undefined without one. */
-  #probedForMs: number | undefined;
+  #ping: { readonly requestId: number; readonly done: (report: PeerReport | undefined) => void } | undefined;
 
   /** `ended` is called once. */
   constructor(
     readonly address: Address,
     readonly peer: ClientPeer,
+    readonly promptness: Promptness,
     readonly ended: (ending: Ending) => void,
   ) {
     this.dialledMs = this.#openedMs = peer.clock.monotonicMs();
@@ -165,7 +169,23 @@ export class MemberConnection {
     if (this.#waiters.size === 0) this.#quietSinceMs = undefined;
     waiter.streamBytes = this.#frames.streamBytes;
     this.#waiters.add(requestId, waiter);
+    if (!waiter.isWatch && (this.peer.hasChoice || waiter.isImpatient)) this.promptness.asked(requestId);
     return result;
+  }
+
+  /** See `PeerLine.ping`. Release 0.1 knows no ping, but answers a request for the ring at once too. */
+  ping(done: (report: PeerReport | undefined) => void): boolean {
+    if (!this.greeted) return false;
+    const requestId = this.#waiters.nextId();
+    const message: Message = { kind: this.#isEarlier ? "ring" : "ping" };
+    if (this.#frames.send(this.peer.clusterId, { requestId, deadlineMs: SILENT_MS, message }) !== "taken") return false;
+    this.#ping = { requestId, done };
+    return true;
+  }
+
+  /** Tells the requests that their member is late or slow. */
+  fellBehind(): void {
+    for (const [, waiter] of this.#waiters.matching(({ isHedged }) => isHedged)) waiter.fellBehind();
   }
 
   /** Sends a message that gets no response, unless the greeting has yet to leave. */
@@ -252,34 +272,24 @@ export class MemberConnection {
     const isBusy =
       this.peer.dialer.hasUrls &&
       (!this.#greeted || this.#line.isBusy(nowMs, frames.streamBytes, bytesReceived, frames.isInFrame));
-    if (this.#quietSinceMs === undefined || bytesReceived !== this.#bytesSeen || isBusy) {
-      this.#quietSinceMs = nowMs;
-      this.#probedForMs = undefined;
-    }
+    if (this.#quietSinceMs === undefined || bytesReceived !== this.#bytesSeen || isBusy) this.#quietSinceMs = nowMs;
     this.#bytesSeen = bytesReceived;
+    const { promptness } = this;
+    if (isBusy) promptness.excuse();
     const { roundTripMs } = this.#line;
+    const quietMs = nowMs - this.#quietSinceMs;
     const silenceMs = SILENCE_MS + 2 * roundTripMs;
-    const isSilent = nowMs - this.#quietSinceMs >= PROBE_AFTER_MS + roundTripMs && this.#probe(nowMs) >= silenceMs;
-    this.#checkedMs = nowMs;
+    // A request may have to wait at its member, so only a ping tells a busy member from a machine that has died.
+    const isSilent = quietMs >= silenceMs && promptness.unansweredMs >= SILENT_MS + 2 * roundTripMs;
     const dueMs = isBusy ? -Infinity : nowMs - roundTripMs;
     const expired = this.#waiters.matching(
       (waiter) => waiter.latestMs <= nowMs || waiter.expiresAtMs <= dueMs || (isSilent && waiter.isImpatient),
     );
     for (const [requestId] of expired) this.#waiters.take(requestId)?.expired();
-    if (expired.length > 0 && this.#greeted && nowMs - this.#quietSinceMs >= silenceMs)
+    if (expired.length > 0 && this.#greeted && quietMs >= silenceMs)
       this.destroy("requests are timing out and nothing is being received");
-  }
-
-  /** Sends a probe if one is needed. Returns for how long it has been waited for. */
-  #probe(nowMs: number): number {
-    if (this.#probedForMs !== undefined)
-      return (this.#probedForMs += Math.min(nowMs - this.#checkedMs, CHECKS_APART_MS));
-    if (!this.greeted || this.#waiters.matching(({ isImpatient }) => isImpatient).length === 0) return 0;
-    // The probe needs no waiter, because `check` takes any byte from the member as its answer. Release 0.1 knows no ping.
-    const message: Message = { kind: this.#isEarlier ? "ring" : "ping" };
-    const probe = { requestId: this.#waiters.nextId(), deadlineMs: SILENCE_MS, message };
-    if (this.#frames.send(this.peer.clusterId, probe) === "taken") this.#probedForMs = 0;
-    return 0;
+    else if (isSilent && promptness.isLate && this.#waiters.size > 0)
+      this.destroy("the member has fallen silent, while others respond");
   }
 
   #receive(frame: Frame): void {
@@ -290,6 +300,7 @@ export class MemberConnection {
         this.#isEarlier = frame.earlierProtocol !== undefined;
         this.#frames.allow(peer.frames.messages.framesFrom("answering"));
         this.#line.greeted(peer.clock.monotonicMs() - this.#openedMs);
+        this.promptness.usualMs = this.#line.roundTripMs;
         peer.roundTripMs = this.#line.roundTripMs;
         if (this.#generation === peer.tokens.generation) peer.tokens.isProven = true;
         if (peer.clusterId === NO_CLUSTER) peer.clusterId = frame.clusterId;
@@ -309,6 +320,12 @@ export class MemberConnection {
       this.#lastRead = message.lastRead;
       return this.destroy("the member is stopping");
     }
+    const ping = this.#ping;
+    if (requestId === ping?.requestId) {
+      this.#ping = undefined;
+      return ping.done(message.kind === "status" ? message : NO_REPORT);
+    }
+    this.promptness.answered(requestId);
     // Undefined if the request has already timed out.
     const waiter = this.#waiters.take(requestId);
     if (waiter === undefined) return;
@@ -328,6 +345,7 @@ export class MemberConnection {
     const reached = this.#frames.reached && !this.#refused;
     const isForeign = malformed && !this.#greeted;
     const [reason, { refusal }] = [`${this.address}: ${cause}`, this.#handshake];
+    this.#ping?.done(undefined);
     if (!this.#greeted) this.peer.onUnmet?.(this.address, this.#frames);
     this.ended({ wasGreeted: this.#greeted, wasAwaited: waiters.length > 0, reason, refusal });
     for (const waiter of held) waiter.lost(reason, false, isForeign, refusal);

@@ -4,7 +4,7 @@
  *
  * A URL counts as one member, although each connection may lead to another. So the client connects anew where it would avoid a member.
  */
-import type { Address, Message } from "@kvorum/core/client";
+import type { Address, Message, PeerReport, Promptness } from "@kvorum/core/client";
 import type { SendResult } from "./frame-connection.js";
 import { MemberConnection, type ClientPeer, type Ending, type Waiter } from "./member-connection.js";
 import { isOffline } from "../platform/network-events.js";
@@ -27,8 +27,6 @@ const REFUSED_LOAD = 1_000;
 const REFUSED_MS = 100;
 /** With so many pending requests, a slow link may need seconds for their values. Urgent requests then take a second connection. */
 const BUSY_PENDING = 8;
-/** An owner that is cut off costs a call up to half of its time, so it is not tried again soon, nor before a slow one. */
-const SHUNNED_MS = { failed: 30_000, slow: 5_000 };
 
 export class Member {
   #connection: MemberConnection | undefined;
@@ -46,19 +44,27 @@ export class Member {
   /** The router's counter at the time when it last chose this member. */
   lastTurn = 0;
   /** The order in which a busy client fills members with reads. It is random, so that many clients together use all alike. */
-  readonly rank = Math.random();
+  readonly lot = Math.random();
   #refusedUntilMs = 0;
-  /** Until when documents go to other owners, for each reason. */
-  readonly shunnedUntilMs = { failed: 0, slow: 0 };
+  readonly promptness: Promptness;
+  /** Requests that wait for the answer to a ping, and those behind them, which must not overtake them. */
+  #unchecked: Waiter[] = [];
+  #isReleasing = false;
 
   constructor(
     readonly address: Address,
     readonly peer: ClientPeer,
     readonly backoffFirstMs = BACKOFF_FIRST_MS,
-  ) {}
+  ) {
+    this.promptness = peer.slowPeers.add({
+      ping: (done) => this.#ping(done),
+      isDown: () => this.#connection === undefined && !this.healthy,
+      whileBehind: () => this.#fellBehind(),
+    });
+  }
 
   get pending(): number {
-    let pending = (this.#connection?.pending ?? 0) + (this.#bypass?.pending ?? 0);
+    let pending = (this.#connection?.pending ?? 0) + (this.#bypass?.pending ?? 0) + this.#unchecked.length;
     if (this.#retired.size > 0) for (const connection of this.#retired) pending += connection.pending;
     return pending;
   }
@@ -76,10 +82,6 @@ export class Member {
   /** The member refused a request for now. The router prefers others for a while. */
   refused(): void {
     this.#refusedUntilMs = this.peer.clock.monotonicMs() + REFUSED_MS;
-  }
-
-  shun(why: keyof typeof SHUNNED_MS): void {
-    this.shunnedUntilMs[why] = this.peer.clock.monotonicMs() + SHUNNED_MS[why];
   }
 
   /** A request that was sent at `sentMs` has failed in a way that it might not at another member. Only URLs are left. */
@@ -147,6 +149,7 @@ export class Member {
 
   /** Like {@link MemberConnection.request}; connects first if necessary. */
   request(message: Message, deadlineMs: number, waiter: Waiter, isUrgent?: boolean): SendResult {
+    if (this.#mustCheck(waiter)) return this.#hold(waiter);
     if (isUrgent && (this.#connection?.pending ?? 0) >= BUSY_PENDING) {
       // The long pause after a failure sends the retry over the first connection, by which the router judges the member.
       this.#bypass ??= new Member(this.address, this.peer, BACKOFF_MAX_MS);
@@ -182,6 +185,35 @@ export class Member {
   close(reason: string): void {
     this.#bypass?.close(reason);
     for (const connection of [this.#connection, ...this.#retired]) connection?.destroy(reason);
+    for (const waiter of this.#unchecked.splice(0)) waiter.lost(`${this.address}: ${reason}`, false, false);
+  }
+
+  #mustCheck(waiter: Waiter): boolean {
+    if (this.#isReleasing) return false;
+    if (this.#unchecked.length > 0) return true;
+    return this.peer.hasChoice && !waiter.isHedged && !waiter.isWatch && !this.promptness.isChecked(waiter.sentMs);
+  }
+
+  #hold(waiter: Waiter): SendResult {
+    if (this.#unchecked.push(waiter) > 1) return "taken";
+    const { promptness, peer } = this;
+    const release = (): void => {
+      this.#isReleasing = true;
+      for (const each of this.#unchecked.splice(0)) each.resume();
+      this.#isReleasing = false;
+    };
+    promptness.until(() => promptness.isChecked(peer.clock.monotonicMs()), release);
+    return "taken";
+  }
+
+  #ping(done: (report: PeerReport | undefined) => void): boolean {
+    this.prepare();
+    return this.#connection?.ping(done) === true;
+  }
+
+  #fellBehind(): void {
+    this.troubledMs = this.peer.clock.monotonicMs();
+    this.#connection?.fellBehind();
   }
 
   #refusedLoad(): number {
@@ -191,7 +223,7 @@ export class Member {
   }
 
   #dial(): MemberConnection {
-    const connection: MemberConnection = new MemberConnection(this.address, this.peer, (ending) => {
+    const connection: MemberConnection = new MemberConnection(this.address, this.peer, this.promptness, (ending) => {
       if (this.#connection === connection) this.#connection = undefined;
       if (!this.#retired.delete(connection)) this.#ended(ending);
     });
@@ -201,6 +233,7 @@ export class Member {
   #ended({ wasGreeted, wasAwaited, reason, refusal }: Ending): void {
     const { hasUrls } = this.peer.dialer;
     if (wasGreeted) this.#failures = 0;
+    this.promptness.forget();
     // An idle connection that ends says nothing about the member's health. A refused token is an error that each call must get.
     if ((wasGreeted && !wasAwaited) || (hasUrls && refusal === "unauthorized")) return;
     const backoffMs = this.backoffFirstMs * 2 ** this.#failures++;

@@ -15,6 +15,8 @@ const NOBODY: readonly Member[] = [];
  * coordinator, which orders them, instead of becoming siblings or being merged.
  */
 const PREFERENCE = 16;
+/** A member that is late or slow comes after any prompt one, however many requests that has. */
+const LOAD_OF_RANK = 1_000_000;
 /** Reads join others only up to so many pending requests, so that several members work at the same time. */
 const SHARED_LOAD_MAX = 32;
 /** After its reads have filled a member, a client counts as busy for this many messages. */
@@ -33,6 +35,7 @@ export class Router {
 
   constructor(readonly peer: ClientPeer) {
     this.#anyone = this.#membersAt(peer.dialer.seeds);
+    peer.hasChoice = this.#anyone.length > 1;
   }
 
   get ring(): RingCache | undefined {
@@ -45,17 +48,20 @@ export class Router {
     if (this.peer.dialer.hasUrls) return;
     this.#owners = [];
     this.#anyone = this.#membersAt([...new Set([...(ring?.members ?? []), ...this.peer.dialer.seeds])]);
+    this.peer.hasChoice = (ring?.members ?? this.#anyone).length > 1;
     for (const [address, member] of this.#members) {
       if (this.#anyone.includes(member) || member.pending > 0) continue;
       member.close("no longer a member");
+      member.promptness.forget();
       this.#members.delete(address);
     }
   }
 
   /**
    * Returns the next member to ask about `partition` that is not in `tried`; undefined if all have been tried. The order of preference:
-   * owners that have greeted, other members that have greeted, members that have not, members that failed recently. Among owners it takes
-   * the first one, unless it has many more pending requests than the next: a slow member gets less work. Among others it takes the one with
+   * owners that have greeted, other members that have greeted, members that have not, members that failed recently. In each
+   * group, prompt members come before slow ones. Among owners it takes the first one, unless it has many more pending requests than the
+   * next. Among others it takes the one with
    * the fewest pending requests, or of several the one that was asked longest ago. `favourite` comes before all, if it is an owner that
    * takes requests.
    */
@@ -76,31 +82,15 @@ export class Router {
   }
 
   /**
-   * Like {@link choose}, for a write of a register: the first owner, however busy it is, because the others would only pass the write on to it.
-   * Only while that one refuses requests, as it does when it is cut off from the others, the next is asked.
+   * Like {@link choose}, for a register or a document: the first prompt owner, however busy it is, because the others would only pass
+   * the request on to it. To pass over an owner costs at most that step.
    */
-  chooseProposer(partition: number, tried: readonly Member[]): Member | undefined {
+  chooseFirst(partition: number, tried: readonly Member[]): Member | undefined {
+    let best: Member | undefined;
     for (const owner of this.#ownersOf(partition)) {
       if (!owner.ready) owner.prepare();
-      else if (!owner.refuses && !tried.includes(owner)) return owner;
-    }
-    return this.choose(partition, tried);
-  }
-
-  /**
-   * Like {@link chooseProposer}, for a document, but owners that have failed lately come last. That costs only a step: the next owner passes
-   * requests on to the first, if it reaches that.
-   */
-  chooseEditor(partition: number, tried: readonly Member[]): Member | undefined {
-    const nowMs = this.peer.clock.monotonicMs();
-    let best: Member | undefined;
-    let bestMs = Infinity;
-    // Each owner that is asked needs time to find out that the first is silent. So all are connected ahead, and only the first is left for being slow.
-    for (const [place, owner] of this.#ownersOf(partition).entries()) {
-      const { failed, slow } = owner.shunnedUntilMs;
-      const untilMs = Math.max(nowMs, failed, place === 0 ? slow : 0);
-      if (!owner.ready) owner.prepare();
-      else if (!tried.includes(owner) && untilMs < bestMs) [best, bestMs] = [owner, untilMs];
+      else if (!owner.refuses && !tried.includes(owner) && rankOf(owner) < (best ? rankOf(best) : Infinity))
+        best = owner;
     }
     return best ?? this.choose(partition, tried);
   }
@@ -117,16 +107,17 @@ export class Router {
     if (last === undefined || tried.length > 0) return (this.#lastReader = this.choose(partition, tried));
     const owners = this.#ownersOf(partition);
     if (last.pending >= SHARED_LOAD_MAX) this.#busyFor = BUSY_MESSAGES;
-    else if (last.isGathering && !last.refuses && owners.includes(last)) return last;
+    else if (last.isGathering && !last.refuses && rankOf(last) === 0 && owners.includes(last)) return last;
     const favourite = this.#busyFor-- > 0 ? firstWithRoom(owners) : undefined;
     return (this.#lastReader = this.choose(partition, tried, favourite));
   }
 
   /**
    * In the place of all these, if the seeds are URLs. Each forwards all requests, so the client stays with one until it has a reason to
-   * leave. Then it dials all, and prefers the one whose last trouble is oldest.
+   * leave. Then it dials all, and prefers the one whose last trouble is oldest. It does not leave `favourite` just for being slow.
    */
-  chooseUrl(tried: readonly Member[]): Member | undefined {
+  chooseUrl(tried: readonly Member[], favourite?: Member): Member | undefined {
+    if (favourite?.ready === true && rankOf(favourite) > 0 && !tried.includes(favourite)) return favourite;
     let best: Member | undefined;
     for (const member of this.#anyone) if (!tried.includes(member) && isBetterUrl(member, best)) best = member;
     if (best?.ready === false) for (const member of this.#anyone) member.prepare();
@@ -151,14 +142,25 @@ export class Router {
   }
 }
 
+function rankOf({ promptness }: Member): number {
+  return promptness.rank;
+}
+
 function isBetterUrl(a: Member, b: Member | undefined): boolean {
   if (b === undefined) return true;
-  const order = +b.ready - +a.ready || +b.healthy - +a.healthy || a.troubledMs - b.troubledMs || a.rank - b.rank;
+  const order =
+    +b.ready - +a.ready ||
+    +b.healthy - +a.healthy ||
+    rankOf(a) - rankOf(b) ||
+    a.troubledMs - b.troubledMs ||
+    a.lot - b.lot;
   return order < 0;
 }
 
 function firstWithRoom(members: readonly Member[]): Member | undefined {
-  return members.filter(({ load }) => load < SHARED_LOAD_MAX).sort((a, b) => a.rank - b.rank)[0];
+  return members
+    .filter((member) => member.load < SHARED_LOAD_MAX && rankOf(member) === 0)
+    .sort((a, b) => a.lot - b.lot)[0];
 }
 
 function pick(
@@ -171,7 +173,7 @@ function pick(
   let leastLoad = Infinity;
   for (let place = 0; place < members.length; place++) {
     const member = members[place] as Member;
-    const load = member.load + place * preference;
+    const load = member.load + place * preference + rankOf(member) * LOAD_OF_RANK;
     if (load > leastLoad || (load === leastLoad && best !== undefined && member.lastTurn > best.lastTurn)) continue;
     if ((needed !== undefined && !member[needed]) || tried.includes(member)) continue;
     best = member;

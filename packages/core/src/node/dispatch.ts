@@ -40,6 +40,7 @@ import type { Buckets } from "./membership/buckets.js";
 import type { Fence } from "./membership/fence.js";
 import type { Membership } from "./membership/membership.js";
 import type { Placements } from "./membership/placements.js";
+import type { SlowMembers } from "./membership/slow-members.js";
 import type { OwnIndexes } from "./indexes/own-indexes.js";
 import type { HashLists } from "./lists/by-hash/hash-lists.js";
 import type { RangeService } from "./ranges/range-service.js";
@@ -80,6 +81,7 @@ export interface DispatcherOptions {
   readonly buckets: Buckets;
   readonly calls: Calls;
   readonly membership: Membership;
+  readonly slowMembers: Pick<SlowMembers, "reportTo" | "hear">;
   readonly placements: Placements;
   readonly assignments: AssignmentTable;
   readonly fence: Fence;
@@ -326,7 +328,9 @@ export class Dispatcher {
       case "join":
         return this.#join(message, link, answer);
       case "ping":
-        return answer({ kind: "pong" });
+        return answer(this.#options.slowMembers.reportTo(link.hello));
+      case "seems-slow":
+        return this.#options.slowMembers.hear(message.name, link.hello.name);
       case "sending-again":
         lateFrames.confirm(message, link);
         return answer({ kind: "pong" });

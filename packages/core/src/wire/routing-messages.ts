@@ -1,6 +1,6 @@
 /** How a client finds the owners of a key, learns whether one of them is alive, and shows that it still waits. */
-import { BASE_PROTOCOL, clientRequest, declared, reply, unserved } from "./descriptor.js";
-import { fields, list, string, trailing, u32, uvarint, type ValueOf } from "./fields.js";
+import { BASE_PROTOCOL, clientRequest, declared, reply, request, unserved } from "./descriptor.js";
+import { fields, flag, list, string, trailing, u32, uvarint, type ValueOf } from "./fields.js";
 
 /** A moment at a member. Only that member can interpret it. */
 const moment = fields({
@@ -52,6 +52,27 @@ export const routingMessages = declared({
       lastRead: trailing(u32),
     }),
     protocol: ({ lastRead }) => (lastRead === undefined ? BASE_PROTOCOL : 4),
+  }),
+  /** The answer to a ping, for peers of protocol 6 (decision 99). */
+  status: reply({
+    number: 207,
+    protocol: 6,
+    size: "small",
+    ...fields({
+      /** How long the member's disk takes at present. */
+      diskMs: uvarint,
+      /** Whether most other members find it slow. */
+      isSlow: flag,
+    }),
+  }),
+  /** Needs no answer. The member that it names counts it as a verdict, and any other as a reason to ping that member. */
+  "seems-slow": request({
+    number: 208,
+    protocol: 6,
+    size: "small",
+    carries: "no-state",
+    ...fields({ name: string }),
+    check: ({ name }, valid) => valid.member(name),
   }),
   /** Nothing was done, because the request may be older than it looks (decision 89). Only for clients of protocol 5. */
   "send-again": unserved({ number: 114, protocol: 5, size: "small", ...moment }),

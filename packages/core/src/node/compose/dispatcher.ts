@@ -21,6 +21,7 @@ export function composeDispatcher(
   return new Dispatcher({
     boot: parts.boot,
     witness: parts.witness,
+    slowMembers: parts.slowMembers,
     ...served,
     ...parts.receipts,
     ...{ environment, storage, calls, membership, placements, assignments, fence, buckets, states },

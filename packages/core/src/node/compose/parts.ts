@@ -35,6 +35,7 @@ import { Fence } from "../membership/fence.js";
 import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
 import { SiteNames } from "../membership/site-names.js";
+import { SlowMembers } from "../membership/slow-members.js";
 import { refusals } from "../membership/refusals.js";
 import { composeOrder, type OrderParts } from "../order/compose.js";
 import { ConfiguredIndexes } from "../order/configured-indexes.js";
@@ -78,6 +79,7 @@ export class NodeParts {
   readonly calls: Calls;
   readonly peers: Peers;
   readonly membership: Membership;
+  readonly slowMembers: SlowMembers;
   readonly placements: Placements;
   readonly fence: Fence;
   readonly promises: Promises;
@@ -201,6 +203,17 @@ export class NodeParts {
     this.peers = new Peers({ self, clock, calls, deadlines, calleeOf: (name) => memberTable.callee(name) });
     this.placements = new Placements({ environment, table: assignments, memberTable, synced: options.synced });
     const { peers, placements } = this;
+    const slowMembers = (this.slowMembers = new SlowMembers({
+      self,
+      clock,
+      peers,
+      membership,
+      releases: this.releases,
+      diskMs: () => storage.delayMs,
+    }));
+    this.jobs.scope("pings").onStop(() => slowMembers.judge.stop());
+    calls.promptnessOf = (instance) => slowMembers.ofInstance(instance);
+    this.pauses.onStall = () => slowMembers.suspectSelf();
     this.fence = new Fence({ environment, peers, table: assignments, placements, synced: options.synced });
     const { boot } = options.boot;
 
@@ -274,6 +287,7 @@ export class NodeParts {
     this.receipts = composeReceipts({
       ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
       ...{ buckets, replica, states, journal, votingRights: this.votingRights },
+      slowMembers,
       scope: this.jobs.scope("journal"),
     });
     const { journalCopies } = this.receipts;

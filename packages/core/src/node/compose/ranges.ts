@@ -64,6 +64,7 @@ export function composeRanges(
     calls: parts.calls,
     peers,
     membership,
+    slowMembers: parts.slowMembers,
     placements,
     fence,
     buckets,

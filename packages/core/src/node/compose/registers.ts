@@ -35,6 +35,7 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
     calls,
     peers,
     membership,
+    slowMembers: parts.slowMembers,
     placements,
     fence,
     buckets,

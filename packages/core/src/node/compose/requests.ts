@@ -7,7 +7,6 @@ import { MergedUpdates } from "../requests/functions/merged-updates.js";
 import { Intake } from "../requests/intake.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";
-import { SilentOwners } from "../requests/silent-owners.js";
 import { StableOwners } from "../fast-path/stable-owners.js";
 import { FastWrites } from "../fast-path/fast-writes.js";
 import { sharedStores } from "../fast-path/shared-stores.js";
@@ -48,6 +47,7 @@ export function composeRequests(parts: NodeParts, refusal: () => Outcome<never> 
   const coordinator = coordinatorOf(parts, sharedService, replicaService, (timeoutMs, reply) =>
     intake.confirm(timeoutMs, reply),
   );
+  parts.slowMembers.onSlow = (name) => coordinator.permits.collectFrom(name);
   const requestLog = new RequestLog({ self, clock, log, primitives, deadlines });
   const intake: Intake = new Intake({
     boot: parts.boot,
@@ -75,7 +75,7 @@ function coordinatorOf(
 ): Coordinator {
   const { environment, deadlines, peers, membership, placements, buckets, replica, states, actors, attempts } = parts;
   const { self, identity, settings, clock, rng } = environment;
-  const stableOwners = new StableOwners({ environment, membership, placements });
+  const stableOwners = new StableOwners({ environment, membership, slowMembers: parts.slowMembers, placements });
   const { reading, putting } = driversOf(parts, stableOwners);
   const fastPath = { self, clock, calls: parts.calls, deadlines, replica, stableOwners, sharedService };
   const isFast = settings.fastPath;
@@ -91,8 +91,7 @@ function coordinatorOf(
         dotSearch: parts.receipts.dotSearch,
       })
     : undefined;
-  const { fence, releases } = parts;
-  const silentOwners = new SilentOwners({ clock, peers, membership });
+  const { fence, releases, slowMembers } = parts;
   const forwarding = {
     self,
     identity,
@@ -104,7 +103,7 @@ function coordinatorOf(
     placements,
     fence,
     releases,
-    silentOwners,
+    slowMembers,
   };
   const mergedUpdates = new MergedUpdates();
   replica.onJoined = (key, state) => mergedUpdates.met(key, state);
@@ -143,6 +142,7 @@ function coordinatorOf(
     buckets,
     replica,
     replicaService,
+    slowMembers,
     mergedUpdates,
     confirmedStates: new ConfirmedStates(),
     linkFacts: parts.linkFacts,
@@ -201,6 +201,7 @@ function driversOf(
       replica,
       states,
       deleted: parts.deleted,
+      slowMembers: parts.slowMembers,
       readRepair,
       repairWaits,
     },

@@ -78,7 +78,7 @@ export class Forwarding {
     how: { readonly insists: boolean; readonly patience: number; readonly deadlineAtMs: number },
     done: (result: Forwarded) => void,
   ): void {
-    const { environment, deadlines, peers, fence, proposers, pace } = this.#options;
+    const { environment, deadlines, peers, fence, pace } = this.#options;
     const { clock } = environment;
     const { operation, isRetry } = attempt;
     const { insists, deadlineAtMs } = how;
@@ -103,15 +103,12 @@ export class Forwarding {
         return fence.reconcile(member, partition, reply, () => done(ownRetryReason(member, reply)));
       }
       if (reply.kind === "proposed") this.#heardAtMs.set(member, clock.monotonicMs());
-      else proposers.shun(member);
       done(this.#resultOf(member, reply));
     };
     const look = (): void => {
       if (clock.monotonicMs() < dueAtMs()) return void (timer = deadlines.at(dueAtMs(), look));
       peers.abandon(requestId);
-      // A request with little time says nothing about the member.
-      if (clock.monotonicMs() - sentAtMs < pace.patienceMs) done(this.#resultOf(member, { kind: "lost" }));
-      else take({ kind: "lost" });
+      take({ kind: "lost" });
     };
     let timer = deadlines.at(dueAtMs(), look);
     const requestId = peers.ask(member, message, (deadlineAtMs - sentAtMs) * PROPOSER_SHARE, take);

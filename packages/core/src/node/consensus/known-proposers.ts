@@ -6,11 +6,13 @@ import { compareTerms, type Term } from "../../consensus/ballot.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { VotingRights } from "./api.js";
 
 export interface KnownProposersOptions {
   readonly environment: Environment;
   readonly membership: Pick<Membership, "seemsAlive">;
+  readonly slowMembers: Pick<SlowMembers, "isSlow" | "isSilent">;
   readonly placements: Pick<Placements, "of">;
   readonly votingRights: VotingRights;
 }
@@ -21,8 +23,6 @@ interface Known {
   readonly sinceMs: number;
 }
 
-/** For how long a member that has not answered is passed over. By then gossip has an opinion of it. */
-const SHUNNED_MS = 3_000;
 /** After this time the first owner takes a partition back, because clients send their requests to it. */
 const RECLAIM_AFTER_MS = 5_000;
 const NOBODY: readonly string[] = [];
@@ -30,7 +30,6 @@ const NOBODY: readonly string[] = [];
 export class KnownProposers {
   readonly #options: KnownProposersOptions;
   readonly #known = new Map<number, Known>();
-  readonly #shunnedAtMs = new Map<string, number>();
 
   constructor(options: KnownProposersOptions) {
     this.#options = options;
@@ -48,13 +47,7 @@ export class KnownProposers {
   served(partition: number, name: string): void {
     const { epoch } = this.#options.placements.of(partition);
     const known = this.#known.get(partition)?.term;
-    this.#shunnedAtMs.delete(name);
     this.saw(partition, name, known !== undefined && known.epoch >= epoch ? known : { epoch, round: 0 });
-  }
-
-  /** `name` could not be reached, or has kept silent. */
-  shun(name: string): void {
-    this.#shunnedAtMs.set(name, this.#options.environment.clock.monotonicMs());
   }
 
   /** The member that was last seen to propose in the present epoch. */
@@ -74,18 +67,24 @@ export class KnownProposers {
       clock.monotonicMs() - (this.#known.get(partition)?.sinceMs ?? 0) > RECLAIM_AFTER_MS;
     if (isDue && this.isFit(partition, self, passed)) return self;
     if (name !== undefined && this.isFit(partition, name, passed)) return name;
-    const fit = reads.find((each) => this.isFit(partition, each, passed));
+    const fit =
+      reads.find((each) => this.isFit(partition, each, passed)) ??
+      (name === undefined ? reads : [name, ...reads]).find((each) => this.#isAble(partition, each, passed));
     // An owner has asked those that seem down for their promise. Sending them the operation would only make its outcome unknown.
     const mayTry = (each: string): boolean =>
       !reads.includes(self) || (each !== self && this.#options.membership.seemsAlive(each));
     return fit ?? reads.find((each) => !passed.includes(each) && mayTry(each));
   }
 
+  /** A slow owner proposes only if no prompt one can. Any other takes its partitions over, with the first operation for each. */
   isFit(partition: number, name: string, passed: readonly string[]): boolean {
-    const { environment, membership, placements, votingRights } = this.#options;
+    return this.#isAble(partition, name, passed) && !this.#options.slowMembers.isSlow(name);
+  }
+
+  #isAble(partition: number, name: string, passed: readonly string[]): boolean {
+    const { environment, membership, slowMembers, placements, votingRights } = this.#options;
     if (passed.includes(name) || !placements.of(partition).reads.includes(name)) return false;
     if (name === environment.self) return votingRights.mayPromise(partition);
-    const shunnedMs = environment.clock.monotonicMs() - (this.#shunnedAtMs.get(name) ?? -Infinity);
-    return shunnedMs >= SHUNNED_MS && membership.seemsAlive(name);
+    return membership.seemsAlive(name) && !slowMembers.isSilent(name);
   }
 }

@@ -13,6 +13,7 @@ import type { Accept, OwnerSaid, Survey } from "../../wire/register-messages.js"
 import type { Environment } from "../environment.js";
 import type { Fence } from "../membership/fence.js";
 import type { Membership } from "../membership/membership.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Peers } from "../rpc/peers.js";
 import { OtherOwner, SharedCalls, type Asker } from "../rpc/shared-calls.js";
@@ -25,6 +26,7 @@ export interface OwnersOptions {
   readonly calls: Calls;
   readonly peers: Peers;
   readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
+  readonly slowMembers: SlowMembers;
   readonly fence: Pick<Fence, "reconcile">;
   readonly acceptor: Acceptor;
   readonly proposers: KnownProposers;
@@ -209,9 +211,9 @@ export class Owners {
   }
 
   #memberOf(name: string): OtherOwner {
-    const { environment, membership } = this.#options;
+    const { environment, membership, slowMembers } = this.#options;
     let member = this.#members.get(name);
-    if (member === undefined) this.#members.set(name, (member = new OtherOwner(name)));
+    if (member === undefined) this.#members.set(name, (member = new OtherOwner(name, slowMembers.of(name))));
     const nowMs = environment.clock.monotonicMs();
     if (nowMs - member.checkedAtMs >= VALID_MS)
       member.update(membership.memberTable.callee(name), membership.seemsAlive(name), nowMs);

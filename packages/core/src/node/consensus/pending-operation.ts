@@ -13,6 +13,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
 import { HAS_LEFT } from "../membership/refusals.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { Forwarded, Forwarding } from "./forwarding.js";
 import type { Job } from "./job.js";
@@ -27,6 +28,7 @@ export interface PendingOperationParts {
   readonly deadlines: Deadlines;
   readonly placements: Pick<Placements, "of">;
   readonly buckets: Pick<Buckets, "deletionsHeard" | "isDeletedSince">;
+  readonly slowMembers: Pick<SlowMembers, "defers">;
   readonly proposers: KnownProposers;
   readonly proposer: Proposer;
   readonly forwarding: Forwarding;
@@ -98,6 +100,8 @@ export class PendingOperation implements Job {
     if (this.#hasLostBucket()) this.#failure = BUCKET_DELETED.failure;
     if (this.#failure.code === "kind-fixed") return this.#giveUp();
     const member = this.parts.proposers.choose(this.key.partition, this.#passed);
+    const isOther = member !== undefined && member !== this.parts.environment.self;
+    if (isOther && this.parts.slowMembers.defers(member, true, () => this.#route())) return;
     if (member !== undefined) return this.#give(member, 0);
     // Every owner has failed. While too few seem alive, the client need not wait for its deadline to hear that.
     if (!this.#seemsPossible() || this.#failure.code === "storage-full") return this.#giveUp();

@@ -93,7 +93,7 @@ export class Registers implements RegisterAccess {
       stats,
     });
     const forwarding = new Forwarding({ ...options, outboxes, proposers, proposer, pace, stalls });
-    const { environment, deadlines, placements, buckets, hasLeft } = options;
+    const { environment, deadlines, placements, buckets, slowMembers, hasLeft } = options;
     this.#options = options;
     this.#acceptor = acceptor;
     this.#parts = {
@@ -101,6 +101,7 @@ export class Registers implements RegisterAccess {
       deadlines,
       placements,
       buckets,
+      slowMembers,
       proposers,
       proposer,
       forwarding,

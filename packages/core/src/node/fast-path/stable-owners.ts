@@ -8,6 +8,7 @@ import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import { OtherOwner } from "../rpc/shared-calls.js";
 
 interface Known {
@@ -24,6 +25,7 @@ const VALID_MS = 50;
 export interface StableOwnersOptions {
   readonly environment: Environment;
   readonly membership: Membership;
+  readonly slowMembers: Pick<SlowMembers, "of">;
   readonly placements: Placements;
 }
 
@@ -66,7 +68,7 @@ export class StableOwners {
   #memberOf(name: string): OtherOwner {
     const known = this.#members.get(name);
     if (known !== undefined) return known;
-    const member = new OtherOwner(name);
+    const member = new OtherOwner(name, this.#options.slowMembers.of(name));
     this.#members.set(name, member);
     return member;
   }

@@ -1,6 +1,6 @@
 /**
  * Asks members for their candidates until each partition is covered by a read quorum (I417). It begins with as few
- * members as can do that, and asks all others if that is not enough.
+ * members as can do that, and asks all others if that is not enough, or if one of them falls behind.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister } from "../../base/key-id.js";
@@ -9,6 +9,7 @@ import type { Placement } from "../../ring/placement.js";
 import type { AskCandidates, CandidatesSaid, Message } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Membership } from "../membership/membership.js";
+import { askHedging } from "../ranges/hedging.js";
 import type { PageRead, PageReadParts } from "../ranges/page-read.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
@@ -34,7 +35,8 @@ export type Answers = ReadonlyMap<string, CandidatesSaid>;
 export class Cover {
   readonly #answers = new Map<string, CandidatesSaid>();
   readonly #asked = new Set<string>();
-  readonly #requestIds: number[] = [];
+  /** Each ends the wait for one member. */
+  readonly #cancels: (() => void)[] = [];
   /** For each partition, how many more members must cover it. Those that the query does not need are holes. */
   readonly #missing: number[] = [];
   readonly #readers: (readonly string[])[] = [];
@@ -100,14 +102,14 @@ export class Cover {
   }
 
   #askAll(members: readonly string[]): void {
-    const { environment, peers, own } = this.parts;
+    const { environment, own } = this.parts;
     this.#waiting += members.length;
     for (const member of members) this.#asked.add(member);
     for (const member of members) {
       const hear = (reply: Message | NoReply): void => this.#hear(member, reply);
       if (this.#done === undefined) return;
       if (member === environment.self) own.handle(this.ask, hear);
-      else this.#requestIds.push(peers.ask(member, this.ask, this.read.leftMs, hear));
+      else this.#cancels.push(askHedging(this.parts, member, this.ask, this.read.leftMs, hear, () => this.#askRest()));
     }
   }
 
@@ -155,7 +157,7 @@ export class Cover {
     const done = this.#done;
     this.#done = undefined;
     this.#timer?.cancel();
-    for (const requestId of this.#requestIds.splice(0)) this.parts.peers.abandon(requestId);
+    for (const cancel of this.#cancels.splice(0)) cancel();
     done?.(outcome);
   }
 }

@@ -8,6 +8,8 @@ import type { Clock } from "../../ports/clock.js";
 import type { Network } from "../../ports/network.js";
 
 const LOOKS_PER_ROUND = 4;
+/** A timer that is so late shows a stall that requests would notice, although it is too short to count as a pause. */
+const STALL_MS = 150;
 /** The sockets count as read when a timer of this length fires in time and nothing has been queued, or after {@link READING_MAX_MS}. */
 const READING_STEP_MS = 50;
 const READING_MAX_MS = 1_000;
@@ -21,6 +23,8 @@ export class Pauses {
   /** Infinity while the sockets are being read. */
   #readAtMs = -Infinity;
   #waiting: (() => void)[] = [];
+  /** Called when the timer has been late by {@link STALL_MS}. */
+  onStall: () => void = () => {};
 
   constructor(
     private readonly clock: Clock,
@@ -43,6 +47,7 @@ export class Pauses {
       for (; ; this.notice()) {
         this.#dueMs = this.clock.monotonicMs() + lookMs;
         yield* sleep(this.clock, lookMs, IDLE);
+        if (this.clock.monotonicMs() - this.#dueMs > STALL_MS) this.onStall();
       }
     } finally {
       this.#dueMs = Infinity;

@@ -13,6 +13,7 @@ import type { Fence } from "../membership/fence.js";
 import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
+import { askHedging } from "./hedging.js";
 import type { PageRead, PageReadParts } from "./page-read.js";
 import type { RangeService } from "./range-service.js";
 
@@ -40,7 +41,7 @@ export interface ItemsAsked extends Omit<AskItems, "parts" | "ids"> {
 /** What the owners are asked in one round. */
 export interface Asking {
   readonly ask: Omit<AskRange, "parts"> | Omit<AskNames, "parts"> | ItemsAsked;
-  /** These members are asked before the others. */
+  /** These members are asked before the others that are as prompt. */
   readonly prefers?: (member: string) => boolean;
   /** In place of the usual message. */
   readonly send?: Send;
@@ -69,7 +70,8 @@ export class PageCalls {
   readonly #questions: readonly PageQuorum[];
   /** What the next message to each member will ask. */
   #queued = new Map<string, { readonly question: PageQuorum; readonly withStates: boolean }[]>();
-  readonly #requestIds: number[] = [];
+  /** Each ends the wait for one member. */
+  readonly #cancels: (() => void)[] = [];
   #timer: Deadline | undefined;
   #waiter: (() => void) | undefined;
   #isOver = false;
@@ -81,8 +83,11 @@ export class PageCalls {
     partitions: readonly number[],
   ) {
     const { prefers } = asking;
+    const rankOf = (member: string): number => parts.slowMembers.rankOf(member);
     const preferred = (members: string[]): string[] =>
-      prefers === undefined ? members : members.sort((a, b) => Number(prefers(b)) - Number(prefers(a)));
+      prefers === undefined
+        ? members
+        : members.sort((a, b) => rankOf(a) - rankOf(b) || Number(prefers(b)) - Number(prefers(a)));
     this.#questions = partitions.map((partition) => {
       const placement = parts.placements.of(partition);
       const needed = read.neededOf(placement);
@@ -129,7 +134,7 @@ export class PageCalls {
   end(): void {
     this.#isOver = true;
     this.#timer?.cancel();
-    for (const requestId of this.#requestIds) this.parts.peers.abandon(requestId);
+    for (const cancel of this.#cancels) cancel();
   }
 
   #plan(question: PageQuorum): void {
@@ -183,7 +188,7 @@ export class PageCalls {
   }
 
   #send(member: string, asked: readonly { readonly question: PageQuorum; readonly withStates: boolean }[]): void {
-    const { environment, peers, service } = this.parts;
+    const { environment, service } = this.parts;
     const { ask, send } = this.asking;
     const parts = asked.map(({ question: { partition, epoch }, withStates }) => ({ partition, epoch, withStates }));
     const message = messageOf(ask, parts);
@@ -202,10 +207,14 @@ export class PageCalls {
       if (sorting.length > 0) this.#askLater(member, sorting);
       this.#proceed();
     };
+    const hedge = (): void => {
+      for (const { question } of asked) if (question.outcome === undefined) this.#askRest(question);
+      this.#proceed();
+    };
     if (this.#isOver) return;
     if (send !== undefined) send(member, message, hear);
     else if (member === environment.self) service.handle(message, hear);
-    else this.#requestIds.push(peers.ask(member, message, this.read.leftMs, hear));
+    else this.#cancels.push(askHedging(this.parts, member, message, this.read.leftMs, hear, hedge));
   }
 
   /** The member's answer was full before this partition. */

@@ -17,6 +17,7 @@ import type { IndexQuery, ItemPage, PageQuery } from "../api/ranges.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { States } from "../replica/states.js";
 import { readQuorum } from "../requests/quorum-plan.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
@@ -28,6 +29,7 @@ export interface PageReadParts {
   readonly deadlines: Deadlines;
   readonly placements: Placements;
   readonly membership: Pick<Membership, "seemsAlive">;
+  readonly slowMembers: Pick<SlowMembers, "rankOf" | "whenBehind">;
   readonly states: States;
   readonly readAlone: (id: Uint8Array, r: QuorumArg, timeoutMs: number, done: Reply<Got>) => void;
   /** The memory of all pages that are being filled. */
@@ -78,6 +80,8 @@ export interface Named<Candidate> {
 
 /** The first reads show how large the items are, and so how many more may be in memory at once. */
 const READS_AT_ONCE = { first: 16, list: 32, dead: 64, max: 256 };
+/** A slow member is asked after any prompt one, however many misses that has. */
+const MISSES_OF_RANK = 1_000_000;
 /** The client must learn why its read has failed before it gives up itself. */
 const ANSWER_MS = 100;
 
@@ -90,6 +94,8 @@ export class PageRead {
   readonly #items: Item[] = [];
   /** How often each member has named a row of candidates that gave no item. */
   readonly #missesOf = new Map<string, number>();
+  /** A random number below 1 for each member, so that pages spread over the cluster, and each keeps to the same members. */
+  readonly #lots = new Map<string, number>();
   readonly #bytesMax: number;
   /** With less time left, a page that has advanced ends. */
   readonly #lateMs: number;
@@ -159,8 +165,8 @@ export class PageRead {
   }
 
   /**
-   * The members that seem alive, and among them first those with the fewest misses, and this node. A member that has
-   * missed many deletes names all those items until it is repaired. Any quorum is right, so one without it is asked (I1106).
+   * The members that seem alive, and among them first the prompt ones, then those with the fewest misses, then this node. A member
+   * that has missed many deletes names all those items until it is repaired. Any quorum is right, so one without it is asked (I1106).
    */
   ranked(members: readonly string[]): string[] {
     return members.toSorted((a, b) => this.#rank(a) - this.#rank(b));
@@ -168,7 +174,10 @@ export class PageRead {
 
   #rank(name: string): number {
     if (!this.#isAlive(name)) return Number.MAX_SAFE_INTEGER;
-    return 2 * (this.#missesOf.get(name) ?? 0) + Number(name !== this.parts.environment.self);
+    const { environment, slowMembers } = this.parts;
+    let lot = name === environment.self ? 0 : this.#lots.get(name);
+    if (lot === undefined) this.#lots.set(name, (lot = environment.rng.float()));
+    return slowMembers.rankOf(name) * MISSES_OF_RANK + (this.#missesOf.get(name) ?? 0) + lot;
   }
 
   #isAlive(name: string): boolean {

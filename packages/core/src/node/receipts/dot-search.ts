@@ -21,6 +21,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Releases } from "../membership/releases.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Deadline, Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
@@ -32,6 +33,7 @@ export interface DotSearchOptions {
   readonly deadlines: Deadlines;
   readonly peers: Peers;
   readonly membership: Pick<Membership, "seemsAlive">;
+  readonly slowMembers: Pick<SlowMembers, "isSlow">;
   readonly releases: Pick<Releases, "isUpgrading">;
   readonly buckets: Pick<Buckets, "recentDeletionOf">;
   readonly journal: Journal;
@@ -93,7 +95,8 @@ export class DotSearch {
 
   /**
    * Asks all owners. `reached` of them have just answered a read, and so many are awaited for half of the request's time:
-   * the write needs the rest. The others get `fallbackAfterMs`, if they seem alive.
+   * the write needs the rest. The others get `fallbackAfterMs`, if they seem alive. A slow one is awaited only if the
+   * others cannot rule out an earlier attempt.
    */
   searchOwners(
     request: Request,
@@ -101,7 +104,7 @@ export class DotSearch {
     reached: number,
     done: (searched: Searched) => void,
   ): void {
-    const { environment, deadlines, membership } = this.#options;
+    const { environment, deadlines, membership, slowMembers } = this.#options;
     const { clock, self } = environment;
     const { key, placement, deadlineAtMs } = request;
     const waitMs = (deadlineAtMs - clock.monotonicMs()) / 2;
@@ -110,10 +113,12 @@ export class DotSearch {
     let [answered, whole, isPatient, isOver] = [0, 0, true, false];
     const endIfDue = (): void => {
       if (isOver || open.has(self) || (answered < reached && open.size > 0)) return;
-      if (isPatient && [...open].some((name) => membership.seemsAlive(name))) return;
+      const isComplete = whole > placement.reads.length / 2;
+      const isAwaited = (name: string): boolean =>
+        membership.seemsAlive(name) && !(isComplete && slowMembers.isSlow(name));
+      if (isPatient && [...open].some(isAwaited)) return;
       isOver = true;
       for (const timer of timers) timer.cancel();
-      const isComplete = whole > placement.reads.length / 2;
       done({
         receipts,
         isComplete,

@@ -24,6 +24,7 @@ import type {
   StorageError,
   StoredRecord,
 } from "../../ports/storage.js";
+import { DiskTimer } from "./disk-timer.js";
 
 export const DISK_BACKLOGGED = fail(
   "overloaded",
@@ -46,6 +47,8 @@ export class WatchedStorage implements Storage {
   readonly #inner: Storage;
   readonly #clock: Clock;
   readonly #faults: Faults;
+  readonly #writeTimer: DiskTimer;
+  readonly #readTimer: DiskTimer;
   #isFull = false;
   /** The last ordinary value was refused. A tombstone that the reserve takes then does not show that there is space. */
   #refusesValues = false;
@@ -81,6 +84,13 @@ export class WatchedStorage implements Storage {
     this.#inner = inner;
     this.#clock = clock;
     this.#faults = faults;
+    this.#writeTimer = new DiskTimer(clock);
+    this.#readTimer = new DiskTimer(clock);
+  }
+
+  /** How long a flush or a read takes at present, in milliseconds. */
+  get delayMs(): number {
+    return Math.max(this.#writeTimer.delayMs, this.#readTimer.delayMs);
   }
 
   /** For how many milliseconds batches have waited without any progress; 0 if none is waiting. */
@@ -160,9 +170,11 @@ export class WatchedStorage implements Storage {
     const bytes = bytesOfValues(batch);
     const isOrdinary = rankOf(batch) === "value";
     this.#pendingBytes += bytes;
+    const isTimed = this.#writeTimer.begin();
     this.#inner.apply(batch, (error) => {
       assert(!isSettled, "a batch becomes durable, or fails, once");
       isSettled = true;
+      if (isTimed) this.#writeTimer.end(hasReturned);
       this.#pending--;
       this.#pendingBytes -= bytes;
       // A refusal at once says nothing about the disk.
@@ -191,7 +203,14 @@ export class WatchedStorage implements Storage {
   }
 
   get(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached?: boolean): void {
-    this.#inner.get(key, done, isUncached);
+    if (!this.#readTimer.begin()) return this.#inner.get(key, done, isUncached);
+    let hasReturned = false;
+    const end = (outcome: ReadOutcome): void => {
+      this.#readTimer.end(hasReturned);
+      done(outcome);
+    };
+    this.#inner.get(key, end, isUncached);
+    hasReturned = true;
   }
 
   peek(key: RecordKey): Uint8Array | "absent" | undefined {

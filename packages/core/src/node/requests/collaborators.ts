@@ -18,6 +18,7 @@ import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
 import type { SiteNames } from "../membership/site-names.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { Releases } from "../membership/releases.js";
 import type { Actors } from "../replica/actors.js";
 import type { OverwrittenValues } from "../replica/overwritten-values.js";
@@ -37,7 +38,6 @@ import type { MergedUpdates } from "./functions/merged-updates.js";
 import type { ReadRepair } from "./read-repair.js";
 import type { KnownBuckets } from "./known-buckets.js";
 import type { LateAttempts } from "./late-attempts.js";
-import type { SilentOwners } from "./silent-owners.js";
 
 /** One call to an owner, which may have a newer assignment of the partition. */
 export interface CallParts extends Pick<Environment, "clock"> {
@@ -64,6 +64,7 @@ export interface ReadParts extends Pick<Environment, "self" | "identity" | "sett
   readonly replica: Pick<Replica, "read">;
   readonly states: States;
   readonly deleted: Pick<DeletedBuckets, "copyLeft">;
+  readonly slowMembers: Pick<SlowMembers, "promptFirst">;
   readonly readRepair: ReadRepair;
   readonly repairWaits: RepairWaits;
 }
@@ -129,6 +130,7 @@ export interface FunctionParts
   readonly dotSearch: DotSearch;
   readonly noEffect: NoEffect;
   readonly replica: Pick<Replica, "hold" | "glance">;
+  readonly slowMembers: Pick<SlowMembers, "rankOf" | "whenBehind" | "slowLast">;
   readonly mergedUpdates: MergedUpdates;
   readonly confirmedStates: ConfirmedStates;
   readonly replicaService: { handle(request: Settle, answer: (reply: Message) => void): void };
@@ -136,13 +138,13 @@ export interface FunctionParts
 }
 
 /** Agreeing on the member that writes a partition's documents. */
-export interface PermitParts extends Pick<Environment, "self" | "clock"> {
+export interface PermitParts extends Pick<Environment, "self" | "identity" | "clock"> {
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "ask" | "abandon">;
   readonly membership: Pick<Membership, "seemsAlive" | "heardFrom">;
   readonly placements: Pick<Placements, "of">;
   readonly releases: Pick<Releases, "protocolOf">;
-  readonly silentOwners: SilentOwners;
+  readonly slowMembers: Pick<SlowMembers, "of" | "isSilent" | "whenSilent" | "slowLast">;
 }
 
 /** Passing a request on to an owner. */
@@ -151,7 +153,7 @@ export interface ForwardingParts extends Pick<Environment, "self" | "identity" |
   readonly fence: Pick<Fence, "reconcile">;
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "ask" | "abandon">;
-  readonly silentOwners: SilentOwners;
+  readonly slowMembers: SlowMembers;
   readonly membership: Pick<Membership, "seemsAlive">;
   readonly releases: Pick<Releases, "protocolOf">;
 }

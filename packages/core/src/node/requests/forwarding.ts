@@ -6,6 +6,9 @@
  * assignment. With a newer one, this node tries the new owners. If no owner seems
  * alive, this node coordinates a sloppy request itself (Dynamo §4.6), and gives the write an operation id if the client
  * gave none.
+ *
+ * Prompt owners are asked first. A read is hedged if its owner falls behind. A write never is, so it waits until its owner
+ * has answered a recent ping (decision 99).
  */
 import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import { contentTypeProblem } from "../../base/names.js";
@@ -44,10 +47,22 @@ interface Passed<T extends Got | PutDone | FunctionReply> {
   readonly here: (again: boolean, reply: Reply<T>) => void;
   /** It may do so as a fallback, if no owner answers. */
   readonly asFallback: boolean;
-  /** Which of these owners to ask, and in which order. By default all in random order, so that they coordinate equally often. */
+  /** Which of these owners to ask, and in which order. By default all, the prompt ones first and in random order, so that they coordinate equally often. */
   readonly rank?: (owners: readonly string[]) => readonly string[];
-  /** Whether it waits for a slow owner, and takes an overloaded one's refusal, because the next owner would make a sibling. */
+  /** Whether it waits for a busy owner, and takes an overloaded one's refusal, because the next owner would make a sibling. */
   readonly staysWithBusy?: boolean;
+}
+
+/** When a request stops waiting for one owner alone. */
+interface Patience {
+  readonly patienceMs: number;
+  /** For how long the owner's answer is still taken. */
+  readonly leftMs: number;
+  /** Whether the next owner is asked if this one falls silent, and if it falls behind the others. */
+  readonly isWatched: boolean;
+  readonly isHedged: boolean;
+  /** Whether the requests of the key must meet at this owner. */
+  readonly hasRole: boolean;
 }
 
 export class Forwarding {
@@ -114,7 +129,7 @@ export class Forwarding {
       : packAlias(put);
   }
 
-  /** Whether this node is the one to coordinate: any owner, but for a document the first that seems alive. */
+  /** Whether this node is the one to coordinate: any owner, but for a document the first that seems alive and is not slow. */
   isHere(request: Request, command: GetCommand | PutCommand): boolean {
     if (!request.placement.all.includes(this.node.self)) return false;
     if (command.hops > 0 || !isOfDocument(command)) return true;
@@ -124,11 +139,12 @@ export class Forwarding {
   /** The requests of a document meet at one owner. An owner asks only those before itself. */
   #routeOf(request: Request, command: GetCommand | PutCommand): Pick<Passed<Got>, "rank" | "staysWithBusy"> {
     if (!isOfDocument(command)) return {};
-    const { self, silentOwners } = this.node;
+    const { self, slowMembers } = this.node;
     const rank = (owners: readonly string[]): readonly string[] => {
       const { reads, all } = request.placement;
-      const order = [...reads, ...all, self];
-      return owners.filter((owner) => order.indexOf(owner) < order.indexOf(self) && !silentOwners.has(owner));
+      const order = [...slowMembers.slowLast(reads), ...all, self];
+      const isBefore = (owner: string): boolean => order.indexOf(owner) < order.indexOf(self);
+      return slowMembers.slowLast(owners).filter((owner) => isBefore(owner) && !slowMembers.isSilent(owner));
     };
     return { rank, staysWithBusy: true };
   }
@@ -143,7 +159,7 @@ export class Forwarding {
   pass<T extends Got | PutDone | FunctionReply>(passed: Passed<T>): void {
     const { request, message, wanted, isRepeatable, here, asFallback } = passed;
     const { deadlineAtMs } = request;
-    let owners = this.#inOrder(request, asFallback, passed.rank);
+    let owners: string[] = [];
     let refusal: Outcome<never> | undefined;
     /** An owner that was asked may have started the write. A later refusal by another owner does not change that. */
     let mayHaveBegun = false;
@@ -164,15 +180,18 @@ export class Forwarding {
         if (leftMs > 0 && refusal === undefined && asFallback) return here(mayHaveBegun, reply);
         return reply(refusal ?? unreachable(new Set(owners).size, "none"));
       }
+      const { slowMembers } = this.node;
+      const hasRole = passed.staysWithBusy === true;
+      if (index === 0 && (isWrite || hasRole) && slowMembers.defers(owner, hasRole, start)) return;
       const isLast = index === owners.length - 1 && !asFallback;
-      const isWatched = isRepeatable && !isLast && passed.staysWithBusy === true;
+      const isWatched = isRepeatable && !isLast && hasRole;
       const patienceMs = isRepeatable && !isLast && !isWatched ? leftMs * FIRST_TRY_SHARE : leftMs;
       let isPassed = false;
       this.#askOnce(
         request,
         owner,
         message(mayHaveBegun, owner),
-        { patienceMs, leftMs: isWrite ? leftMs : patienceMs, isWatched },
+        { patienceMs, leftMs: isWrite ? leftMs : patienceMs, isWatched, isHedged: !isWrite && !isLast, hasRole },
         (answer) => {
           if (answer.kind === wanted) return reply(ok(answer as T));
           // This owner was given up, and its late answer is an error: the next owner has been asked already.
@@ -207,35 +226,36 @@ export class Forwarding {
         }
         request.placement = placements.of(partition);
         if (request.placement.all.includes(self)) return here(mayHaveBegun, reply);
-        owners = this.#inOrder(request, asFallback, passed.rank);
-        attempt(0);
+        start();
       });
     };
-    attempt(0);
+    const start = (): void => {
+      owners = this.#inOrder(request, asFallback, passed.rank);
+      attempt(0);
+    };
+    if (!isWrite) this.node.slowMembers.judge.countRead();
+    start();
   }
 
   /**
-   * Calls `done` with "lost" after `patienceMs` or when a watched owner is silent, and a second time if the answer still comes within `leftMs`: an owner
+   * Calls `done` with "lost" when the next owner should be asked, and a second time if the answer still comes within `leftMs`: an owner
    * that has started a write may need all the remaining time.
    */
   #askOnce(
     request: Request,
     owner: string,
     message: Message,
-    {
-      patienceMs,
-      leftMs,
-      isWatched,
-    }: { readonly patienceMs: number; readonly leftMs: number; readonly isWatched: boolean },
+    patience: Patience,
     done: (answer: Message | NoReply) => void,
   ): void {
     const { clock, deadlines } = this.node;
+    const { patienceMs, leftMs } = patience;
     const nowMs = clock.monotonicMs();
     const call: CallRecord = { member: owner, asked: "coordinate", askedAtMs: nowMs, endedAtMs: 0, answer: "none" };
     request.calls.push(call);
     let requestId = 0;
     let replied = false;
-    const unwatch = isWatched ? this.node.silentOwners.watch(owner, () => done({ kind: "lost" })) : undefined;
+    const unwatch = this.#watch(owner, patience, () => done({ kind: "lost" }));
     let deadline = deadlines.at(nowMs + patienceMs, () => {
       unwatch?.();
       const abandon = (): void => this.node.peers.abandon(requestId);
@@ -254,11 +274,23 @@ export class Forwarding {
     });
   }
 
+  /** Calls `askNext` if a watched owner falls silent, or if a read should be hedged. */
+  #watch(owner: string, { isWatched, isHedged, hasRole }: Patience, askNext: () => void): (() => void) | undefined {
+    if (!isWatched && !isHedged) return undefined;
+    const { slowMembers } = this.node;
+    const promptness = slowMembers.of(owner);
+    // The read of an update takes its turn at the owner that will write, so it follows only when that role moves.
+    const isBehind = (): boolean => (hasRole ? promptness.isSlow : promptness.rank > 0);
+    const mayHedge = isHedged && !isBehind();
+    const isGone = (): boolean => isWatched && (promptness.isSilent || promptness.line.isDown());
+    return promptness.until(() => isGone() || (mayHedge && isBehind() && slowMembers.judge.takeHedge()), askNext);
+  }
+
   /** The owners that seem alive. A strict request also gets the others, at the end; a sloppy one does not wait for them. */
   #inOrder(
     { placement }: Request,
     isSloppy: boolean,
-    rank: Passed<Got>["rank"] = (owners) => this.node.rng.shuffle(owners),
+    rank: Passed<Got>["rank"] = (owners) => this.node.slowMembers.promptFirst(this.node.rng.shuffle(owners)),
   ): string[] {
     const { reads, all } = placement;
     const others = all.filter((owner) => !reads.includes(owner));

@@ -190,7 +190,7 @@ export class GetDriver {
   }
 
   #firstAlive(): string | undefined {
-    const others = this.plan.owners.filter((owner) => owner !== this.node.self);
+    const others = this.node.slowMembers.promptFirst(this.plan.owners.filter((owner) => owner !== this.node.self));
     return others.find((owner) => this.node.membership.seemsAlive(owner)) ?? others[0];
   }
 

@@ -1,5 +1,6 @@
 /** Requests to other nodes that wait for their reply. Each gets exactly one: a message, or the notice that no reply will come. */
 import { isLaterRequest, PendingRequests } from "../../base/pending-requests.js";
+import type { Promptness } from "../../base/promptness.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Address, Network } from "../../ports/network.js";
 import type { InFlightEpoch, InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -28,10 +29,19 @@ interface Pending {
   readonly epoch: InFlightEpoch | undefined;
 }
 
+/** The requests for which a client waits. If one of them is overdue, its member is pinged. Background work may take its time. */
+const TIMED: ReadonlySet<Message["kind"]> = new Set([
+  ...(["get", "put", "aliased-put", "limited-put", "run-function", "propose"] as const),
+  ...(["digests", "digest", "fetch", "stores", "store", "prepare", "surveys", "accepts"] as const),
+  ...(["range", "names", "items", "candidates", "list"] as const),
+]);
+
 export class Calls {
   readonly #pending = new PendingRequests<Pending>();
   /** Whether an instance may be sent the states of keys. */
   mayGetStates: (instance: number) => boolean = () => true;
+  /** Undefined for an instance that is no member. */
+  promptnessOf: (instance: number) => Promptness | undefined = () => undefined;
 
   constructor(
     readonly network: Network,
@@ -63,7 +73,10 @@ export class Calls {
     });
     // If the connection broke while the request was sent, `lost` has already called `done`.
     if (!this.#pending.has(requestId)) return 0;
-    if (result === "taken") return requestId;
+    if (result === "taken") {
+      if (TIMED.has(message.kind)) this.promptnessOf(callee.instance)?.asked(requestId);
+      return requestId;
+    }
     this.#pending.take(requestId);
     if (epoch !== undefined) this.epochs.leave(epoch);
     done({ kind: result === "full" ? "busy" : "unsent" });
@@ -87,6 +100,7 @@ export class Calls {
    * would otherwise count twice in a quorum (P4).
    */
   answer(requestId: number, message: Message, from: Hello): boolean {
+    this.promptnessOf(from.instance)?.answered(requestId);
     const pending = this.#pending.take(requestId);
     if (pending === undefined) return false;
     if (pending.epoch !== undefined) this.epochs.leave(pending.epoch);

@@ -3,6 +3,7 @@
  * gets one reply. A single timer checks all calls for missing replies.
  */
 import { limits } from "../../base/limits.js";
+import type { Promptness } from "../../base/promptness.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Message } from "../../wire/messages.js";
 import type { Callee, Calls, NoReply } from "./calls.js";
@@ -18,7 +19,10 @@ export class OtherOwner implements Callee {
   /** A list with only this owner, so that a request that asks one owner creates none. */
   readonly alone: readonly OtherOwner[] = [this];
 
-  constructor(readonly name: string) {}
+  constructor(
+    readonly name: string,
+    readonly promptness: Pick<Promptness, "rank">,
+  ) {}
 
   /** `callee` is undefined if its address is not known. */
   update(callee: Callee | undefined, isAlive: boolean, nowMs: number): void {
@@ -94,6 +98,8 @@ const SLOW_MS = 50;
 /** The deadline that the owner is told. It is longer than this node waits. */
 const DEADLINE_MS = 4 * limits.fallbackAfterMs;
 
+const LOAD_OF_RANK = 1_000_000;
+
 /** What is known of the calls to one owner. */
 interface Line<Answer, Item extends Asker<Answer>> {
   /** The last message that will be sent to the owner at the end of this turn. */
@@ -120,10 +126,13 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
     this.#options = options;
   }
 
-  /** The number of calls that the owner has not answered; -1 if the next request shares a message to it. */
+  /**
+   * Owners with a lower load are asked first. It is the number of calls that the owner has not answered, or -1 if the next
+   * request shares a message to it. An owner that is late or slow has a higher load than any prompt one.
+   */
   loadOf(owner: OtherOwner): number {
     const { gathered, unanswered } = this.#lineTo(owner);
-    return gathered === undefined ? unanswered : -1;
+    return (gathered === undefined ? unanswered : -1) + owner.promptness.rank * LOAD_OF_RANK;
   }
 
   ask(owner: OtherOwner, asker: Item): void {

@@ -14,6 +14,8 @@ const excerpt = {
 };
 
 export const backgroundMessages = {
+  status: fc.record({ kind: kind("status"), diskMs: fc.nat(), isSlow: fc.boolean() }),
+  "seems-slow": fc.record({ kind: kind("seems-slow"), name: fc.string() }),
   "ask-permit": fc.record({ kind: kind("ask-permit"), partition: fc.nat(0xffff), ticket: fc.nat() }),
   permit: fc.record({ kind: kind("permit") }),
   "run-function": fc.record({

@@ -39,8 +39,10 @@ export class AvailableFunctions {
     const named = name && { id: operationIdOf(primitives, name.id.toString(16)), check: BigInt(name.check >>> 0) };
     const tag = (again: boolean): OperationTag | undefined => named && { ...named, maybeRetry: isRetry || again };
     const isOwner = (): boolean => request.placement.all.includes(self);
-    const [first = self] = operation.prefersFirstOwner ? livingOwners(this.node, request) : [];
-    if (isOwner() && first === self) return this.#runHere(request, operation, tag(false), reply);
+    const { slowMembers } = this.node;
+    const first = (): string =>
+      operation.prefersFirstOwner ? (slowMembers.slowLast(livingOwners(this.node, request))[0] ?? self) : self;
+    if (isOwner() && first() === self) return this.#runHere(request, operation, tag(false), reply);
     const writer = new Writer(primitives.text);
     called.write(writer, argument);
     this.forwarding.pass({
@@ -58,7 +60,8 @@ export class AvailableFunctions {
       here: (again, answer) => this.#runHere(request, operation, tag(again), answer),
       asFallback: isOwner() || (settings.hints && (called.needs?.(argument) ?? "quorum") !== "quorum"),
       // Calls that go to the same owner make no siblings.
-      rank: (owners) => (isOwner() ? owners.filter((owner) => owner === first) : owners),
+      rank: (owners) =>
+        isOwner() ? owners.filter((owner) => owner === first() && owner !== self) : slowMembers.slowLast(owners),
     });
   }
 

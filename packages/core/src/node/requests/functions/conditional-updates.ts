@@ -38,7 +38,7 @@ interface Read {
   readonly begunAtMs: number;
 }
 
-/** Other members write without this node's permit only after it has been silent for longer (silent-owners.ts). */
+/** Other members write without this node's permit only after it has been silent for longer (base/promptness.ts). */
 const READ_VALID_MS = 500;
 /** Keys share the slots. An update whose read was displaced runs in a round. */
 const SLOTS = 4_096;

@@ -4,6 +4,7 @@
  * Each two members share one permit for each partition. A member writes while it has those of all owners, and keeps them until
  * it is asked, so a cluster at rest sends no message for them (Ricart and Agrawala's mutual exclusion, as improved by Carvalho
  * and Roucairol). A member starts without any. One that is down or silent is passed over, and is asked again with each round.
+ * One that is only slow is not: the others ask it for its permits ahead of their writes, and keep them.
  */
 import type { Placement } from "../../../ring/placement.js";
 import type { AskPermit, Permit } from "../../../wire/permit-messages.js";
@@ -17,6 +18,8 @@ const ASK_AGAIN_MS = 1_000;
 const SPREAD_MS = 250;
 /** The part of its time for which a round waits. Then it runs without the permits, because the store must stay writable. */
 const WAITING_SHARE = 1 / 2;
+/** A slow member is asked for at most so many permits at a time, so that the questions do not add much to its load. */
+const COLLECTED_AT_ONCE = 1_024;
 /** What a message can carry. */
 const TICKET_MAX = 2 ** 48 - 1;
 
@@ -108,11 +111,27 @@ export class Permits {
     const desk = this.#deskOf(partition);
     // A member that has just started asks before gossip has told of it, and must not be passed over.
     this.node.membership.heardFrom(name);
-    this.node.silentOwners.heardFrom(name);
+    this.node.slowMembers.of(name).heardFrom();
     desk.unreached.delete(name);
     this.#ticket = Math.max(this.#ticket, ticket);
     desk.askers.push({ name, ticket, answer });
     this.#advance(desk);
+  }
+
+  /** Asks a slow member for the permits that this node will need, so that no write has to wait for one (I1402). */
+  collectFrom(name: string): void {
+    const { self, identity, membership, placements, releases, slowMembers } = this.node;
+    if (!this.#answers(name) || releases.protocolOf(name) < 4) return;
+    let room = COLLECTED_AT_ONCE;
+    for (let partition = 0; partition < identity.partitions && room > 0; partition++) {
+      const { reads, all } = placements.of(partition);
+      if (!all.includes(name) || !all.includes(self)) continue;
+      const writer = slowMembers.slowLast(reads).find((owner) => owner === self || membership.seemsAlive(owner));
+      const desk = this.#deskOf(partition);
+      if (writer !== self || desk.held.has(name) || desk.asked.has(name) || desk.askers.length > 0) continue;
+      this.#ask(desk, name);
+      room--;
+    }
   }
 
   #deskOf(partition: number): Desk {
@@ -206,13 +225,13 @@ export class Permits {
   }
 
   #answers(name: string): boolean {
-    return this.node.membership.seemsAlive(name) && !this.node.silentOwners.has(name);
+    return this.node.membership.seemsAlive(name) && !this.node.slowMembers.isSilent(name);
   }
 
   #ask(desk: Desk, name: string): void {
-    const { clock, deadlines, peers, silentOwners } = this.node;
+    const { clock, deadlines, peers, slowMembers } = this.node;
     let requestId = 0;
-    const unwatch = this.#answers(name) ? silentOwners.watch(name, () => this.#advance(desk)) : undefined;
+    const unwatch = this.#answers(name) ? slowMembers.whenSilent(name, () => this.#advance(desk)) : undefined;
     const withdraw = (): void => {
       desk.asked.delete(name);
       peers.abandon(requestId);

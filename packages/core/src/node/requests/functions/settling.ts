@@ -21,26 +21,37 @@ export class Settling {
   constructor(readonly node: FunctionParts) {}
 
   /** Whether the state has so many receipts that a write should ask first. */
-  isDue({ placement }: Request, { siblings }: KeyState): boolean {
-    const { clock, membership } = this.node;
+  isDue(request: Request, { siblings }: KeyState): boolean {
+    const { self, clock, membership, slowMembers } = this.node;
+    const { placement } = request;
     if (siblings.every(({ changes }) => receiptsIn(changes).length <= limits.receiptsBytesUsual)) return false;
-    return clock.monotonicMs() >= this.#asksFromMs && placement.all.every((owner) => membership.seemsAlive(owner));
+    if (clock.monotonicMs() < this.#asksFromMs || !placement.all.every((owner) => membership.seemsAlive(owner)))
+      return false;
+    // Every one of them must answer, so a slow one would delay the write.
+    return this.#askedFor(request).every((member) => member === self || slowMembers.rankOf(member) === 0);
   }
 
   /** Answers undefined if `found` has few receipts, or if a member's state is missing. */
   ask(request: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
     if (found === undefined || !this.isDue(request, found.state)) return done();
-    const { clock, membership, peers, placements, replicaService, states } = this.node;
+    const { clock, peers, replicaService, slowMembers, states } = this.node;
     const { key, placement, deadlineAtMs } = request;
     const owners = placement.all;
     const nowMs = clock.monotonicMs();
-    const isAlive = (member: string): boolean => membership.seemsAlive(member);
-    // If a coordinator has died before its flush, only a fallback may have its last version.
-    const fallbacks = placements.fallbacks(key.partition).slice(0, owners.length).filter(isAlive);
+    const asked = this.#askedFor(request);
     const question = { kind: "settle", id: key.id } as const;
     const own = (answer: (reply: Message) => void): void => replicaService.handle(question, answer);
     const untilMs = nowMs + (deadlineAtMs - nowMs) / 4;
-    peers.gather([...owners, ...fallbacks], question, untilMs, own, (replies) => {
+    const unwatch = (): void => watches.forEach((cancel) => cancel());
+    const watches = asked.map((member) =>
+      slowMembers.whenBehind(member, () => {
+        unwatch();
+        stopAsking();
+        done();
+      }),
+    );
+    const stopAsking = peers.gather(asked, question, untilMs, own, (replies) => {
+      unwatch();
       const all: Parsed[] = [];
       const ofOwners: Parsed[] = [];
       for (const [member, reply] of replies) {
@@ -58,5 +69,12 @@ export class Settling {
       this.#asksFromMs = clock.monotonicMs() + limits.receiptsPauseMs;
       done();
     });
+  }
+
+  /** If a coordinator has died before its flush, only a fallback may have its last version. So these are asked too. */
+  #askedFor({ key, placement }: Request): string[] {
+    const { membership, placements } = this.node;
+    const fallbacks = placements.fallbacks(key.partition).slice(0, placement.all.length);
+    return [...placement.all, ...fallbacks.filter((member) => membership.seemsAlive(member))];
   }
 }

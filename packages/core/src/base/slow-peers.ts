@@ -1,0 +1,125 @@
+/**
+ * Finds out which peers are slow, for clients and nodes alike (decision 99). A peer is pinged when a request to it is
+ * overdue, and its delay is compared with that of other peers. So if all are slow, none is.
+ *
+ * The verdicts only decide whom to ask first. They count in no quorum, and move no data.
+ */
+import { Promptness, TICK_MS, type PeerLine } from "./promptness.js";
+
+interface Timers {
+  monotonicMs(): number;
+  after(delayMs: number, run: () => void): () => void;
+}
+
+export interface SlowPeersOptions {
+  readonly clock: Timers;
+  /** All peers with which one can be compared. */
+  readonly peers: () => readonly Promptness[];
+}
+
+/** A peer is late if its delay is above this floor plus so many times the delay of the others. */
+const LATE = { floorMs: 50, times: 4 };
+/** So many other peers are pinged for a comparison: often while a verdict is open, and seldom afterwards. */
+const CONTROLS = { count: 2, openMs: 200, decidedMs: 1_000 };
+/** When this process has sent no request for so long, and has heard of no slow peer, it forgets its verdicts and stops pinging. */
+const WATCH_MS = 10_000;
+/** Each read earns a part of a hedge. What is saved up covers the reads that wait at a peer when it falls behind. */
+const HEDGES = { perRead: 1 / 20, max: 256 };
+
+export class SlowPeers {
+  readonly #options: SlowPeersOptions;
+  /** The peers about which something is open. The timer runs only while there are any. */
+  readonly #watched = new Set<Promptness>();
+  #isTicking = false;
+  #isStopped = false;
+  #tickedAtMs = 0;
+  #watchUntilMs = 0;
+  #hedges = HEDGES.max;
+  /** When this process last sent a request that was timed. */
+  usedAtMs = -Infinity;
+
+  constructor(options: SlowPeersOptions) {
+    this.#options = options;
+  }
+
+  /** Creates the record of one peer. */
+  add(line: PeerLine): Promptness {
+    const peer: Promptness = new Promptness(line, this.#options.clock, () => this.#watch(peer));
+    return peer;
+  }
+
+  /** Ends the pings for good. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  countRead(): void {
+    if (this.#hedges < HEDGES.max) this.#hedges += HEDGES.perRead;
+  }
+
+  /** Whether the budget allows one more hedged read. If so, that is counted. */
+  takeHedge(): boolean {
+    if (this.#hedges < 1) return false;
+    this.#hedges--;
+    return true;
+  }
+
+  #watch(peer: Promptness): void {
+    this.#watched.add(peer);
+    if (this.#isTicking) return;
+    this.#isTicking = true;
+    this.#tickedAtMs = this.#options.clock.monotonicMs();
+    this.#options.clock.after(TICK_MS, this.#tick);
+  }
+
+  readonly #tick = (): void => {
+    const { clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    // If this tick is late, this process has stood still, and that time says nothing about its peers.
+    const stepMs = Math.min(TICK_MS, nowMs - this.#tickedAtMs);
+    this.#tickedAtMs = nowMs;
+    const watched = [...this.#watched];
+    for (const peer of watched) {
+      peer.advance(stepMs, nowMs);
+      this.usedAtMs = Math.max(this.usedAtMs, peer.usedAtMs);
+      this.#watchUntilMs = Math.max(this.#watchUntilMs, this.usedAtMs + WATCH_MS, peer.suspectedAtMs + WATCH_MS);
+    }
+    for (const peer of watched) {
+      if (this.#isStopped || peer.line.isDown() || (nowMs > this.#watchUntilMs && !peer.isAwaited)) peer.forget();
+      else {
+        peer.judge(this.#isLate(peer, nowMs), stepMs, nowMs);
+        peer.pingIfDue(nowMs);
+        if (peer.needsComparison(nowMs)) this.#pingControls(peer, nowMs);
+        if (peer.rank > 0) peer.line.whileBehind();
+      }
+      peer.wake();
+      if (peer.isSettled(nowMs) || (this.#isStopped && !peer.isAwaited)) this.#watched.delete(peer);
+    }
+    this.#isTicking = this.#watched.size > 0;
+    if (this.#isTicking) clock.after(TICK_MS, this.#tick);
+  };
+
+  /** Without another peer that answers, there is nothing to compare with, and no better one to ask. */
+  #isLate(peer: Promptness, nowMs: number): boolean {
+    const delayMs = peer.delayMs(nowMs);
+    if (delayMs <= LATE.floorMs) return false;
+    const others = this.#options
+      .peers()
+      .flatMap((other) => (other === peer ? [] : (other.usualDelayMs(nowMs) ?? [])))
+      .sort((a, b) => a - b);
+    const medianMs = others[(others.length - 1) >> 1];
+    return medianMs !== undefined && delayMs > LATE.floorMs + LATE.times * medianMs;
+  }
+
+  /** Takes the peers that were used last, because they share the load of the one in question. */
+  #pingControls(peer: Promptness, nowMs: number): void {
+    const others = this.#options
+      .peers()
+      .filter((other) => other !== peer && !other.line.isDown())
+      .sort((a, b) => a.rank - b.rank || Number(b.usedAtMs > a.usedAtMs) - Number(a.usedAtMs > b.usedAtMs));
+    let missing = CONTROLS.count;
+    for (const other of others) {
+      if (other.pingAsControl(nowMs, peer.isSlow ? CONTROLS.decidedMs : CONTROLS.openMs) && --missing === 0) return;
+    }
+  }
+}
