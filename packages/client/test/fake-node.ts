@@ -76,6 +76,8 @@ export class FakeNode {
   readonly greeted: Hello[] = [];
   ring: RingTable | undefined;
   behaviour: Behaviour | undefined;
+  /** The answer to pings. Without one, they are stored in the inbox. */
+  status: Message | undefined = { kind: "pong" };
   clusterId = 7n;
   /** Returns the reason to refuse a greeting. */
   admit: (hello: Hello) => string | undefined = () => undefined;
@@ -149,6 +151,7 @@ export class FakeNode {
     };
     const { kind } = envelope.message;
     if (kind === "ring" && this.ring !== undefined) return arrival.reply(this.ring);
+    if (kind === "ping") return this.status === undefined ? this.inbox.put(arrival) : arrival.reply(this.status);
     if (this.behaviour !== undefined) this.behaviour(arrival);
     else this.inbox.put(arrival);
   }
