@@ -196,7 +196,7 @@ export class Call<T> implements Waiter {
     if (message.kind === "send-again") return this.#sendAgain();
     // An owner that has just been cut off waits for the others at each step, before it asks a fallback.
     if (this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0)
-      this.#member?.promptness.blame();
+      this.#member?.blame();
     const value = this.asked.question.accept(message);
     if (value === undefined)
       return this.fail(this.#error("protocol", `${message.kind} is not a valid response to this request`));
@@ -261,9 +261,8 @@ export class Call<T> implements Waiter {
     this.dispatcher.ended(this as Call<unknown>);
   }
 
-  /** The member has failed in a way that another might not, as one does that is cut off from the others. */
   #leaveMember(): void {
-    this.#member?.promptness.blame();
+    this.#member?.blame();
     this.#member?.leave(this.sentMs);
   }
 
@@ -346,7 +345,7 @@ export class Call<T> implements Waiter {
   #passEarlierRelease({ context, document }: PutCommand, failure: Failure): void {
     const need = "documents need every member to run a release later than 0.2";
     const isCertain = context.length === 0 || document?.action === "update";
-    if (isCertain) this.#member?.promptness.blame();
+    if (isCertain) this.#member?.blame();
     this.#refusal = isCertain
       ? { code: "bad-parameter", detail: `${need}: upgrade ${this.#member?.address}` }
       : { code: "bad-context", detail: `${failure.detail} (also, ${need})` };

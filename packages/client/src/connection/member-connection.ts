@@ -346,6 +346,7 @@ export class MemberConnection {
     const isForeign = malformed && !this.#greeted;
     const [reason, { refusal }] = [`${this.address}: ${cause}`, this.#handshake];
     this.#ping?.done(undefined);
+    this.promptness.endSilence();
     if (!this.#greeted) this.peer.onUnmet?.(this.address, this.#frames);
     this.ended({ wasGreeted: this.#greeted, wasAwaited: waiters.length > 0, reason, refusal });
     for (const waiter of held) waiter.lost(reason, false, isForeign, refusal);

@@ -58,7 +58,7 @@ export class Member {
   ) {
     this.promptness = peer.slowPeers.add({
       ping: (done) => this.#ping(done),
-      isDown: () => this.#connection === undefined && !this.healthy,
+      isDown: () => false,
       whileBehind: () => this.#fellBehind(),
     });
   }
@@ -82,6 +82,11 @@ export class Member {
   /** The member refused a request for now. The router prefers others for a while. */
   refused(): void {
     this.#refusedUntilMs = this.peer.clock.monotonicMs() + REFUSED_MS;
+  }
+
+  /** The member has failed in a way that another might not, as one does that is cut off from the others. */
+  blame(): void {
+    if (this.peer.hasChoice) this.promptness.blame();
   }
 
   /** A request that was sent at `sentMs` has failed in a way that it might not at another member. Only URLs are left. */
@@ -233,7 +238,6 @@ export class Member {
   #ended({ wasGreeted, wasAwaited, reason, refusal }: Ending): void {
     const { hasUrls } = this.peer.dialer;
     if (wasGreeted) this.#failures = 0;
-    this.promptness.forget();
     // An idle connection that ends says nothing about the member's health. A refused token is an error that each call must get.
     if ((wasGreeted && !wasAwaited) || (hasUrls && refusal === "unauthorized")) return;
     const backoffMs = this.backoffFirstMs * 2 ** this.#failures++;

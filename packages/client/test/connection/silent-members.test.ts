@@ -34,6 +34,7 @@ test.each([
   const { clock, nodes, inbox, client } = await members(2);
   const called = call(client);
   expect((await inbox.take(kind)).node).toBe(nodes[0]);
+  nodes[0]!.status = undefined;
   clock.advance(800);
   const again = await inbox.take(kind);
   expect(again.node).toBe(nodes[1]);
@@ -59,6 +60,7 @@ test("a member that is slow, but answers the probe, is waited for", async () => 
   const { clock, inbox, first, client } = await members(1);
   const called = transact(client);
   const slow = await inbox.take("transact");
+  first.status = undefined;
   for (let probes = 0; probes < 5; probes++) {
     clock.advance(300);
     (await inbox.take("ping")).reply({ kind: "pong" });

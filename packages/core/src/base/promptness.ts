@@ -129,9 +129,9 @@ export class Promptness {
     if (requestId === this.#timedId) this.#timedId = 0;
   }
 
-  /** The peer has sent a request of its own, so it is not silent. */
-  heardFrom(): void {
-    this.#unansweredMs &&= 0;
+  /** The pings so far no longer count as unanswered: the peer has sent a request of its own, or their connection has ended. */
+  endSilence(): void {
+    this.#unansweredMs = this.#ping === undefined ? undefined : 0;
   }
 
   /** Others say that the peer may be slow. That is checked, and not believed. */
@@ -150,7 +150,7 @@ export class Promptness {
   /** The open ping waits behind a large value, so its time does not count. */
   excuse(): void {
     if (this.#ping !== undefined) this.#ping.waitedMs = 0;
-    this.heardFrom();
+    this.endSilence();
   }
 
   /**

@@ -124,14 +124,13 @@ describe("after their answer, reads that wait for further replies for read repai
   it("wait only a short time, even if their deadline is far away", () => {
     const cluster = TestCluster.of(3);
     cluster.put("n1", "k", "v", { w: "all" });
-    // The write's ticks are calls too.
     cluster.timeline.run(500);
     cluster.member("n3").alive = false;
     for (let i = 0; i < 20; i++) cluster.values("n1", "k");
-    const pending = (): number => cluster.node("n1").pendingCalls;
-    expect(pending()).toBeGreaterThan(0);
+    const waiting = (): number => cluster.node("n1").stats().requestsInFlight;
+    expect(waiting()).toBeGreaterThan(0);
     cluster.timeline.run(limits.readRepairWaitMs + 50);
-    expect(pending()).toBe(0);
+    expect(waiting()).toBe(0);
   });
 });
 
