@@ -81,6 +81,8 @@ export interface Ending {
 
 /** If a request times out and no byte arrived for this long, the connection is closed. */
 const SILENCE_MS = 500;
+/** A member may die after it has answered a ping. So a request that still waits is timed again after this much quiet. */
+const PING_AGAIN_MS = 150;
 /** A URL takes up to six round trips until the greeting: DNS, TCP, two for TLS, the upgrade, and the greeting itself. */
 export const URL_OPENING_MS = 15_000;
 
@@ -169,7 +171,7 @@ export class MemberConnection {
     if (this.#waiters.size === 0) this.#quietSinceMs = undefined;
     waiter.streamBytes = this.#frames.streamBytes;
     this.#waiters.add(requestId, waiter);
-    if (!waiter.isWatch && (this.peer.hasChoice || waiter.isImpatient)) this.promptness.asked(requestId);
+    if (this.#isTimed(waiter)) this.promptness.asked(requestId);
     return result;
   }
 
@@ -278,6 +280,8 @@ export class MemberConnection {
     if (isBusy) promptness.excuse();
     const { roundTripMs } = this.#line;
     const quietMs = nowMs - this.#quietSinceMs;
+    const [oldest] = quietMs >= PING_AGAIN_MS ? this.#waiters.matching((waiter) => this.#isTimed(waiter)) : [];
+    if (oldest !== undefined) promptness.asked(oldest[0]);
     const silenceMs = SILENCE_MS + 2 * roundTripMs;
     // A request may have to wait at its member, so only a ping tells a busy member from a machine that has died.
     const isSilent = quietMs >= silenceMs && promptness.unansweredMs >= SILENT_MS + 2 * roundTripMs;
@@ -290,6 +294,11 @@ export class MemberConnection {
       this.destroy("requests are timing out and nothing is being received");
     else if (isSilent && promptness.isLate && this.#waiters.size > 0)
       this.destroy("the member has fallen silent, while others respond");
+  }
+
+  /** Whether the member is pinged if this request is overdue. */
+  #isTimed({ isWatch, isImpatient }: Waiter): boolean {
+    return !isWatch && (this.peer.hasChoice || isImpatient);
   }
 
   #receive(frame: Frame): void {

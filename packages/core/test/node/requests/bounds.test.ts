@@ -1,7 +1,8 @@
 /** Limits of a node: requests in flight, memory for read repair, and buckets with their own configuration. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { fail, ok, type Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
+import { Promptness } from "../../../src/base/promptness.js";
 import { InFlight } from "../../../src/node/requests/in-flight.js";
 import { RepairWaits } from "../../../src/node/rpc/repair-waits.js";
 import { TestCluster } from "../cluster.js";
@@ -124,13 +125,17 @@ describe("after their answer, reads that wait for further replies for read repai
   it("wait only a short time, even if their deadline is far away", () => {
     const cluster = TestCluster.of(3);
     cluster.put("n1", "k", "v", { w: "all" });
+    // The write's ticks are calls too.
     cluster.timeline.run(500);
+    // So are the pings of a member that does not answer.
+    const pings = vi.spyOn(Promptness.prototype, "asked").mockReturnValue();
+    onTestFinished(() => pings.mockRestore());
     cluster.member("n3").alive = false;
     for (let i = 0; i < 20; i++) cluster.values("n1", "k");
-    const waiting = (): number => cluster.node("n1").stats().requestsInFlight;
-    expect(waiting()).toBeGreaterThan(0);
+    const pending = (): number => cluster.node("n1").pendingCalls;
+    expect(pending()).toBeGreaterThan(0);
     cluster.timeline.run(limits.readRepairWaitMs + 50);
-    expect(waiting()).toBe(0);
+    expect(pending()).toBe(0);
   });
 });
 
