@@ -81,7 +81,7 @@ export interface Ending {
 
 /** If a request times out and no byte arrived for this long, the connection is closed. */
 const SILENCE_MS = 500;
-/** A member may die after it has answered a ping. So a request that still waits is timed again after this much quiet. */
+/** A member may die after it has answered a ping. So while a request waits, it is pinged again after this much quiet. */
 const PING_AGAIN_MS = 150;
 /** A URL takes up to six round trips until the greeting: DNS, TCP, two for TLS, the upgrade, and the greeting itself. */
 export const URL_OPENING_MS = 15_000;
@@ -280,8 +280,8 @@ export class MemberConnection {
     if (isBusy) promptness.excuse();
     const { roundTripMs } = this.#line;
     const quietMs = nowMs - this.#quietSinceMs;
-    const [oldest] = quietMs >= PING_AGAIN_MS ? this.#waiters.matching((waiter) => this.#isTimed(waiter)) : [];
-    if (oldest !== undefined) promptness.asked(oldest[0]);
+    const isQuiet = quietMs >= PING_AGAIN_MS + roundTripMs;
+    if (isQuiet && this.#waiters.matching((waiter) => this.#isTimed(waiter)).length > 0) promptness.doubt();
     const silenceMs = SILENCE_MS + 2 * roundTripMs;
     // A request may have to wait at its member, so only a ping tells a busy member from a machine that has died.
     const isSilent = quietMs >= silenceMs && promptness.unansweredMs >= SILENT_MS + 2 * roundTripMs;

@@ -134,6 +134,12 @@ export class Promptness {
     this.#unansweredMs = this.#ping === undefined ? undefined : 0;
   }
 
+  /** A request has waited for long. The peer is pinged, unless a ping is open. */
+  doubt(): void {
+    this.#wantsPing = this.#isUsed = true;
+    this.watch();
+  }
+
   /** Others say that the peer may be slow. That is checked, and not believed. */
   suspect(): void {
     this.suspectedAtMs = this.clock.monotonicMs();
