@@ -16,6 +16,7 @@ const HEALTHY: Series = {
   up: 1,
   'kvorum_build_info{version="1"}': 1,
   'kvorum_members{status="down"}': 0,
+  'kvorum_member_slow{member="n1"}': 0,
   'kvorum_requests_total{result="ok"}': "0+1000x200",
   'kvorum_requests_total{result="not-found"}': "0+1000x200",
   'kvorum_requests_total{result="quorum-not-met"}': "0+10x200",
@@ -54,6 +55,13 @@ const of = (series: Series, job = "kvorum", instance = "n1") =>
 const healthyBut = (series: Series) => of({ ...HEALTHY, ...series });
 /** A member that answers for ten minutes. */
 const dying = (up: string, job: string) => of({ up, 'kvorum_build_info{version="1"}': "1+0x9 stale" }, job);
+/** What n1, n2 and n3 report of n3. */
+const slowAt = (...views: (string | number)[]) => [
+  ...healthyBut({}),
+  ...views.flatMap((view, at) => of({ 'kvorum_member_slow{member="n3"}': view }, "kvorum", `n${at + 1}`)),
+];
+const WITH_GAPS = "1 1 1 0 ".repeat(10).trim();
+const BRIEFLY = "0+0x26 1 1 1 1";
 const ONCE = "0+0x24 1+0x200";
 const FROM_THE_START = "_x25 1+0x200";
 const version = (name: string, job: string, instance: string) =>
@@ -87,6 +95,11 @@ const CASES: [string, object[], string[], number?, number?][] = [
     ["KvorumMemberDown"],
   ],
   ["one member restarts", healthyBut({ 'kvorum_members{status="down"}': "0+0x28 1 1" }), []],
+  ["one member is slow", slowAt(1, 1, 1), ["KvorumMemberSlow"]],
+  ["a slow member cannot be scraped in time", slowAt(1, 1), ["KvorumMemberSlow"]],
+  ["one member is slow most of the time", slowAt(WITH_GAPS, WITH_GAPS, WITH_GAPS), ["KvorumMemberSlow"]],
+  ["one member is slow for a few minutes", slowAt(BRIEFLY, BRIEFLY, BRIEFLY), []],
+  ["only one member finds another slow", slowAt(1, 0, 0), []],
   ["requests fail", healthyBut({ 'kvorum_requests_total{result="storage-full"}': "0+20x200" }), ["KvorumRequestsFail"]],
   [
     "requests are slow",

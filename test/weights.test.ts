@@ -39,7 +39,7 @@ test("a node joins with a weight as planned, keeps it, and changes it on request
   await untilPlaced([1, 16], [1, 16], [2, 32]);
   const own = await Promise.all(keys.map((key) => n3.http.get(`${kv("b", key)}?local=true`)));
   expect(own.filter(({ status }) => status === 200)).toHaveLength(plan.keys);
-  expect(await run("members")).toMatch(/WEIGHT\n[^]*^n3 +up +50\.0% .* 2$/m);
+  expect(await run("members")).toMatch(/WEIGHT[^]*^n3 +up +50\.0% .* 2( +slow)?$/m);
 
   await n3.stop();
   await n3.start({ flags, env: { KVORUM_WEIGHT: "6" } });

@@ -34,6 +34,14 @@ groups:
         annotations:
           summary: "{{ $value }} node(s) of {{ $labels.job }} are down"
           description: "The logs of the other nodes show which node is down, and since when. `kvorum risk` shows what could be lost."
+      # Most nodes find it slow most of the time. So neither a short pause nor the bad line of one observer fires this.
+      - alert: KvorumMemberSlow
+        expr: avg by (job, member) (avg_over_time(kvorum_member_slow[10m])) > 0.5
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Node {{ $labels.member }} of {{ $labels.job }} responds much later than the others"
+          description: "Requests avoid it where they can, and no data is at risk. Check its CPU, swap, disk and network."
       - alert: KvorumRequestsFail
         expr: >-
           sum by (job, instance) (rate(kvorum_requests_total{result=~"quorum-not-met|overloaded|storage-full|storage-failed|clock-skew|internal"}[5m]))

@@ -11,7 +11,7 @@ const ROWS = [
   ["Consistent buckets", /^kvorum_(consensus|transaction)/],
   ["Watching", /^kvorum_watch/],
   ["Users of grants", /^kvorum_user/],
-  ["Members", /^kvorum_(members|settled|build_info|gossip|clock|certificate|keys$|transfer|background)/],
+  ["Members", /^kvorum_(member|settled|build_info|gossip|clock|certificate|keys$|transfer|background)/],
   ["Faults and disk", /^kvorum_(faults|disk|damaged|lost|healed|scrubbed|tree|divergent)/],
   ["Repair", /^kvorum_(hints|read_repairs|antientropy|tombstone)/],
   ["Store", /^kvorum_store/],
@@ -55,6 +55,8 @@ function queriesOf({ name, type }) {
   if (name === "kvorum_link_state")
     return [{ expr: `max by (job, link, state) (${own}) > 0`, legendFormat: "{{link}} {{state}}" }];
   if (name.startsWith("kvorum_link_")) return [{ expr: `max by (job, link) (${own})`, legendFormat: "{{link}}" }];
+  // Every member reports on every member, so the mean is the share of those that find it slow.
+  if (name === "kvorum_member_slow") return [{ expr: `avg by (job, member) (${own})`, legendFormat: "{{member}}" }];
   if (type !== "histogram") {
     const isTime = name.endsWith("_timestamp_seconds");
     return [{ expr: isTime ? `${own} * 1000 > 0` : own, legendFormat: "__auto" }];

@@ -76,7 +76,7 @@ test("the verdict follows a member that dies, and is withdrawn when the console'
   await inEach("cluster-down", async (page) => {
     await page.getByRole("heading", { name: "Reads and writes are working, with only 2 of 3 replicas" }).waitFor();
     await page.getByText(/^n4 has not responded for/).waitFor();
-    await page.getByRole("row", { name: /^n3 up .*B free/ }).waitFor();
+    await page.getByRole("row", { name: /^n3 up\b.*B free/ }).waitFor();
     await page.getByRole("img", { name: /2 of 3 replicas are reachable in 192 partitions/ }).waitFor();
   });
   await inEach("cluster-plan", async (page) => {

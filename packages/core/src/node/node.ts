@@ -384,10 +384,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   cluster(): api.ClusterView {
-    const { environment, membership, hints, rebalancing, reaper } = this.#parts;
+    const { environment, membership, slowMembers, hints, rebalancing, reaper } = this.#parts;
     const transfers = rebalancing.transfers.views();
     const awaited = rebalancing.waitingFor();
-    return clusterView({ environment, membership, hints, transfers, awaited, tombstones: reaper.view() });
+    return clusterView({ environment, membership, slowMembers, hints, transfers, awaited, tombstones: reaper.view() });
   }
 
   risk(timeoutMs: number, reply: api.Reply<api.RiskView>, mayList: MayList = () => true): void {

@@ -70,6 +70,7 @@ export interface RiskFacts {
     readonly clockAheadMs: number;
     /** What keeps the reporting member from connecting to it. */
     readonly obstacle?: string | undefined;
+    readonly isSlow?: boolean;
   }[];
   /** No majority of the live members' clocks agrees, so none of them is known to be wrong. */
   readonly areClocksTied?: boolean;
@@ -109,6 +110,8 @@ export interface RiskView {
   readonly membersDown: readonly string[];
   /** Members that are up, but do not count for some requests yet. Absent if there is no such member. */
   readonly membersCatchingUp?: readonly string[] | undefined;
+  /** Members that answered, but respond much later than the others. They leave `ok` true. Absent if there is no such member. */
+  readonly membersSlow?: readonly string[] | undefined;
   /** Links that lag or have stopped, and what `ok` would be without them. Both are absent if there is no such link. */
   readonly linksAtRisk?: readonly string[] | undefined;
   readonly okWithoutLinks?: boolean | undefined;
@@ -160,9 +163,11 @@ export function assessRisk(facts: RiskFacts): RiskView {
   const damaged = sum(said.values(), (member) => member.damaged);
   const collections = largestCollections(facts).map(shown);
   const membersCatchingUp = [...said.keys()].filter((name) => catchingUpLines(facts, name).length > 0);
+  const membersSlow = members.filter(({ name, isSlow }) => isSlow === true && said.has(name)).map(({ name }) => name);
   const view = {
     membersDown,
     ...(membersCatchingUp.length > 0 && { membersCatchingUp }),
+    ...(membersSlow.length > 0 && { membersSlow }),
     ...(facts.waiting && { waitingFor: facts.waiting.names }),
     wrongClocks,
     underReplicated,
@@ -194,6 +199,7 @@ export function assessRisk(facts: RiskFacts): RiskView {
     verdict,
     lines: [
       ...(ok ? [allIsWell(facts, view)] : risks),
+      ...membersSlow.map(slowLine),
       ...(links?.notes ?? []),
       ...(facts.journals?.notes ?? []),
       ...strayLines(facts),
@@ -354,6 +360,14 @@ function catchingUpLines({ said, owners, hasConsistent, builds }: RiskFacts, nam
     );
   if (isIndexing === true) lines.push(buildLine(name, builds?.get(name)));
   return lines;
+}
+
+/** A slow member still stores every write. So it leaves `ok` true, and does not hold up the restart that may cure it (I1440). */
+function slowLine(name: string): string {
+  return (
+    `${name} is slow: it responds much later than the other members, so requests avoid it where they can; ` +
+    "check its CPU, swap, disk and network"
+  );
 }
 
 /** Like conflicts, they leave `ok` true: nothing that an operator could do makes them safer. */

@@ -366,6 +366,16 @@ describe("commands for the cluster", () => {
     expect((await kvorum([command])).out).toMatch(/WEIGHT\n.* 7\nThe weight 7 asks for too much\.\n/);
   });
 
+  test("I1440: status and members mark a slow member behind its other columns, and risk --check passes", async () => {
+    const prompt = { ...cluster.members[0], name: "n1", weight: 1 };
+    fake.documents.set("/v1/cluster", { ...cluster, members: [prompt, { ...prompt, name: "n2", slow: true }] });
+    for (const command of ["status", "members"])
+      expect((await kvorum([command])).out).toMatch(/WEIGHT +NOTE\nn1 +up .* 1\nn2 +up .* 1 +slow\n/);
+    expect((await kvorum(["status"])).out).toContain("\nn2 is slow; ");
+    fake.documents.set("/v1/risk", { ok: true, lines: ["nothing is at risk", "n2 is slow"], membersSlow: ["n2"] });
+    expect(await kvorum(["risk", "--check"])).toMatchObject({ exit: 0, out: "nothing is at risk\nn2 is slow\n" });
+  });
+
   test("I933: status --jobs prints each member's jobs, or why it has reported none", async () => {
     const lastFailure = { reason: "n2 is down\u001b[2J", at: 2_000 };
     const jobs = [

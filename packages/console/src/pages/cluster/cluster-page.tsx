@@ -90,6 +90,6 @@ export function ClusterPage() {
 
 /** A document that all members are asked for. It is loaded again at once when the state of one changes. */
 function useReport<T>(at: string): Resource<T> {
-  const now = cluster.value?.members.map(({ name, status }) => `${name} ${status}`).join() ?? "";
+  const now = cluster.value?.members.map(({ name, status, slow }) => `${name} ${status} ${slow}`).join() ?? "";
   return useResource((signal) => get<T>(at, { signal }), [], { everyMs: EVERY_MS, now });
 }

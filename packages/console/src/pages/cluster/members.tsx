@@ -74,14 +74,15 @@ function Row(props: {
   readonly traffic: MemberTraffic | undefined;
 }) {
   const { member, usage, traffic } = props;
-  const { name, status, zone, weight, hints, version, http } = member;
-  const shape = shapes[status];
+  const { name, status, slow = false, zone, weight, hints, version, http } = member;
+  const shape = shapes[status] ?? (slow ? "open" : undefined);
+  const state = slow ? `${status}, slow` : status;
   const reads = traffic?.reads.at(-1);
   return (
     <tr>
       <th scope="row">{name}</th>
-      <td class={`is-${status}`}>
-        {shape !== undefined && <Icon shape={shape} />} {isStale.value ? `was ${status}` : status}
+      <td class={slow ? "is-slow" : `is-${status}`}>
+        {shape !== undefined && <Icon shape={shape} />} {isStale.value ? `was ${state}` : state}
       </td>
       <td class="num">{known(usage?.keys, number)}</td>
       <td class="num">{known(usage?.storedBytes, bytes)}</td>

@@ -20,6 +20,7 @@ export interface Track {
   /** A member, or a zone where there are too many members for a track each. */
   readonly name: string;
   readonly isDown: boolean;
+  readonly isSlow: boolean;
 }
 
 export interface RingLayout {
@@ -39,6 +40,7 @@ export function layoutOf(cluster: Pick<LiveCluster, "members">, ring: LiveRing):
   const tracks = names.map((name) => ({
     name,
     isDown: isByZone ? members.every((member) => member.zone !== name || down.has(member.name)) : down.has(name),
+    isSlow: !isByZone && members.some((member) => member.name === name && member.slow === true),
   }));
 
   const sizes = new Map<string, { tracks: number[]; size: number; live: number }>();

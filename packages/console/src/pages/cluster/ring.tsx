@@ -29,10 +29,10 @@ export function Ring({ cluster, ring }: { readonly cluster: LiveCluster; readonl
   return (
     <figure class="ring">
       <svg viewBox={`0 0 ${SIZE} ${SIZE}`} role="img" aria-label={summary}>
-        {tracks.map(({ name, isDown }, track) => (
+        {tracks.map(({ name, isDown, isSlow }, track) => (
           <g key={name}>
             <path class="track" d={arc(radiusOf(track), GAP_DEGREES / 2, 360 - GAP_DEGREES / 2)} stroke-width={width} />
-            <text class={isDown ? "down" : undefined} x={CENTRE} y={CENTRE - radiusOf(track) + 4}>
+            <text class={isDown ? "down" : isSlow ? "slow" : undefined} x={CENTRE} y={CENTRE - radiusOf(track) + 4}>
               {name.length > 8 ? `${name.slice(0, 7)}…` : name}
             </text>
           </g>
@@ -67,6 +67,10 @@ export function Ring({ cluster, ring }: { readonly cluster: LiveCluster; readonl
             </g>
           );
         })}
+        {tracks.map(
+          ({ name, isSlow }, track) =>
+            isSlow && <path key={name} class="dashes" d={arc(radiusOf(track), angle(0), angle(partitions))} />,
+        )}
         <text class="figure" x={CENTRE} y={CENTRE}>
           {fewest} of {wanted}
         </text>
@@ -80,9 +84,12 @@ export function Ring({ cluster, ring }: { readonly cluster: LiveCluster; readonl
 }
 
 function legend({ tracks, partitions }: RingLayout, lacking: number): string {
+  const slow = tracks.filter(({ isSlow }) => isSlow).map(({ name }) => name);
+  const dashes =
+    slow.length === 0 ? "" : ` Dashes mark ${names(slow)}, which ${slow.length === 1 ? "is" : "are"} slow.`;
   const what =
     `Each track is one ${tracks.length > 1 ? "member" : "replica"}; the ${count(partitions, "partition")} run ` +
-    "around the ring.";
+    `around the ring.${dashes}`;
   return lacking === 0
     ? `${what} Point at a segment to see which members store it.`
     : `${what} The ochre rim marks ${count(lacking, "partition")} with a replica missing.`;

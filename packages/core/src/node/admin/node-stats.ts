@@ -7,6 +7,7 @@ import type { Handoff } from "../handoff/handoff.js";
 import type { ClusterClock } from "../membership/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
@@ -23,6 +24,7 @@ export interface CountingParts {
   readonly storage: WatchedStorage;
   readonly budget: Budget;
   readonly membership: Membership;
+  readonly slowMembers: Pick<SlowMembers, "isSlow">;
   readonly placements: Placements;
   readonly replica: Replica;
   readonly journal: { readonly receiptBytes: number; readonly keptMs: number };
@@ -51,7 +53,8 @@ export type RequestStats = Pick<
 >;
 
 export function nodeStats(parts: CountingParts, requests: RequestStats): NodeStats {
-  const { placements, stats } = parts;
+  const { placements, stats, slowMembers } = parts;
+  const members = parts.membership.memberTable.members();
   const tombstones = parts.reaper.overdue();
   const isOwner = (partition: number): boolean => placements.isOwner(partition);
   return {
@@ -59,6 +62,7 @@ export function nodeStats(parts: CountingParts, requests: RequestStats): NodeSta
     ...parts.handoff.stats(),
     partitions: parts.environment.identity.partitions,
     members: countMembers(parts.membership),
+    slowByMember: new Map(members.map(({ name }) => [name, slowMembers.isSlow(name)])),
     settled: parts.membership.settled(),
     backgroundBytesPerSecond: parts.budget.pace.bytesPerSecond,
     backgroundWaiting: parts.budget.waiting,

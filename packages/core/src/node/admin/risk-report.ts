@@ -27,6 +27,7 @@ import type { Boot } from "../boot/boot.js";
 import type { Handoff } from "../handoff/handoff.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Placements } from "../membership/placements.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { Gathered } from "../rpc/peers.js";
@@ -38,6 +39,7 @@ import type { Overview } from "./overview.js";
 import type { Strays } from "./strays.js";
 
 export interface RiskReportOptions extends Members {
+  readonly slowMembers: Pick<SlowMembers, "isSlow">;
   readonly placements: Placements;
   readonly buckets: Pick<Buckets, "hasConsistent">;
   readonly boot: Pick<Boot, "isConfirmed">;
@@ -137,7 +139,7 @@ export class RiskReport {
     reported: ConflictCounts & Pick<RiskFacts, "certificates" | "builds" | "journals" | "links">,
     mayList: MayList,
   ): RiskView {
-    const { environment, membership, placements, rebalancing, buckets } = this.#options;
+    const { environment, membership, slowMembers, placements, rebalancing, buckets } = this.#options;
     const { identity, settings, clock } = environment;
     const said = new Map<string, MemberRisk>();
     for (const [name, answer] of replies) if (answer.kind === "risk-said") said.set(name, answer);
@@ -155,6 +157,7 @@ export class RiskReport {
         status: membership.status(name),
         clockAheadMs: membership.clockAheadMs(name),
         obstacle: membership.obstacleTo(name),
+        isSlow: slowMembers.isSlow(name),
       })),
       owners: placed.map(({ reads }) => reads),
       voters: placed.map(({ named }) => named.writes),

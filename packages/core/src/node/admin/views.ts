@@ -21,10 +21,12 @@ import type { Hints } from "../handoff/hints.js";
 import type { MemberTable } from "../membership/member-table.js";
 import type { Membership } from "../membership/membership.js";
 import type { Placements } from "../membership/placements.js";
+import type { SlowMembers } from "../membership/slow-members.js";
 
 export interface ClusterViewOptions {
   readonly environment: Environment;
   readonly membership: Membership;
+  readonly slowMembers: Pick<SlowMembers, "isSlow">;
   readonly hints: Hints;
   readonly transfers: readonly TransferView[];
   readonly awaited: readonly Awaited[];
@@ -56,7 +58,7 @@ export function clusterView(options: ClusterViewOptions): ClusterView {
 }
 
 function memberView(
-  { environment, membership, hints: { queue } }: ClusterViewOptions,
+  { environment, membership, slowMembers, hints: { queue } }: ClusterViewOptions,
   { name, zone, weight }: Member,
 ): MemberView {
   const { address = "", http = "" } = membership.memberTable.addressOf(name) ?? {};
@@ -65,7 +67,12 @@ function memberView(
   const exposed = membership.isExposed(name);
   const status = membership.status(name);
   const version = membership.versionOf(name) ?? null;
-  return { name, address, http, zone, weight, status, ownership, hints, exposed, version, ...membership.health(name) };
+  const health = membership.health(name);
+  const view = { name, address, http, zone, weight, status, ownership, hints, exposed, version, ...health };
+  if (!slowMembers.isSlow(name)) return view;
+  const finding =
+    name === environment.self ? "most other members find it slow" : "slow: it responds much later than the others";
+  return { ...view, slow: true, why: `${health.why}; ${finding}` };
 }
 
 export function ringView(placements: Placements): RingView {

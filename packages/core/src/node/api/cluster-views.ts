@@ -30,6 +30,8 @@ export interface MemberView extends MemberHealth {
   /** Shares are in proportion to it, as far as zones and the number of members allow. Earlier releases do not tell. */
   readonly weight?: number | undefined;
   readonly status: MemberStatus;
+  /** True while it responds much later than the other members, and absent otherwise. It does not change `status`. */
+  readonly slow?: boolean | undefined;
   /** Its share of all replicas, from 0 to 1. */
   readonly ownership: number;
   /** Hints that this member holds for others. */

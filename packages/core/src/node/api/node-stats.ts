@@ -12,6 +12,8 @@ export interface NodeStats {
   readonly partitions: number;
   /** How many members this node considers up, suspect and so on, itself included. */
   readonly members: Readonly<Record<MemberStatus, number>>;
+  /** For each member, itself included, whether this node considers it slow. */
+  readonly slowByMember: ReadonlyMap<string, boolean>;
   readonly settled: boolean;
   /** How many bytes a second background work may move now, and how many pieces of it wait for their turn. */
   readonly backgroundBytesPerSecond: number;

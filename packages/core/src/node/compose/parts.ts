@@ -35,6 +35,7 @@ import { Fence } from "../membership/fence.js";
 import { Membership } from "../membership/membership.js";
 import { Placements } from "../membership/placements.js";
 import { SiteNames } from "../membership/site-names.js";
+import { SlowLog } from "../membership/slow-log.js";
 import { SlowMembers } from "../membership/slow-members.js";
 import { refusals } from "../membership/refusals.js";
 import { composeOrder, type OrderParts } from "../order/compose.js";
@@ -80,6 +81,7 @@ export class NodeParts {
   readonly peers: Peers;
   readonly membership: Membership;
   readonly slowMembers: SlowMembers;
+  readonly slowLog: SlowLog;
   readonly placements: Placements;
   readonly fence: Fence;
   readonly promises: Promises;
@@ -214,6 +216,7 @@ export class NodeParts {
     this.jobs.scope("pings").onStop(() => slowMembers.judge.stop());
     calls.promptnessOf = (instance) => slowMembers.ofInstance(instance);
     this.pauses.onStall = () => slowMembers.suspectSelf();
+    this.slowLog = new SlowLog({ environment, membership, slowMembers });
     this.fence = new Fence({ environment, peers, table: assignments, placements, synced: options.synced });
     const { boot } = options.boot;
 

@@ -17,6 +17,7 @@ import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { Backlog } from "../membership/backlog-report.js";
 import type { Buckets } from "../membership/buckets.js";
 import type { Membership } from "../membership/membership.js";
+import type { SlowLog } from "../membership/slow-log.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { KnownBuckets } from "../requests/known-buckets.js";
 import type { LinkHolds } from "../tombstones/link-holds.js";
@@ -27,6 +28,7 @@ interface Parts {
   readonly assignments: AssignmentTable;
   readonly epochs: InFlightEpochs;
   readonly membership: Membership;
+  readonly slowLog: SlowLog;
   readonly registers: Registers;
   readonly upkeep: Upkeep;
   readonly streams: Streams;
@@ -60,6 +62,7 @@ export function gossipRound(parts: Parts, lateMs: number): void {
   parts.streams.tick();
   parts.boot.ask();
   parts.ticks.look();
+  parts.slowLog.look();
 }
 
 export function reportProgress(parts: Parts): void {

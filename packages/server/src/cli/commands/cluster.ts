@@ -105,6 +105,8 @@ function summary(cluster: ClusterView): string {
     settledLine(cluster),
   ];
   if (underReplicated === true) lines.push("under-replicated: fewer members than replicas; add members");
+  const slow = members.filter((member) => member.slow === true).map(({ name }) => printable(name));
+  if (slow.length > 0) lines.push(`${slow.join(", ")} ${slow.length === 1 ? "is" : "are"} slow; run risk for advice`);
   const exposed = members.filter((member) => member.exposed).map(({ name }) => printable(name));
   if (exposed.length > 0)
     lines.push(
@@ -131,6 +133,8 @@ function tombstoneLine({ count, oldest }: ClusterView["tombstones"]): string {
 }
 
 function memberTable({ members, unmetWeights }: ClusterView, colours: Colours): string {
+  // The note comes last, so that scripts find the other columns in their usual places.
+  const hasNotes = members.some(({ slow }) => slow === true);
   const rows = members.map((member) => [
     printable(member.name),
     statusCell(member.status, colours),
@@ -141,13 +145,25 @@ function memberTable({ members, unmetWeights }: ClusterView, colours: Colours): 
     member.hints,
     printable(member.version ?? "-"),
     member.weight ?? "-",
+    ...(hasNotes ? [member.slow === true ? colours.yellow("slow") : ""] : []),
   ]);
-  const head = ["name", "status", "owns", "zone", "http", "peer", "hints", "version", "weight"];
+  const head = [
+    "name",
+    "status",
+    "owns",
+    "zone",
+    "http",
+    "peer",
+    "hints",
+    "version",
+    "weight",
+    ...(hasNotes ? ["note"] : []),
+  ];
   const warning = unmetWeights === undefined ? "" : `${colours.yellow(printable(unmetWeights))}\n`;
   return `${columns(colours, head, rows)}${warning}`;
 }
 
-/** Why this node considers each member up, suspect or down. */
+/** Why this node considers each member up, slow, suspect or down. */
 function healthTable({ members, node }: ClusterView, colours: Colours): string {
   const rows = members.map(({ name, status, heardMsAgo, phi, why }) => [
     printable(name),

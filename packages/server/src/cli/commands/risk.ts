@@ -12,14 +12,17 @@ interface RiskOptions extends ClientOptions {
 
 export function addRiskCommand(program: Command, cli: Cli): void {
   addClientCommand(program, "risk", "report any data that is currently at risk of being lost")
-    .option("--check", "exit with 1 if anything is at risk, for use in scripts and schedulers; conflicts do not count")
+    .option(
+      "--check",
+      "exit with 1 if anything is at risk, for use in scripts and schedulers; conflicts and slow nodes do not count",
+    )
     .option("--ignore-links", "do not let links fail --check; use this for restarts while another site is offline")
     .action((options: RiskOptions) =>
       cli.client(options, async (api) => {
         const risk = await api.risk();
         const passes = risk.ok || (options.ignoreLinks === true && risk.okWithoutLinks === true);
         const exit = options.check === true && !passes ? exitCodes.failed : exitCodes.done;
-        const colour = risk.ok ? cli.colours.green : cli.colours.yellow;
+        const colour = risk.ok && risk.membersSlow === undefined ? cli.colours.green : cli.colours.yellow;
         const verdict =
           risk.ok || risk.verdict === undefined ? [] : [`${risk.verdict.summary}. ${risk.verdict.advice}`.trim()];
         if (options.json === true) await cli.printJson(risk);

@@ -146,6 +146,16 @@ export class NodeMetrics {
         for (const [status, count] of Object.entries(stats().members)) this.set({ status }, count);
       },
     });
+    new Gauge({
+      name: "kvorum_member_slow",
+      help: "1 while the member responds much later than the others, as seen by this node",
+      labelNames: ["member"],
+      registers: [this.registry],
+      collect() {
+        this.reset();
+        for (const [member, isSlow] of stats().slowByMember) this.set({ member }, Number(isSlow));
+      },
+    });
     addGauges(this.registry, stats, [
       ["kvorum_keys", "Live keys that this node stores as a primary replica", (now) => now.liveKeys],
       [

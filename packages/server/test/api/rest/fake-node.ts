@@ -128,6 +128,7 @@ export class FakeNode implements NodeApi {
     backgroundBytesPerSecond: 1_000,
     backgroundWaiting: 0,
     diskStalledMs: 0,
+    slowByMember: new Map(),
     clockAheadMs: 0,
     orderBuilt: 1,
     readRepairs: 1,

@@ -49,6 +49,10 @@ export const cluster = z.object({
         description: "Shares are in proportion to it (`--weight`); left out by releases that do not report it",
       }),
       status,
+      slow: z.boolean().optional().meta({
+        description:
+          "True while it responds much later than the other members, and left out otherwise. `status` stays `up`",
+      }),
       ownership: z.number().min(0).max(1).meta({ description: "The member's share of all partition replicas" }),
       hints: count.meta({ description: "Hints that it keeps for others" }),
       exposed: z.boolean().meta({
@@ -109,7 +113,7 @@ const oldestTombstone = z.object({
 });
 
 export const risk = z.object({
-  ok: z.boolean().meta({ description: "Everything below is as it should be" }),
+  ok: z.boolean().meta({ description: "No data is at risk. Conflicts and slow members do not count" }),
   verdict: z
     .object({
       level: z
@@ -124,6 +128,9 @@ export const risk = z.object({
   membersCatchingUp: z.array(name).optional().meta({
     description:
       "Members that are up, but still copy partitions, build indexes, or wait for others to confirm their start",
+  }),
+  membersSlow: z.array(name).optional().meta({
+    description: "Members that respond much later than the others, if there are any. They do not make `ok` false",
   }),
   waitingFor,
   wrongClocks: z

@@ -1,0 +1,38 @@
+/** Writes to the log when a member turns slow, and when that ends (I1441). This node counts as a member too. */
+import type { Environment } from "../environment.js";
+import type { Membership } from "./membership.js";
+import type { SlowMembers } from "./slow-members.js";
+
+export interface SlowLogOptions {
+  readonly environment: Pick<Environment, "clock" | "log">;
+  readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
+  readonly slowMembers: Pick<SlowMembers, "isSlow">;
+}
+
+export class SlowLog {
+  readonly #options: SlowLogOptions;
+  /** By member, when the log said that it is slow, on the monotonic clock. */
+  readonly #sinceMs = new Map<string, number>();
+
+  constructor(options: SlowLogOptions) {
+    this.#options = options;
+  }
+
+  /** Called in each round of gossip. */
+  look(): void {
+    const { environment, membership, slowMembers } = this.#options;
+    const nowMs = environment.clock.monotonicMs();
+    for (const [name, sinceMs] of this.#sinceMs) {
+      if (slowMembers.isSlow(name)) continue;
+      this.#sinceMs.delete(name);
+      // A member that has gone from slow to suspect has not recovered. handoff/outage-log.ts reports it from here on.
+      if (membership.seemsAlive(name))
+        environment.log("info", "member no longer slow", { member: name, slowMs: Math.round(nowMs - sinceMs) });
+    }
+    for (const { name } of membership.memberTable.members()) {
+      if (this.#sinceMs.has(name) || !slowMembers.isSlow(name)) continue;
+      this.#sinceMs.set(name, nowMs);
+      environment.log("warn", "member slow", { member: name });
+    }
+  }
+}
