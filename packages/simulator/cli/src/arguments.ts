@@ -71,7 +71,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --applications   in each run, four of ten applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
   --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
   --slow           in each run, a member is slow, and no request of the real client may be; limited like --links, but takes --nodes
-  --check NAME     with --slow, another check than that of latency: ${Object.keys(slowChecks).join(", ")}
+  --check NAME     with --slow, what is checked (default latency): ${Object.keys(slowChecks).join(", ")}
   --fault NAME     with --slow, this fault, such as hang, limp, limp:500/600 or lines-in:400
   --rate N         with --slow, each caller sends N requests a second
   --request N      with --slow and --seed, tell the messages of this request; with --trace, also all others of that time

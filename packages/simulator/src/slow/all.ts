@@ -1,13 +1,23 @@
 /** The checks of `--slow`, by their names for `--check`. */
 import type { RunSummary } from "../run/result.js";
+import { runCounter } from "./counter.js";
+import { runIdle } from "./idle.js";
 import { runLatency } from "./latency.js";
+import { runOverload } from "./overload.js";
+import { runSpread } from "./spread.js";
 import type { SlowOptions } from "./stage.js";
 
-export const slowChecks = { latency: runLatency };
+export const slowChecks = {
+  latency: runLatency,
+  counter: runCounter,
+  overload: runOverload,
+  idle: runIdle,
+  spread: runSpread,
+};
 
 export type SlowCheck = keyof typeof slowChecks;
 
-/** What a batch of runs must have met. */
+/** What a batch of runs must have met: nothing, because the seeds take the faults in turn. */
 export const slowEvents: readonly string[] = [];
 
 export function runSlow(

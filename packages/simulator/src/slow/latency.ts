@@ -1,10 +1,9 @@
 /** Times requests of all kinds while one member is slow, or several in turn, and afterwards. */
 import type { LatencyCount, RunSummary } from "../run/result.js";
 import { describeSlowness, type Slowness } from "../world/slowness.js";
-import { callerAt, clientOver } from "./callers.js";
 import { Load } from "./load.js";
 import { describeOutcome, describeRequest } from "./messages.js";
-import { fillBuckets, type Timed } from "./requests.js";
+import type { Timed } from "./requests.js";
 import { Stage, type SlowOptions } from "./stage.js";
 
 /** No request may take longer, once a member has been slow for {@link NOTICE_MS}. */
@@ -12,8 +11,6 @@ const LATENCY_MAX_MS = 300;
 const NOTICE_MS = 2_000;
 /** Of each of the three callers, a second. */
 const RATES = [30, 30, 30, 2];
-/** Until the indexes are built, and all members know the buckets. */
-const REST_MS = 3_000;
 const HEALTHY_MS = 1_500;
 /** A member stays slow for so many requests of each caller, but within these times. */
 const TURN = { requests: 60, minMs: 6_000, maxMs: 24_000 };
@@ -51,17 +48,7 @@ class LatencyRun {
 
   async play(): Promise<void> {
     const { stage } = this;
-    const { world } = stage;
-    await fillBuckets((await clientOver(world, "tcp", "founder")).kv);
-    await stage.sleep(REST_MS);
-    const load = new Load(stage);
-    for (const entrance of ["tcp", "urls"] as const) {
-      const client = await clientOver(world, entrance);
-      load.add(entrance, this.#rate, () => client);
-    }
-    const [direct, picks] = [world.names.map((member) => callerAt(world, member)), stage.rng.fork("entrances")];
-    load.add("http", this.#rate, () => picks.pick(direct.filter(({ member }) => !this.#isSlow(member, world.nowMs))));
-    stage.tell(`each of three callers sends ${this.#rate} requests a second`);
+    const load = await Load.started(stage, this.#rate, (member) => !this.#isSlow(member, stage.world.nowMs));
     await stage.sleep(HEALTHY_MS);
     await this.#takeTurns();
     await stage.sleep(RECOVERY_MS);

@@ -1,23 +1,52 @@
 /** Sends requests of all kinds on a fixed schedule, whether or not the earlier ones were answered, and times them. */
 import { KvorumError } from "@kvorum/client";
-import type { Caller } from "./callers.js";
+import type { Rng } from "@kvorum/core";
+import { callerAt, clientOver, type Caller } from "./callers.js";
 import { tellMessages } from "./messages.js";
-import { keyNumbered, KEYS, requestKinds, type RequestKind, type Timed } from "./requests.js";
+import { fillBuckets, keyNumbered, KEYS, requestKinds, type RequestKind, type Timed } from "./requests.js";
 import type { Stage } from "./stage.js";
+
+/** One of the three callers. */
+interface Schedule {
+  readonly rng: Rng;
+  readonly callerNow: () => Caller;
+  /** All keys, in an order of its own. */
+  readonly keys: readonly string[];
+}
 
 export class Load {
   readonly requests: Timed[] = [];
   readonly #running: Promise<void>[] = [];
   #isStopped = false;
 
-  constructor(
+  private constructor(
     readonly stage: Stage,
-    readonly kinds: readonly RequestKind[] = requestKinds,
+    readonly pauseMs: number,
+    readonly schedules: readonly Schedule[],
   ) {}
 
-  /** Starts a schedule of `rate` requests a second. `callerNow` is asked for each. */
-  add(name: string, rate: number, callerNow: () => Caller): void {
-    this.#running.push(this.#keepSending(name, 1_000 / rate, callerNow));
+  /** Fills the buckets. Then a caller at each entrance sends `rate` requests a second; the one of HTTP each to any member that `isHealthy`. */
+  static async started(stage: Stage, rate: number, isHealthy = (_member: string): boolean => true): Promise<Load> {
+    const { world } = stage;
+    await fillBuckets(stage);
+    const [tcp, urls] = [await clientOver(world, "tcp"), await clientOver(world, "urls")];
+    const direct = new Map(world.names.map((member) => [member, callerAt(world, member)]));
+    const picks = stage.rng.fork("entrances");
+    const http = (): Caller => direct.get(picks.pick(world.names.filter(isHealthy))) as Caller;
+    const schedules = Object.entries({ tcp: () => tcp, urls: () => urls, http }).map(([name, callerNow]) => {
+      const rng = stage.rng.fork(`load/${name}`);
+      return { rng, callerNow, keys: rng.shuffle(Array.from({ length: KEYS }, (_, at) => keyNumbered(at))) };
+    });
+    const load = new Load(stage, 1_000 / rate, schedules);
+    stage.tell(`each of three callers sends ${rate} requests a second`);
+    load.resume();
+    return load;
+  }
+
+  /** Only after {@link stop} has resolved. */
+  resume(): void {
+    this.#isStopped = false;
+    for (const schedule of this.schedules) this.#running.push(this.#keepSending(schedule));
   }
 
   /** Resolves when all requests have ended. */
@@ -26,15 +55,14 @@ export class Load {
     await Promise.all(this.#running);
   }
 
-  async #keepSending(name: string, pauseMs: number, callerNow: () => Caller): Promise<void> {
-    const rng = this.stage.rng.fork(`load/${name}`);
-    const all = rng.shuffle(Array.from({ length: KEYS }, (_, at) => keyNumbered(at)));
+  async #keepSending({ rng, callerNow, keys: all }: Schedule): Promise<void> {
+    const { pauseMs } = this;
     // The client warns of a put without a context after a read. So a caller reads only values that others write.
-    const keysFor = ({ bucket, isWrite }: RequestKind): string[] =>
+    const keysFor = ({ bucket, isWrite }: RequestKind): readonly string[] =>
       bucket === "values" ? all.filter((_, at) => at % 2 === Number(isWrite)) : all;
     await this.stage.sleep(rng.float() * pauseMs);
     for (;;)
-      for (const kind of rng.shuffle(this.kinds)) {
+      for (const kind of rng.shuffle(requestKinds)) {
         if (this.#isStopped) return;
         const keys = rng.shuffle(keysFor(kind)).slice(0, kind.keys);
         this.#running.push(this.#send(kind, callerNow(), keys));

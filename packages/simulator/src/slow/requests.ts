@@ -3,11 +3,14 @@ import { json } from "@kvorum/client";
 import type { Kvorum } from "@kvorum/client/internal";
 import { keyIdOf, type Node } from "@kvorum/core";
 import type { SimulatedWorld } from "../world/simulated-world.js";
-import type { Caller } from "./callers.js";
+import { clientOver, type Caller } from "./callers.js";
+import type { Stage } from "./stage.js";
 
 /** In each bucket. Enough that requests seldom meet at a key, and that each member is the first owner of some. */
 export const KEYS = 60;
 const PAGE = 5;
+/** Until the indexes are built, and all members know the buckets. */
+const REST_MS = 3_000;
 const SORTS = ["a", "b"];
 
 export interface RequestKind {
@@ -73,7 +76,8 @@ export function keyNumbered(number: number): string {
   return `key-${String(number).padStart(2, "0")}`;
 }
 
-export async function fillBuckets(kv: Kvorum): Promise<void> {
+export async function fillBuckets(stage: Stage): Promise<void> {
+  const { kv } = await clientOver(stage.world, "tcp", "founder");
   await kv.configure("notes", { indexes: { byRank: { paths: ["/rank"] } } });
   await kv.configure("threads", { ordered: true });
   await kv.configure("accounts", { consistency: "consistent" });
@@ -84,6 +88,7 @@ export async function fillBuckets(kv: Kvorum): Promise<void> {
     ...SORTS.map((sort) => threads(kv).collection(key).put(sort, 0)),
   ];
   await Promise.all(Array.from({ length: KEYS }, (_, at) => fill(keyNumbered(at), at)).flat());
+  await stage.sleep(REST_MS);
 }
 
 export function partitionOf({ primitives, shape }: SimulatedWorld, bucket: string, key: string): number {

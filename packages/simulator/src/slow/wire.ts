@@ -11,7 +11,8 @@ export interface Sent {
   readonly sender: Sender;
   readonly sentMs: number;
   readonly arrivesMs: number;
-  readonly expectsReply: boolean;
+  /** How long its sender gives it; 0 if no reply is expected. */
+  readonly deadlineMs: number;
   /** Of a reply. */
   readonly request: Sent | undefined;
   /** When its receiver has read it, and when its sender has read the reply. */
@@ -38,8 +39,7 @@ export class Wire {
     network.tap = (path, frame, arrivesMs, sender) =>
       parser.push(frame, ({ envelope: { message, requestId, deadlineMs } }) => {
         const [from = "", to = ""] = path.name.split(">");
-        const expectsReply = deadlineMs > 0;
-        const request = expectsReply ? undefined : this.#take(sender.other, requestId);
+        const request = deadlineMs > 0 ? undefined : this.#take(sender.other, requestId);
         const sentMs = network.timeline.nowMs;
         const sent: Sent = {
           from,
@@ -49,13 +49,13 @@ export class Wire {
           sender,
           sentMs,
           arrivesMs,
-          expectsReply,
+          deadlineMs,
           request,
           readMs: undefined,
           answeredMs: undefined,
         };
         byFrame.set(frame, sent);
-        if (expectsReply) this.#open.set(sender, (this.#open.get(sender) ?? new Map()).set(requestId, sent));
+        if (deadlineMs > 0) this.#open.set(sender, (this.#open.get(sender) ?? new Map()).set(requestId, sent));
         for (const listener of this.#listeners) listener(sent);
       });
   }
