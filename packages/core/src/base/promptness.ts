@@ -44,7 +44,7 @@ const HOLD_MS = { first: 3_000, max: 12_000, relapse: 30_000 };
 const SUSPECT_MS = 1_500;
 /** A peer gets writes only if it has answered a ping within `staleMs`. One that gets them often is pinged before that. */
 const FRESH = { renewMs: 700, staleMs: 1_000 };
-/** A write waits at most so long for that ping, and not at all if the peer's pings usually take longer than `nearMs`. */
+/** A write waits at most so long for that ping, and not at all if pings take longer than `nearMs` although the peer has never been slow. */
 const CHECK = { waitMs: 150, nearMs: 50 };
 
 interface Waiter {
@@ -169,7 +169,8 @@ export class Promptness {
       this.#send(nowMs, true);
     }
     if (nowMs - this.#answeredAtMs <= FRESH.staleMs || this.rank > 0) return true;
-    return this.#ping === undefined || this.#ping.waitedMs >= CHECK.waitMs || this.usualMs > CHECK.nearMs;
+    const isFar = this.usualMs > CHECK.nearMs && this.#holdMs === 0;
+    return isFar || this.#ping === undefined || this.#ping.waitedMs >= CHECK.waitMs;
   }
 
   /** Calls `run` once, at the first tick or answer at which `isDue` holds. Until then the peer is watched. The result cancels that. */
@@ -287,7 +288,8 @@ export class Promptness {
     const nowMs = this.clock.monotonicMs();
     const delayMs = Math.min(nowMs - ping.sentAtMs, ping.waitedMs + TICK_MS) + (report?.diskMs ?? 0);
     this.#last = { delayMs, atMs: nowMs };
-    if (report !== undefined) {
+    if (report === undefined) this.#answeredAtMs = -Infinity;
+    else {
       this.usualMs = nowMs - this.#answeredAtMs > VALID_MS.usual ? delayMs : (this.usualMs + delayMs) / 2;
       this.#answeredAtMs = nowMs;
       this.#unansweredMs = undefined;

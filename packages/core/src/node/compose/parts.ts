@@ -191,6 +191,7 @@ export class NodeParts {
       onRival: () => this.boot.disown(refusals.copied(self)),
       onFalseClaim: (boot) => this.boot.contradict(boot),
       onRound: (lateMs) => reactions.gossipRound(this, lateMs),
+      onGossip: (name, step) => this.slowMembers.gossiped(name, step),
     });
     const { buckets, membership } = this;
     const { memberTable } = membership;

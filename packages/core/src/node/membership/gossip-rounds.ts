@@ -36,6 +36,8 @@ export interface RoundsOptions {
   readonly addressOf: (instance: number) => Address | undefined;
   /** Called at the start of each round. `lateMs`: by how much the round was delayed. */
   readonly onRound: (lateMs: number) => void;
+  /** Called for each peer that a regular round has asked. */
+  readonly onAsked: (peer: Address) => void;
 }
 
 export class GossipRounds {
@@ -113,13 +115,15 @@ export class GossipRounds {
   }
 
   #round(): void {
-    const { clock, facts, rng, peers, addressOf, onRound } = this.#options;
+    const { clock, facts, rng, peers, addressOf, onRound, onAsked } = this.#options;
     const now = clock.monotonicMs();
     onRound(this.#lateMs);
     this.#lastMs = now;
     facts.gossip.beat();
     const disputed = clock.disputed.flatMap((instance) => addressOf(instance) ?? []);
-    this.#open([...new Set([...choosePeers(rng, peers()), ...disputed])]);
+    const chosen = [...new Set([...choosePeers(rng, peers()), ...disputed])];
+    this.#open(chosen);
+    for (const peer of chosen) onAsked(peer);
   }
 
   /** All get the same message, because making it takes time for each member of the cluster. */

@@ -52,6 +52,8 @@ export interface MembershipOptions {
   readonly onFalseClaim: (boot: number) => void;
   /** Called when a round of gossip begins. `lateMs`: how late it is, because this process was paused. */
   readonly onRound: (lateMs: number) => void;
+  /** Called when a round of gossip has asked a member, and when gossip from a member arrives. */
+  readonly onGossip: (name: string, step: "asked" | "heard") => void;
 }
 
 export class Membership {
@@ -107,6 +109,7 @@ export class Membership {
       peers: () => this.#peers(),
       addressOf: (instance) => this.memberTable.addressOfInstance(instance)?.address,
       onRound: (lateMs) => this.#atRound(lateMs),
+      onAsked: (address) => this.#saidToBeAt(address).forEach(({ name }) => options.onGossip(name, "asked")),
     });
     this.#contact = new Contact({ calls, clock, log, saidToBeAt: (address) => this.#saidToBeAt(address) });
     this.memberTable.understand();
@@ -324,6 +327,7 @@ export class Membership {
     const { instance } = link.hello;
     if (clock !== undefined && instance !== this.#options.environment.identity.instance)
       this.#options.clock.heard(instance, clock);
+    this.#options.onGossip(link.hello.name, "heard");
     this.#rounds.receive(
       payload,
       link,

@@ -28,6 +28,9 @@ const TELL = { everyMs: 500, validMs: 2_000 };
 /** While a member is slow and requests flow, one of those that notice it reminds all others at about this interval. */
 const REMIND_MS = 3_000;
 
+/** Gossip has no request id, and no request has this one. */
+const GOSSIP_ID = -1;
+
 interface Known {
   readonly name: string;
   readonly promptness: Promptness;
@@ -142,6 +145,12 @@ export class SlowMembers {
     const known = this.#knownOf(name);
     known.announcedAtMs = nowMs;
     known.promptness.suspect();
+  }
+
+  /** Gossip is timed like a request, so that an idle cluster notices a slow member too, without further messages. */
+  gossiped(name: string, step: "asked" | "heard"): void {
+    if (step === "asked") this.of(name).expect(GOSSIP_ID);
+    else this.#byName.get(name)?.promptness.answered(GOSSIP_ID);
   }
 
   /** This process has stood still. The others would notice that only by their requests, which come too late for the first ones. */

@@ -6,10 +6,10 @@ import type { Peers } from "../rpc/peers.js";
 
 interface HedgingParts {
   readonly peers: Pick<Peers, "ask" | "abandon">;
-  readonly slowMembers: Pick<SlowMembers, "whenBehind">;
+  readonly slowMembers: Pick<SlowMembers, "whenBehind" | "judge">;
 }
 
-/** `hedge` asks further members. The result ends the wait, and neither function is called after that. */
+/** `hedge` asks further members, if the budget allows that. The result ends the wait, and neither function is called after that. */
 export function askHedging(
   { peers, slowMembers }: HedgingParts,
   member: string,
@@ -18,7 +18,10 @@ export function askHedging(
   done: CallDone,
   hedge: () => void,
 ): () => void {
-  const unwatch = slowMembers.whenBehind(member, hedge);
+  slowMembers.judge.countRead();
+  const unwatch = slowMembers.whenBehind(member, () => {
+    if (slowMembers.judge.takeHedge()) hedge();
+  });
   const requestId = peers.ask(member, message, timeoutMs, (reply) => {
     unwatch();
     done(reply);

@@ -29,7 +29,7 @@ export interface PageReadParts {
   readonly deadlines: Deadlines;
   readonly placements: Placements;
   readonly membership: Pick<Membership, "seemsAlive">;
-  readonly slowMembers: Pick<SlowMembers, "rankOf" | "whenBehind">;
+  readonly slowMembers: Pick<SlowMembers, "rankOf" | "whenBehind" | "judge">;
   readonly states: States;
   readonly readAlone: (id: Uint8Array, r: QuorumArg, timeoutMs: number, done: Reply<Got>) => void;
   /** The memory of all pages that are being filled. */
