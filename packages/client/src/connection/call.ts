@@ -76,6 +76,8 @@ export interface Dispatcher {
   start<T>(asked: Asked<T>, settle: Settle<T>, tried: readonly Member[]): Call<T>;
   /** The call begins. Returns false if it must wait until it is resumed. */
   begun(call: Call<unknown>): boolean;
+  /** The member has taken its request. */
+  taken(question: CallRequest<unknown>, member: Member): void;
   ended(call: Call<unknown>): void;
   /** Reports that a member could not answer or does not own the partition any more. The client then requests a new ring. */
   doubtRing(): void;
@@ -281,6 +283,7 @@ export class Call<T> implements Waiter {
       if (result === "taken") {
         // Only now, or each of the calls that one greeting has failed would give up the token that the one before asked for.
         this.#generation = generation;
+        this.dispatcher.taken(this.asked.question, member);
         if (trace !== undefined) trace.target = member.address;
         return;
       }

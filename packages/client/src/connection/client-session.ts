@@ -221,25 +221,25 @@ export class ClientSession implements Dispatcher {
   ): Member | undefined {
     const router = this.#router;
     const { hasUrls } = this.dialer;
-    const writes = this.#writes.of(writtenKey);
-    if (writes !== undefined) {
-      const { member } = writes;
-      return (writes.member = hasUrls ? router.chooseUrl(tried, member) : router.choose(partition, tried, member));
-    }
-    if (hasUrls) return router.chooseUrl(tried);
+    const favourite = writtenKey === undefined ? undefined : this.#writes.memberOf(writtenKey);
+    if (hasUrls) return router.chooseUrl(tried, favourite);
     if (isOfDocument === true || isForProposer === true) return router.chooseFirst(partition, tried);
     // Beside writes, a key is best read where it is written: the other owners are often a moment behind.
-    return this.#writes.isEmpty ? router.chooseReader(partition, tried) : router.choose(partition, tried);
+    return this.#writes.isEmpty ? router.chooseReader(partition, tried) : router.choose(partition, tried, favourite);
   }
 
   isWriting(writtenKey: number): boolean {
-    return this.#writes.of(writtenKey) !== undefined;
+    return this.#writes.has(writtenKey);
   }
 
   begun(call: Call<unknown>): boolean {
     const { writtenKey } = call.asked.question;
     if (!call.isWatch) this.#calls++;
     return writtenKey === undefined || this.#writes.begin(writtenKey, call);
+  }
+
+  taken({ writtenKey }: CallRequest<unknown>, member: Member): void {
+    if (writtenKey !== undefined) this.#writes.taken(writtenKey, member);
   }
 
   ended(call: Call<unknown>): void {

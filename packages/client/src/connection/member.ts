@@ -110,6 +110,11 @@ export class Member {
     this.#retired.add(connection);
   }
 
+  /** Whether its requests wait for the answer to a ping, after which they choose a member again. */
+  get isHolding(): boolean {
+    return this.#unchecked.length > 0;
+  }
+
   /** The member has greeted and is connected. */
   get ready(): boolean {
     return this.#connection?.greeted === true;
@@ -195,7 +200,7 @@ export class Member {
 
   #mustCheck(waiter: Waiter): boolean {
     if (this.#isReleasing) return false;
-    if (this.#unchecked.length > 0) return true;
+    if (this.isHolding) return true;
     return this.peer.hasChoice && !waiter.isHedged && !waiter.isWatch && !this.promptness.isChecked(waiter.sentMs);
   }
 
