@@ -95,7 +95,56 @@ test.concurrent("frames: the simulator's counts are printed", async () => {
   expect(stdout).toMatch(/^\| get \| 5\.0 \|$/m);
 });
 
+interface TailFigures {
+  readonly requests: number;
+  readonly failures: object;
+}
+interface TailLine {
+  readonly event: string;
+  readonly caller: string;
+  readonly all: TailFigures;
+  readonly reads: TailFigures;
+  readonly writes: TailFigures;
+  readonly turns: readonly { readonly role?: string; readonly seconds: number }[];
+}
+
+test.concurrent("tail: every caller keeps its rate through each event, and no request is malformed", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "kvorum-bench-test-"));
+  try {
+    const [out, plot] = [join(folder, "tail.json"), join(folder, "tail.svg")];
+    const events = isLong
+      ? ["none", "restart", "crash", "hang", "limp", "slow-disk", "join", "leave"]
+      : ["limp", "slow-disk"];
+    const brief = ["--members", "3", "--turns", "1", "--seconds", "0.5", "--warmup", "0.1", "--records", "100"];
+    const files = ["--out", out, "--plot", plot];
+    const { stdout } = await run("tail", "--events", events.join(), "--rate", "24", "--kinds", ...brief, ...files);
+    const { lines } = JSON.parse(await readFile(out, "utf8")) as { lines: TailLine[] };
+
+    const callers = ["Kvorum, TCP", "Kvorum, URLs", "Kvorum, HTTP"];
+    const expected = events.flatMap((event) => callers.map((caller) => ({ event, caller })));
+    expect(lines).toMatchObject(expected);
+    for (const { event, caller, all, reads, writes, turns } of lines) {
+      expect(turns).toHaveLength(1);
+      // The schedule does not depend on the responses: each of the three callers has 8 requests a second.
+      expect(Math.abs(all.requests - 8 * turns[0]!.seconds)).toBeLessThanOrEqual(1);
+      expect(reads.requests + writes.requests).toBe(all.requests);
+      expect(stdout).toContain(`| ${event} | ${caller} | ${all.requests.toLocaleString("en")} |`);
+      expect(stdout).toContain(`| ${event} | ${caller} | transaction |`);
+      if (event === "limp") expect(turns[0]!.role).toBe("node of the URL client");
+    }
+    // A busy machine can make any request time out. But these failures show a mistake in the benchmark.
+    const codes = lines.flatMap(({ all }) => Object.keys(all.failures));
+    const ofMistakes = /^(HTTP 4(?!09)|bad-request|\w+Error$)/;
+    expect(codes.filter((code) => ofMistakes.test(code))).toEqual([]);
+    expect((await readFile(plot, "utf8")).match(/<polyline points="\d/g)).toHaveLength(2 * expected.length);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});
+
 test.for([
+  [["tail", "--via", "udp"], "--via: udp is none of tcp, urls, http\n"],
+  [["tail", "--turns", "6"], "--turns: at most one for each of the 5 members, not 6\n"],
   [["--seconds", "never"], "--seconds: a number above 0, not never\n"],
   [["--members", "2"], "--members: from 3 to 50, not 2\n"],
   [["growth", "keys", "many"], "COUNT: a number above 0, not many\n"],

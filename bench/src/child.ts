@@ -7,7 +7,8 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 
 const READY_TIMEOUT_MS = 30_000;
-const STOP_TIMEOUT_MS = 20_000;
+/** MongoDB first gives its clients 15 s to move. */
+const STOP_TIMEOUT_MS = 40_000;
 const LAST_WORDS_CHARS = 4_000;
 
 const processes: ChildProcess[] = [];

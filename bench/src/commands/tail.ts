@@ -6,15 +6,25 @@ import { fileURLToPath } from "node:url";
 import { oneOf, positive, refuse, subcommandFlags, whole } from "../arguments.js";
 import { isOnPath } from "../child.js";
 import { machine, machineText, save } from "../output.js";
+import { hasLibrary, isInstalled } from "../systems/peer.js";
+import { etcd, mongodb } from "../systems/peers.js";
+import { startEtcd } from "../tail/etcd.js";
 import { EVENTS, turnsOf, type Turn } from "../tail/events.js";
 import { startKvorum, VIAS } from "../tail/kvorum.js";
 import { startLoad } from "../tail/load.js";
+import { startMongodb } from "../tail/mongodb.js";
 import { tailPlot } from "../tail/plot.js";
 import { eventTable, isWithin, kindTable, linesOf, observe, type Observed } from "../tail/report.js";
 import type { Store } from "../tail/store.js";
 import { ISSUES_OF_OWNER } from "./indexes-issues.js";
 
 const MEMBERS = { min: 3, max: 25 };
+/** A replica set of MongoDB has at most seven voting members, and one joins. */
+const PEER_MEMBERS_MAX = 6;
+const PEERS = [
+  { ...etcd, title: "etcd", library: "etcd3", install: "etcd3", start: startEtcd },
+  { ...mongodb, title: "MongoDB", install: "mongodb@6", start: startMongodb },
+];
 
 const flags = subcommandFlags(
   `usage: npm run bench -- tail [flags]
@@ -27,13 +37,14 @@ const flags = subcommandFlags(
   --fsync-delay 500     the milliseconds that slow-disk adds to each fsync
   --warmup 15 --records 5000
   --before CHECKOUT     another built checkout meets the same events
+  --peers               so do etcd and MongoDB, if they are on the PATH
   --kinds               also print a table by the kind of request
   --out FILE.json --plot FILE.svg   (default: bench/results/tail-<date>.json and .svg)`,
   {
     ...{ events: EVENTS.join(), via: VIAS.join(), members: "5", rate: "240", seconds: "10", turns: "" },
     ...{ "fsync-delay": "500", warmup: "15", records: "5000", before: "", out: "", plot: "" },
   },
-  ["kinds"],
+  ["kinds", "peers"],
 );
 const members = whole("--members", flags.members);
 const options = {
@@ -48,13 +59,16 @@ const options = {
   records: whole("--records", flags.records),
 };
 checkOptions();
+const peers = flags.peers ? installedPeers() : [];
 
 const starts: Record<string, (title: string) => Promise<Store>> = {
   Kvorum: (title) => startKvorum(title, fileURLToPath(new URL("../../..", import.meta.url)), options),
   ...(flags.before !== "" && { "the other checkout": (title) => startKvorum(title, flags.before, options) }),
+  ...Object.fromEntries(peers.map(({ title, start }) => [title, () => start(title, options)])),
 };
 const observed: Observed[] = [];
 for (const [title, start] of Object.entries(starts)) observed.push(...(await measure(title, await start(title))));
+if (observed.length === 0) process.exit(1);
 
 const date = new Date().toISOString();
 const lines = linesOf(observed);
@@ -70,18 +84,26 @@ await save(
 await save(flags.plot || undefined, `${name}.svg`, tailPlot(observed));
 
 async function measure(title: string, store: Store): Promise<Observed[]> {
-  const endLoad = startLoad(store.callers, options.rate);
+  const load = startLoad(store.callers, options.rate);
   await sleep(options.warmupMs);
   const turns: Turn[] = [];
-  for (const event of options.events)
-    for await (const turn of turnsOf(event, store, options)) {
-      turns.push(turn);
-      const victim = [turn.victim?.node, turn.victim?.role].filter(Boolean).join(", ");
-      console.error(
-        `${title}: ${event}${victim && ` (${victim})`}, ${((turn.endMs - turn.startMs) / 1_000).toFixed(1)} s`,
-      );
-    }
-  const samples = await endLoad();
+  try {
+    for (const event of options.events)
+      for await (const turn of turnsOf(event, store, options)) {
+        turns.push(turn);
+        const victim = [turn.victim?.node, turn.victim?.role].filter(Boolean).join(", ");
+        console.error(
+          `${title}: ${event}${victim && ` (${victim})`}, ${((turn.endMs - turn.startMs) / 1_000).toFixed(1)} s`,
+        );
+        // The requests that this turn has delayed must not burden the next.
+        await load.drained();
+      }
+  } catch (error) {
+    // A run takes minutes, so the turns that are complete are still reported.
+    console.error(`${title}: the remaining turns are left out. ${(error as Error).message}`);
+    process.exitCode = 1;
+  }
+  const samples = await load.end();
   await store.close();
   const uncounted = samples.filter((sample) => sample.failure && !turns.some((turn) => isWithin(turn, sample)));
   if (uncounted.length > 0) {
@@ -109,4 +131,15 @@ function checkOptions(): void {
     refuse("--events: slow-disk needs strace on the PATH. Install it, or list the other events");
   if (flags.before !== "" && !existsSync(resolve(flags.before, "packages/client/dist/index.js")))
     refuse(`--before: ${flags.before} is not a built checkout`);
+}
+
+function installedPeers(): typeof PEERS {
+  if (members > PEER_MEMBERS_MAX) refuse(`--peers: at most ${PEER_MEMBERS_MAX} members, not ${members}`);
+  const installed = PEERS.filter(isInstalled);
+  if (installed.length === 0) refuse("--peers: neither etcd nor mongod is on the PATH");
+  if (!installed.every(hasLibrary))
+    refuse(`--peers: first run npm install --no-save ${installed.map(({ install }) => install).join(" ")}`);
+  for (const { title, program } of PEERS.filter((peer) => !installed.includes(peer)))
+    console.error(`${title} is left out: there is no ${program} on the PATH`);
+  return installed;
 }

@@ -44,7 +44,7 @@ export function isInstalled({ program }: Peer): boolean {
   return isOnPath(program);
 }
 
-export function hasLibrary({ library }: Pick<Peer, "library">): boolean {
+export function hasLibrary({ library }: Peer): boolean {
   try {
     if (library !== undefined) import.meta.resolve(library);
     return true;
@@ -113,7 +113,7 @@ function targetOf(client: PeerClient, valueBytes: number): Target {
   return { read, update, modify: (key, value) => read(key).then(() => update(key, value)) };
 }
 
-function isOpen(port: number): Promise<boolean> {
+export function isOpen(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: "127.0.0.1" }, () => {
       socket.destroy();

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { lookUntil } from "../until.js";
 import { etcdClient } from "./etcd-client.js";
+import { startReplicaSet } from "./mongodb-client.js";
 import { load, type DocumentClient, type Peer, type PeerClient } from "./peer.js";
 
 const run = promisify(execFile);
@@ -101,60 +102,46 @@ const nats: Peer = {
 export const etcd: Peer = {
   ...{ name: "etcd", program: "etcd", processes: 3 },
   about: "etcd, 3 members; a write is flushed on 2 disks, a read is linearizable",
-  args(i, base, folder) {
-    const client = `http://127.0.0.1:${base + i}`;
-    const peer = (node: number): string => `http://127.0.0.1:${base + 10 + node}`;
-    const members = NODES.map((node) => `n${node}=${peer(node)}`).join(",");
-    const own = ["--name", `n${i}`, "--data-dir", join(folder, `n${i}`), "--initial-cluster", members];
-    const clients = ["--listen-client-urls", client, "--advertise-client-urls", client];
-    return [...own, ...clients, "--listen-peer-urls", peer(i), "--initial-advertise-peer-urls", peer(i)];
-  },
+  args: (i, base, folder) => etcdArgs(i, base, folder, NODES),
   async connect(base): Promise<PeerClient> {
-    const leader = await lookUntil("etcd has a leader", () => leaderAmong(base), PATIENCE);
-    return etcdClient(leader);
+    const leader = await lookUntil("etcd has a leader", () => etcdLeader(base, NODES), PATIENCE);
+    return etcdClient(etcdUrls(base, leader).client);
   },
 };
 
-async function leaderAmong(base: number): Promise<string | undefined> {
-  for (const url of NODES.map((i) => `http://127.0.0.1:${base + i}`)) {
-    if (/^etcd_server_is_leader 1$/m.test(await (await fetch(`${url}/metrics`)).text())) return url;
+/** For at most ten members. */
+export function etcdUrls(base: number, i: number): Readonly<Record<"client" | "peer", string>> {
+  return { client: `http://127.0.0.1:${base + i}`, peer: `http://127.0.0.1:${base + 10 + i}` };
+}
+
+export function etcdArgs(i: number, base: number, folder: string, nodes: readonly number[]): string[] {
+  const { client, peer } = etcdUrls(base, i);
+  const members = nodes.map((node) => `n${node}=${etcdUrls(base, node).peer}`).join(",");
+  const own = ["--name", `n${i}`, "--data-dir", join(folder, `n${i}`), "--initial-cluster", members];
+  const clients = ["--listen-client-urls", client, "--advertise-client-urls", client];
+  return [...own, ...clients, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer];
+}
+
+export async function etcdLeader(base: number, nodes: readonly number[]): Promise<number | undefined> {
+  for (const i of nodes) {
+    const metrics = await (await fetch(`${etcdUrls(base, i).client}/metrics`)).text();
+    if (/^etcd_server_is_leader 1$/m.test(metrics)) return i;
   }
   return undefined;
 }
 
-interface MongoCollection {
-  insertOne(document: object): Promise<unknown>;
-  findOne(filter: object): Promise<object | null>;
-  findOneAndUpdate(filter: object, update: object, options: object): Promise<object | null>;
-}
-interface MongoClient {
-  db(name: string): { command(command: object): Promise<unknown>; collection(name: string): MongoCollection };
-  close(): Promise<void>;
-}
-interface MongoLibrary {
-  readonly MongoClient: { connect(url: string, options: object): Promise<MongoClient> };
-}
-
-const mongodb: Peer = {
+export const mongodb: Peer = {
   ...{ name: "mongodb", program: "mongod", library: "mongodb", processes: 3 },
   about: "MongoDB, a replica set of 3; a write is in 2 journals, a read is a majority read at the primary",
   async args(i, base, folder) {
     const dir = join(folder, String(i));
-    await mkdir(dir);
+    await mkdir(dir, { recursive: true });
     const address = ["--bind_ip", "127.0.0.1", "--port", String(base + i), "--nounixsocket"];
     // Under full load most requests would be logged as slow.
     return [...address, "--dbpath", dir, "--replSet", "bench", "--slowms", "60000"];
   },
   async connect(base): Promise<DocumentClient> {
-    const library = (await load("mongodb")) as MongoLibrary;
-    const members = NODES.map((i) => ({ _id: i, host: `127.0.0.1:${base + i}` }));
-    const founder = await library.MongoClient.connect(`mongodb://127.0.0.1:${base}`, { directConnection: true });
-    await founder.db("admin").command({ replSetInitiate: { _id: "bench", members } });
-    await founder.close();
-    const client = await library.MongoClient.connect(`mongodb://${members.map(({ host }) => host).join()}`, {
-      ...{ replicaSet: "bench", serverSelectionTimeoutMS: PATIENCE.deadlineMs },
-      ...{ writeConcern: { w: "majority", journal: true }, readConcern: { level: "majority" } },
-    });
+    const client = await startReplicaSet(base, NODES);
     const orders = client.db("bench").collection("orders");
     const change = async (_id: string, update: object): Promise<unknown> =>
       (await orders.findOneAndUpdate({ _id }, update, { returnDocument: "after" })) ?? undefined;

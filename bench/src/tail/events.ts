@@ -14,7 +14,7 @@ const AFTERMATH_MS = 2_000;
 /** `none` has one turn, which is this many times as long as a fault. */
 const QUIET_TIMES = 2;
 /** An open loop does not slow down, so a store that cannot bear the rate may never recover. */
-const RECOVERY_MS = 180_000;
+const RECOVERY_MS = 600_000;
 
 export interface EventOptions {
   readonly faultMs: number;

@@ -7,11 +7,7 @@ import type { Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { issueKey, issueOf, PAGE, type Issue } from "../commands/indexes-issues.js";
 import { ISSUES, STRONG } from "./client-requests.js";
-import { checkPage, Failed, viewed, type Keys, type Requests } from "./requests.js";
-
-const CONDITION_FAILED = "HTTP 412";
-/** Without a limit, the retries of an overloaded cluster would keep it overloaded. */
-const ATTEMPTS_MAX = 5;
+import { checkPage, Conflict, Failed, retried, viewed, type Keys, type Requests } from "./requests.js";
 
 interface Read {
   readonly etag: string;
@@ -19,7 +15,8 @@ interface Read {
 }
 
 export class HttpCaller {
-  readonly #agent = new Agent({ keepAlive: true });
+  /** As Node's global agent, it closes an idle connection before the server does. */
+  readonly #agent = new Agent({ keepAlive: true, timeout: 5_000 });
   readonly sockets = new WeakSet<Socket>();
 
   /** `url`: of the node that gets the next requests. */
@@ -35,6 +32,7 @@ export class HttpCaller {
         .end(body && JSON.stringify(body));
     });
     const [status, received] = [response.statusCode ?? 0, await text(response)];
+    if (status === 412) throw new Conflict();
     if (status >= 300) throw new Failed(`HTTP ${status}`, received);
     return { body: received, context: String(response.headers["kvorum-context"]) };
   }
@@ -70,7 +68,10 @@ export function httpRequests(http: HttpCaller, keys: Keys): Requests {
       const headers = { "content-type": "application/merge-patch+json" };
       return http.send("PATCH", document(keys.issue()), { state: `seen at ${Date.now()}` }, headers);
     },
-    update: () => untilWritten(update, keys.issue()),
+    update() {
+      const key = keys.issue();
+      return retried(() => update(key));
+    },
     async find() {
       const query = new URLSearchParams({ equal: JSON.stringify([keys.owner()]), siblings: "document" });
       let count = 0;
@@ -87,16 +88,9 @@ export function httpRequests(http: HttpCaller, keys: Keys): Requests {
     },
     "strong read": () => http.send("GET", `kv/${STRONG}/${keys.register()}`),
     "strong write": () => http.send("PUT", `kv/${STRONG}/${keys.register()}`, issueOf(keys.issueNumber())),
-    transaction: () => untilWritten(transfer, keys.twoAccounts()),
+    transaction() {
+      const accounts = keys.twoAccounts();
+      return retried(() => transfer(accounts));
+    },
   };
-}
-
-async function untilWritten<Key>(readAndWrite: (key: Key) => Promise<void>, key: Key): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await readAndWrite(key);
-    } catch (error) {
-      if (attempt === ATTEMPTS_MAX || !(error instanceof Failed && error.code === CONDITION_FAILED)) throw error;
-    }
-  }
 }

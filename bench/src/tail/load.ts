@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, KINDS, type Kind, type Requests } from "./requests.js";
 
 /** Some clients have no timeout. Their requests count as `unanswered` after this time. */
-const PATIENCE_MS = 30_000;
+export const PATIENCE_MS = 30_000;
 
 export interface Sample {
   readonly caller: string;
@@ -15,11 +15,15 @@ export interface Sample {
   readonly failure: { readonly code: string; readonly message: string } | undefined;
 }
 
-/**
- * Sends `rate` requests a second, which the callers and the kinds share equally. Returns a function that ends the load, waits for the
- * pending requests, and gives all samples.
- */
-export function startLoad(callers: ReadonlyMap<string, Requests>, rate: number): () => Promise<Sample[]> {
+export interface Load {
+  /** Resolves when the requests that were sent so far have ended. */
+  drained(): Promise<unknown>;
+  /** Stops sending, and gives all samples when their requests have ended. */
+  end(): Promise<Sample[]>;
+}
+
+/** Sends `rate` requests a second, which the callers and the kinds share equally. */
+export function startLoad(callers: ReadonlyMap<string, Requests>, rate: number): Load {
   const cycle = KINDS.flatMap((kind) => [...callers].map(([caller, requests]) => ({ caller, kind, requests })));
   const samples: Promise<Sample>[] = [];
   const startMs = performance.now();
@@ -33,10 +37,13 @@ export function startLoad(callers: ReadonlyMap<string, Requests>, rate: number):
     }
   };
   const scheduled = schedule();
-  return async () => {
-    endMs = performance.now();
-    await scheduled;
-    return Promise.all(samples);
+  return {
+    drained: () => Promise.all(samples.slice(-Math.ceil((rate * PATIENCE_MS) / 1_000))),
+    async end() {
+      endMs = performance.now();
+      await scheduled;
+      return Promise.all(samples);
+    },
   };
 }
 

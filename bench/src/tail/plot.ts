@@ -9,7 +9,8 @@ const MARGIN = { left: 62, right: 14, top: 76, bottom: 30 };
 const CELL = { height: 104, gapX: 10, gapY: 32 };
 /** Each point of a line is the slowest request of so many pixels. */
 const STEP = 3;
-const RANGE_MS = [1, 30_000];
+/** The top is above any latency, which leaves room for the marks of failures. */
+const RANGE_MS = [1, 100_000];
 const TICKS = { 1: "1 ms", 10: "10 ms", 100: "100 ms", 1_000: "1 s", 10_000: "10 s" };
 const [READ, WRITE, FAILED, FAULT] = [COLORS[0], COLORS[4], "#d0021b", "#ececec"];
 const LIMIT_STYLE = `stroke="#444" stroke-dasharray="3 3"`;

@@ -1,6 +1,8 @@
 /** The eight kinds of request that every store receives, and their keys. */
 import { issueKey, ISSUES_OF_OWNER, ownerName, PAGE, type Issue } from "../commands/indexes-issues.js";
 
+/** Without a limit, the retries of an overloaded cluster would keep it overloaded. */
+const ATTEMPTS_MAX = 5;
 const READS = ["get", "find", "strong read"] as const;
 export const KINDS = ["get", "put", "patch", "find", "update", "strong write", "strong read", "transaction"] as const;
 export type Kind = (typeof KINDS)[number];
@@ -15,6 +17,24 @@ export class Failed extends Error {
     message = code,
   ) {
     super(message);
+  }
+}
+
+/** Another request has changed a key between this one's read and its write. */
+export class Conflict extends Failed {
+  constructor() {
+    super("conflict");
+  }
+}
+
+/** Repeats `readAndWrite` after a conflict. */
+export async function retried(readAndWrite: () => Promise<void>): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readAndWrite();
+    } catch (error) {
+      if (!(error instanceof Conflict) || attempt === ATTEMPTS_MAX) throw error;
+    }
   }
 }
 

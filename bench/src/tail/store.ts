@@ -15,7 +15,7 @@ export interface Victim {
   /** The number of nodes that this one stands for in the percentiles. */
   readonly weight: number;
   /** What the node is to the callers, if it differs from the others. */
-  readonly role?: "leader" | "node of the URL client" | undefined;
+  readonly role?: "leader" | "follower" | "node of the URL client" | undefined;
 }
 
 export interface Store {
