@@ -13,6 +13,7 @@ import { pause, type PauseFault } from "./pause.js";
 import { power, type PowerFault } from "./power.js";
 import { removals, type RemovalsFault } from "./removals.js";
 import { ring, type RingFault } from "./ring.js";
+import { slow, type SlowFault } from "./slow.js";
 import { zone, type ZoneFault } from "./zone.js";
 
 /** Each family is off in half of the runs, so that every combination occurs. */
@@ -31,6 +32,7 @@ export const families = {
   addresses,
   removals,
   order,
+  slow,
 } as const;
 
 export type FaultFamily = keyof typeof families;
@@ -48,7 +50,8 @@ export type Fault =
   | RingFault
   | AddressFault
   | RemovalsFault
-  | OrderFault;
+  | OrderFault
+  | SlowFault;
 
 export const faultFamilies = Object.keys(families) as readonly FaultFamily[];
 

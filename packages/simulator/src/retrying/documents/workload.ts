@@ -10,7 +10,7 @@ const CONTENDERS = 4;
 /** Members need some seconds to notice that connections work again. Until then, they may pass an owner over. */
 const PAUSES_MS = [0, 3_000, 10_000, 30_000];
 /** The faults after which a member may take a living owner for silent. A stop, a start, a join and a leave are none of them (I912). */
-const SILENCING = ["partition", "clog", "storm", "pause", "slow-disk", "kill", "power"];
+const SILENCING = ["partition", "clog", "storm", "pause", "slow", "slow-disk", "kill", "power"];
 
 /** `isLax`: one copy is enough, so both sides of a split go on. */
 export function documents(stage: Stage, isLax: boolean): RetryingWorkload {
