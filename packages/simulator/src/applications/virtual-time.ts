@@ -1,5 +1,6 @@
 /** The client library takes its time, its timers and the names of its writes from the system. During a run, they come from the world. */
 import { webcrypto } from "node:crypto";
+import { json } from "@kvorum/client";
 import { realTime, sleep as machineSleep } from "@kvorum/client/internal";
 import { Rng } from "@kvorum/core";
 import { continuations } from "../retrying/retriers.js";
@@ -18,6 +19,8 @@ export function inVirtualTime(
   work: () => Promise<void>,
 ): Promise<boolean> {
   const [rng, pauses] = [new Rng(seed).fork("names"), new Rng(seed).fork("pauses")];
+  // The JSON codec draws its mark for big numbers once in a process. Within a run, that would shift the keys of later transactions.
+  json({ bigint: true }).encode(0n);
   return seeded(seed, async () => {
     const timers = Object.entries({
       setTimeout: (run: () => void, delayMs: number) => ({ cancel: timeline.after(delayMs, run) }),
