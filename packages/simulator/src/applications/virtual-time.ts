@@ -20,7 +20,7 @@ export function inVirtualTime(
 ): Promise<boolean> {
   const [rng, pauses] = [new Rng(seed).fork("names"), new Rng(seed).fork("pauses")];
   // The JSON codec draws its mark for big numbers once in a process. Within a run, that would shift the keys of later transactions.
-  json({ bigint: true }).encode(0n);
+  void json({ bigint: true }).encode(0n);
   return seeded(seed, async () => {
     const timers = Object.entries({
       setTimeout: (run: () => void, delayMs: number) => ({ cancel: timeline.after(delayMs, run) }),
