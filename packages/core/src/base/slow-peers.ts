@@ -17,8 +17,9 @@ export interface SlowPeersOptions {
   readonly peers: () => readonly Promptness[];
 }
 
-/** A peer is late if its delay is above this floor plus so many times the delay of the others. */
-const LATE = { floorMs: 50, times: 4 };
+/** A peer is late if its delay is above this floor, plus so many times the delay of the others, and that of this process. */
+const LATE = { floorMs: 50, timesOthers: 4, timesOwn: 2 };
+const OWN_DELAY_HALF_LIFE_MS = 500;
 /** So many other peers are pinged for a comparison: often while a verdict is open, and seldom afterwards. */
 const CONTROLS = { count: 2, openMs: 200, decidedMs: 1_000 };
 /** When this process has sent no request for so long, and has heard of no slow peer, it forgets its verdicts and stops pinging. */
@@ -33,6 +34,8 @@ export class SlowPeers {
   #isTicking = false;
   #isStopped = false;
   #tickedAtMs = 0;
+  /** How late the timer has recently been. A process that is overloaded itself is a poor judge. */
+  #own = { delayMs: 0, atMs: 0 };
   #watchUntilMs = 0;
   #hedges = HEDGES.max;
   /** When this process last sent a request that was timed. */
@@ -77,6 +80,8 @@ export class SlowPeers {
     const nowMs = clock.monotonicMs();
     // If this tick is late, this process has stood still, and that time says nothing about its peers.
     const stepMs = Math.min(TICK_MS, nowMs - this.#tickedAtMs);
+    const lateMs = nowMs - this.#tickedAtMs - TICK_MS;
+    if (lateMs > this.#ownDelayMs(nowMs)) this.#own = { delayMs: lateMs, atMs: nowMs };
     this.#tickedAtMs = nowMs;
     const watched = [...this.#watched];
     for (const peer of watched) {
@@ -108,7 +113,12 @@ export class SlowPeers {
       .flatMap((other) => (other === peer ? [] : (other.usualDelayMs(nowMs) ?? [])))
       .sort((a, b) => a - b);
     const medianMs = others[(others.length - 1) >> 1];
-    return medianMs !== undefined && delayMs > LATE.floorMs + LATE.times * medianMs;
+    if (medianMs === undefined) return false;
+    return delayMs > LATE.floorMs + LATE.timesOthers * medianMs + LATE.timesOwn * this.#ownDelayMs(nowMs);
+  }
+
+  #ownDelayMs(nowMs: number): number {
+    return this.#own.delayMs / 2 ** ((nowMs - this.#own.atMs) / OWN_DELAY_HALF_LIFE_MS);
   }
 
   /** Takes the peers that were used last, because they share the load of the one in question. */

@@ -41,6 +41,8 @@ export interface PendingOperationParts {
 /** The longest random pause after the first failed attempt. It doubles with each further one, so that duels end. */
 const PAUSE_MS = 10;
 const PAUSE_MS_MAX = 200;
+/** More than what a proposer leaves when it answers that its time is over (forwarding.ts). */
+const TAKEOVER_SHARE = 1 / 5;
 const NOBODY: readonly string[] = [];
 
 export class PendingOperation implements Job {
@@ -154,8 +156,18 @@ export class PendingOperation implements Job {
     if ("kind" in result || result.isOutranked) this.parts.pace.worked(this.#givenAtMs);
     if ("kind" in result) return this.#finish(ok(result));
     if (isTelling(result.failure) || !isTelling(this.#failure)) this.#failure = result.failure;
+    if (!result.isOutranked && this.#hasUsedUpItsTime()) return this.#giveUp();
     if (!result.isOutranked) this.#passed = [...this.#passed, member];
     this.#pause();
+  }
+
+  /**
+   * Whether the last attempt has left too little time for another owner to win a term and a round. That owner would only
+   * displace a proposer that is still at work (I1403).
+   */
+  #hasUsedUpItsTime(): boolean {
+    const leftMs = this.deadlineAtMs - this.parts.environment.clock.monotonicMs();
+    return leftMs < (this.deadlineAtMs - this.#givenAtMs) * TAKEOVER_SHARE;
   }
 
   #pause(): void {
