@@ -1,0 +1,26 @@
+// tier: more
+/** The checks of slow.test.ts with each kind of fault, and with more members (I1450 to I1456). */
+import { expect, it } from "vitest";
+import { testPrimitives as primitives } from "../../../core/test/primitives.js";
+import { runSlow } from "../../src/slow/all.js";
+
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])("in seed %i, no request is late or fails", async (seed) => {
+  expect((await runSlow(seed, { primitives })).violations).toEqual([]);
+});
+
+it.each([
+  ["counter", 1],
+  ["counter", 2],
+  ["overload", 4],
+  ["idle", 1],
+  ["idle", 2],
+  ["spread", 1],
+  ["spread", 2],
+] as const)("the check %s passes in seed %i", async (check, seed) => {
+  expect((await runSlow(seed, { primitives, check })).violations).toEqual([]);
+});
+
+it("a seed gives the same run each time", async () => {
+  const options = { primitives, rate: 2 };
+  expect(await runSlow(21, options)).toEqual(await runSlow(21, options));
+});
