@@ -40,6 +40,10 @@ const VALID_MS = { present: 2 * PING_EVERY_MS, usual: 1_500 };
 const SLOW = { afterMs: 200, forgiven: 1 / 10 };
 /** A slow peer must be prompt for this long. If it is slow again soon afterwards, the time doubles. */
 const HOLD_MS = { first: 3_000, max: 12_000, relapse: 30_000 };
+/** A slow peer that has not been late for this long is preferred to other slow ones. */
+const RECOVERED_MS = 1_000;
+/** A peer that sends a request while its pings time out has this long to answer a further one. */
+const LAST_CHANCE_MS = 200;
 /** A peer that others suspect is watched for this long, which covers more than one pause of a process that limps. */
 const SUSPECT_MS = 1_500;
 /** A peer gets writes only if it has answered a ping within `staleMs`. One that gets them often is pinged before that. */
@@ -81,7 +85,10 @@ export class Promptness {
   #last = { delayMs: 0, atMs: -Infinity };
   /** For how long its pings have gone unanswered; undefined if the last one was answered. */
   #unansweredMs: number | undefined;
+  #hadLastChance = false;
   #lateMs = 0;
+  /** For how long it has not been late. */
+  #promptMs = Infinity;
   #holdMs = 0;
   #slowUntilMs = -Infinity;
   readonly #waiters = new Set<Waiter>();
@@ -105,9 +112,10 @@ export class Promptness {
     return this.#unansweredMs ?? 0;
   }
 
-  /** Peers with a lower rank are asked first. It is 0 for a prompt one. */
+  /** Peers with a lower rank are asked first: 0 for a prompt one, 1 for a slow one that seems to have recovered, and 2 for the rest. */
   get rank(): number {
-    return this.isLate ? 2 : Number(this.isSlow);
+    if (!this.isSlow) return this.isLate ? 2 : 0;
+    return this.#promptMs < RECOVERED_MS ? 2 : 1;
   }
 
   /** A request has gone to the peer. If its answer is overdue, the peer is pinged. */
@@ -129,7 +137,19 @@ export class Promptness {
     if (requestId === this.#timedId) this.#timedId = 0;
   }
 
-  /** The pings so far no longer count as unanswered: the peer has sent a request of its own, or their connection has ended. */
+  /**
+   * The peer has sent a request of its own, so it may be back. But if its pings have timed out, the request may just have
+   * been on its way for as long, so its silence is only interrupted once, and briefly.
+   */
+  heardFrom(): void {
+    if (!this.isSilent || this.#last.delayMs < SILENT_MS / 2) return this.endSilence();
+    if (this.#hadLastChance) return;
+    this.#hadLastChance = true;
+    this.#unansweredMs = SILENT_MS - LAST_CHANCE_MS;
+    this.#send(this.clock.monotonicMs(), true);
+  }
+
+  /** The pings so far no longer count as unanswered. */
   endSilence(): void {
     this.#unansweredMs = this.#ping === undefined ? undefined : 0;
   }
@@ -224,6 +244,7 @@ export class Promptness {
 
   judge(isLate: boolean, stepMs: number, nowMs: number): void {
     this.isLate = isLate;
+    this.#promptMs = isLate ? 0 : this.#promptMs + stepMs;
     this.#lateMs = Math.min(SLOW.afterMs, Math.max(0, this.#lateMs + (isLate ? stepMs : -stepMs * SLOW.forgiven)));
     if (isLate && (this.isFoundSlow || this.#lateMs >= SLOW.afterMs)) this.#holdSlow(nowMs);
     else if (nowMs >= this.#slowUntilMs) this.isFoundSlow = false;
@@ -293,6 +314,7 @@ export class Promptness {
       this.usualMs = nowMs - this.#answeredAtMs > VALID_MS.usual ? delayMs : (this.usualMs + delayMs) / 2;
       this.#answeredAtMs = nowMs;
       this.#unansweredMs = undefined;
+      this.#hadLastChance = false;
       this.#saysSlow = report.isSlow;
     }
     this.wake();

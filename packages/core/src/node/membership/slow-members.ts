@@ -101,11 +101,12 @@ export class SlowMembers {
       : names;
   }
 
-  /** Calls `run` if the member turns late or slow, unless the result is called before. A member that is so already never does. */
+  /** Calls `run` if the member falls further behind than it is now, unless the result is called before. */
   whenBehind(name: string, run: () => void): () => void {
-    if (name === this.#options.self || this.rankOf(name) > 0) return () => {};
+    if (name === this.#options.self) return () => {};
     const promptness = this.of(name);
-    return promptness.until(() => promptness.rank > 0, run);
+    const { rank } = promptness;
+    return promptness.until(() => promptness.rank > rank, run);
   }
 
   /** Calls `run` if the member falls silent or seems down, unless the result is called before. */

@@ -280,10 +280,10 @@ export class Forwarding {
     const { slowMembers } = this.node;
     const promptness = slowMembers.of(owner);
     // The read of an update takes its turn at the owner that will write, so it follows only when that role moves.
-    const isBehind = (): boolean => (hasRole ? promptness.isSlow : promptness.rank > 0);
-    const mayHedge = isHedged && !isBehind();
+    const { rank } = promptness;
+    const isBehind = (): boolean => promptness.rank > rank && (promptness.isSlow || !hasRole);
     const isGone = (): boolean => isWatched && (promptness.isSilent || promptness.line.isDown());
-    return promptness.until(() => isGone() || (mayHedge && isBehind() && slowMembers.judge.takeHedge()), askNext);
+    return promptness.until(() => isGone() || (isHedged && isBehind() && slowMembers.judge.takeHedge()), askNext);
   }
 
   /** The owners that seem alive. A strict request also gets the others, at the end; a sloppy one does not wait for them. */

@@ -31,7 +31,7 @@ function members(owners: (name: string) => readonly string[] = () => NAMES) {
       peers: { ask, abandon: (id: number) => abandoned.add(id) },
       membership: { seemsAlive: (name: string) => !state.down.has(name), heardFrom: () => {} },
       releases: { protocolOf: () => 4 },
-      slowMembers: { isSilent: () => false, of: () => ({ endSilence: () => {} }), whenSilent: () => () => {} },
+      slowMembers: { isSilent: () => false, of: () => ({ heardFrom: () => {} }), whenSilent: () => () => {} },
     } as never);
   };
   const all = new Map(NAMES.map((name) => [name, permitsOf(name)]));

@@ -111,7 +111,7 @@ export class Permits {
     const desk = this.#deskOf(partition);
     // A member that has just started asks before gossip has told of it, and must not be passed over.
     this.node.membership.heardFrom(name);
-    this.node.slowMembers.of(name).endSilence();
+    this.node.slowMembers.of(name).heardFrom();
     desk.unreached.delete(name);
     this.#ticket = Math.max(this.#ticket, ticket);
     desk.askers.push({ name, ticket, answer });
