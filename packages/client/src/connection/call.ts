@@ -193,6 +193,11 @@ export class Call<T> implements Waiter {
     return this.asked.isImpatient === true;
   }
 
+  /** Only once, so that a request which is slow at every member still ends. The puts of a batch are repeated one by one. */
+  get isMovable(): boolean {
+    return !this.#mayHaveArrived && (this.asked.question.isRepeatable || this.#message.kind === "client-puts");
+  }
+
   answered(message: Message): void {
     if (message.kind === "failed") return this.#failed(message.failure);
     if (message.kind === "send-again") return this.#sendAgain();

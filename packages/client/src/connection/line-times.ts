@@ -15,6 +15,8 @@ export class LineTimes {
   roundTripMs = 0;
   /** The bytes of the stream that the member has shown to have read, by replying. */
   #confirmedBytes = 0;
+  /** Where the last large request ends in the stream. */
+  #largeEndBytes = 0;
   /** What the last look saw. */
   #seen = { confirmedBytes: 0, receivedBytes: 0 };
   #sendingSinceMs: number | undefined;
@@ -22,6 +24,19 @@ export class LineTimes {
 
   greeted(afterMs: number): void {
     this.roundTripMs = afterMs <= NEGLIGIBLE_MS ? 0 : Math.min(afterMs, ROUND_TRIP_MAX_MS);
+  }
+
+  /** A request takes this part of the stream. */
+  sent(fromBytes: number, toBytes: number): void {
+    if (toBytes - fromBytes >= TRANSFER_BYTES) this.#largeEndBytes = toBytes;
+  }
+
+  /**
+   * Whether a ping may be waiting behind one large value on a long line. This is narrower than {@link isBusy}, which
+   * also holds for seconds after many small ones, and would hide a member that hangs.
+   */
+  mayDelayPing(isInFrame: boolean): boolean {
+    return this.roundTripMs > 0 && (isInFrame || this.#largeEndBytes > this.#confirmedBytes);
   }
 
   /** `streamBytes`: where the request ends in the stream. `tookMs` is only needed while the round trip is not 0. */

@@ -56,6 +56,8 @@ export interface Waiter {
   readonly isWatch: boolean;
   /** Whether a second member is asked if this one falls behind. Any other request is sent only to a member that was checked. */
   readonly isHedged: boolean;
+  /** Whether it goes to another member if this one falls silent while others respond. */
+  readonly isMovable: boolean;
   /** Set by the connection: where the request ends in its stream. */
   streamBytes: number;
   answered(message: Message): void;
@@ -165,8 +167,10 @@ export class MemberConnection {
       return "taken";
     }
     const requestId = this.#waiters.nextId();
+    const fromBytes = this.#frames.streamBytes;
     const result = this.#frames.send(this.peer.clusterId, { requestId, deadlineMs, message });
     if (result !== "taken") return result;
+    this.#line.sent(fromBytes, this.#frames.streamBytes);
     // The member need not send anything while no request waits, so that time does not count as silence.
     if (this.#waiters.size === 0) this.#quietSinceMs = undefined;
     waiter.streamBytes = this.#frames.streamBytes;
@@ -277,14 +281,15 @@ export class MemberConnection {
     if (this.#quietSinceMs === undefined || bytesReceived !== this.#bytesSeen || isBusy) this.#quietSinceMs = nowMs;
     this.#bytesSeen = bytesReceived;
     const { promptness } = this;
-    if (isBusy) promptness.excuse();
     const { roundTripMs } = this.#line;
+    if (isBusy && this.#line.mayDelayPing(frames.isInFrame)) promptness.excuse();
     const quietMs = nowMs - this.#quietSinceMs;
     const isQuiet = quietMs >= PING_AGAIN_MS + roundTripMs;
     if (isQuiet && this.#waiters.matching((waiter) => this.#isTimed(waiter)).length > 0) promptness.doubt();
     const silenceMs = SILENCE_MS + 2 * roundTripMs;
     // A request may have to wait at its member, so only a ping tells a busy member from a machine that has died.
-    const isSilent = quietMs >= silenceMs && promptness.unansweredMs >= SILENT_MS + 2 * roundTripMs;
+    const isUnanswered = promptness.unansweredMs >= SILENT_MS + 2 * roundTripMs;
+    const isSilent = isUnanswered && quietMs >= silenceMs;
     const dueMs = isBusy ? -Infinity : nowMs - roundTripMs;
     const expired = this.#waiters.matching(
       (waiter) => waiter.latestMs <= nowMs || waiter.expiresAtMs <= dueMs || (isSilent && waiter.isImpatient),
@@ -292,8 +297,14 @@ export class MemberConnection {
     for (const [requestId] of expired) this.#waiters.take(requestId)?.expired();
     if (expired.length > 0 && this.#greeted && quietMs >= silenceMs)
       this.destroy("requests are timing out and nothing is being received");
-    else if (isSilent && promptness.isLate && this.#waiters.size > 0)
-      this.destroy("the member has fallen silent, while others respond");
+    else if (isUnanswered && promptness.isLate) this.#giveUpMovable();
+  }
+
+  /** The connection stays open, in case the cause is a large response on a slow line. */
+  #giveUpMovable(): void {
+    const reason = `${this.address}: it has fallen silent, while other members respond`;
+    for (const [requestId] of this.#waiters.matching(({ isMovable }) => isMovable))
+      this.#waiters.take(requestId)?.lost(reason, true, false);
   }
 
   /** Whether the member is pinged if this request is overdue. */
