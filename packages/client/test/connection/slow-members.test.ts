@@ -1,5 +1,7 @@
 /** A client avoids a member that is slow, and hedges its reads there, without a setting (I1404, I1406). */
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { RawClient } from "@kvorum/client/internal";
+import { balancer } from "../fake-balancer.js";
 import { FakeClock } from "../fake-clock.js";
 import { bytes, cluster, connected, inboxOf } from "../fake-cluster.js";
 import { got, putDone, type FakeNode } from "../fake-node.js";
@@ -94,4 +96,30 @@ test("overlapping writes of a key leave a slow member only when it has answered 
     later.reply(putDone());
   }
   await Promise.all(calls);
+});
+
+test("a client leaves a URL that hangs just after a large response", async () => {
+  const [clock, nodes] = [new FakeClock(), await cluster(2)];
+  const urls = await Promise.all(nodes.map(async (node) => (await balancer([node])).url));
+  const client = await RawClient.connect(urls, { clock, timeoutMs: 60_000 });
+  onTestFinished(() => client.close());
+  const inbox = inboxOf(nodes);
+  const large = client.get("b", "large");
+  const { node: hanging, reply } = await inbox.take("get");
+  reply(got(bytes(), new Uint8Array(20_000)));
+  await large;
+  hanging.status = undefined;
+  const trace = { target: undefined, retries: 0, hedged: false };
+  const reading = client.get("b", "k", { trace });
+  await inbox.take("get");
+  const first = client.session.next({ partition: 0 } as never, [])!;
+  const other = client.session.next({ partition: 0 } as never, [first])!;
+  await vi.waitUntil(() => other.ready, 60_000);
+  for (let ms = 0; ms < 200; ms += 20) {
+    clock.advance(20);
+    await vi.waitUntil(() => other.promptness.unansweredMs === 0, { timeout: 60_000, interval: 1 });
+  }
+  expect(trace.hedged).toBe(true);
+  (await inbox.take("get")).reply(got(bytes()));
+  await reading;
 });

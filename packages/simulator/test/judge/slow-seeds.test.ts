@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { runSlow } from "../../src/slow/all.js";
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])("in seed %i, no request is late or fails", async (seed) => {
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 29, 30])("in seed %i, no request is late or fails", async (seed) => {
   expect((await runSlow(seed, { primitives })).violations).toEqual([]);
 });
 
@@ -12,6 +12,9 @@ it.each([
   ["counter", 1],
   ["counter", 2],
   ["overload", 4],
+  // All disks need 400 ms, and all members limp.
+  ["overload", 6],
+  ["overload", 10],
   ["idle", 1],
   ["idle", 2],
   ["spread", 1],

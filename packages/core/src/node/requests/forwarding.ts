@@ -58,9 +58,9 @@ interface Patience {
   readonly patienceMs: number;
   /** For how long the owner's answer is still taken. */
   readonly leftMs: number;
-  /** Whether the next owner is asked if this one falls silent, and if it falls behind the others. */
+  /** Whether the next owner may be asked. */
   readonly isWatched: boolean;
-  readonly isHedged: boolean;
+  readonly isWrite: boolean;
   /** Whether the requests of the key must meet at this owner. */
   readonly hasRole: boolean;
 }
@@ -184,14 +184,14 @@ export class Forwarding {
       const hasRole = passed.staysWithBusy === true;
       if (index === 0 && (isWrite || hasRole) && slowMembers.defers(owner, hasRole, start)) return;
       const isLast = index === owners.length - 1 && !asFallback;
-      const isWatched = isRepeatable && !isLast && hasRole;
-      const patienceMs = isRepeatable && !isLast && !isWatched ? leftMs * FIRST_TRY_SHARE : leftMs;
+      const isWatched = isRepeatable && !isLast;
+      const patienceMs = isWatched && !hasRole ? leftMs * FIRST_TRY_SHARE : leftMs;
       let isPassed = false;
       this.#askOnce(
         request,
         owner,
         message(mayHaveBegun, owner),
-        { patienceMs, leftMs: isWrite ? leftMs : patienceMs, isWatched, isHedged: !isWrite && !isLast, hasRole },
+        { patienceMs, leftMs: isWrite ? leftMs : patienceMs, isWatched, isWrite, hasRole },
         (answer) => {
           if (answer.kind === wanted) return reply(ok(answer as T));
           // This owner was given up, and its late answer is an error: the next owner has been asked already.
@@ -275,15 +275,17 @@ export class Forwarding {
   }
 
   /** Calls `askNext` if a watched owner falls silent, or if a read should be hedged. */
-  #watch(owner: string, { isWatched, isHedged, hasRole }: Patience, askNext: () => void): (() => void) | undefined {
-    if (!isWatched && !isHedged) return undefined;
+  #watch(owner: string, { isWatched, isWrite, hasRole }: Patience, askNext: () => void): (() => void) | undefined {
+    if (!isWatched) return undefined;
     const { slowMembers } = this.node;
     const promptness = slowMembers.of(owner);
     // The read of an update takes its turn at the owner that will write, so it follows only when that role moves.
     const { rank } = promptness;
     const isBehind = (): boolean => promptness.rank > rank && (promptness.isSlow || !hasRole);
-    const isGone = (): boolean => isWatched && (promptness.isSilent || promptness.line.isDown());
-    return promptness.until(() => isGone() || (isHedged && isBehind() && slowMembers.judge.takeHedge()), askNext);
+    // A request without a role has a time limit too, which serves if all owners are silent.
+    const isGone = (): boolean =>
+      hasRole ? promptness.isSilent || promptness.line.isDown() : promptness.isSilent && promptness.isLate;
+    return promptness.until(() => isGone() || (!isWrite && isBehind() && slowMembers.judge.takeHedge()), askNext);
   }
 
   /** The owners that seem alive. A strict request also gets the others, at the end; a sloppy one does not wait for them. */

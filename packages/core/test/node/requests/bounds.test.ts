@@ -128,7 +128,7 @@ describe("after their answer, reads that wait for further replies for read repai
     // The write's ticks are calls too.
     cluster.timeline.run(500);
     // So are the pings of a member that does not answer.
-    const pings = vi.spyOn(Promptness.prototype, "asked").mockReturnValue();
+    const pings = vi.spyOn(Promptness.prototype, "expect").mockReturnValue();
     onTestFinished(() => pings.mockRestore());
     cluster.member("n3").alive = false;
     for (let i = 0; i < 20; i++) cluster.values("n1", "k");

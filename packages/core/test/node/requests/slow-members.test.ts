@@ -109,6 +109,29 @@ test("I1404: a forwarded write is not hedged, and waits through a pause of its o
   expect(asked()).toEqual([cluster.member(first).address]);
 });
 
+test("a forwarded write leaves an owner that hangs as soon as that is silent", () => {
+  const cluster = TestCluster.of(4, 1, SHIPPED);
+  const via = outsiderOf(cluster, "k");
+  const write = (n: number): unknown =>
+    valueOf(
+      cluster.wait((done) => {
+        const command = cluster.putCommand("k", "v", { operation: tag(n) });
+        const node = cluster.node(via);
+        node.put(node.request(command.id, { via: "client", timeoutMs: 6_000 }), command, done);
+      }),
+    );
+  for (let n = 0; n < 10; n++) write(n);
+  // Writes go to any owner, so it takes a few until one meets the owner that hangs.
+  const times = KEYS.slice(0, 12).map((_, n) => {
+    const wake = cluster.pause(cluster.owners("k")[0] as string);
+    const tookMs = timed(cluster, () => write(10 + n));
+    wake();
+    return tookMs;
+  });
+  expect(Math.max(...times)).toBeGreaterThan(700);
+  expect(Math.max(...times)).toBeLessThan(900);
+});
+
 function indexed(members: number): Library {
   const library = new Library("plain", { members, ...SHIPPED });
   valueOf(library.configure({ indexes: { byN: { paths: ["/n"] } } }));
