@@ -1,7 +1,7 @@
 // tier: more
 /** While a real node hangs or limps, clients with their defaults go on without a failure, also beside a node of the last release (I1451). */
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, type Kvorum } from "@kvorum/client";
+import { connect, json, type Kvorum } from "@kvorum/client";
 import { expect, onTestFinished, test } from "vitest";
 import { useCluster } from "./support/cluster.js";
 import type { KvorumNode } from "./support/node.js";
@@ -13,6 +13,8 @@ const cluster = useCluster({ flags: ["--gossip-interval", "1s"] });
 
 /** So many that each node is the first replica of some. */
 const KEYS = Array.from({ length: 12 }, (_, n) => `k${n}`);
+
+const NUMBERS = { codec: json<number>() };
 
 /** Each returns the function that ends the fault. */
 const faults = {
@@ -37,7 +39,7 @@ const faults = {
 /** Adds 1 to each counter in two buckets, with every kind of call in between. */
 async function work(kv: Kvorum, name: string): Promise<void> {
   const counters = kv.documents<{ n: number }>(name, { merge: { "/n": "sum" }, indexes: { byN: { paths: ["/n"] } } });
-  const seats = kv.consistentBucket<number>(`${name}-seats`);
+  const seats = kv.consistentBucket(`${name}-seats`, NUMBERS);
   for (const key of KEYS) {
     await counters.patch(key, { increment: { "/n": 1 } });
     await counters.get(key);
@@ -75,7 +77,7 @@ test.each(["hangs", "limps"] as const)("no call fails, and each counts once, whi
   const [kv] = clients;
   for (const key of KEYS) {
     expect((await kv.documents(fault).get(key))?.value).toEqual({ n: 6 });
-    expect((await kv.consistentBucket(`${fault}-seats`).get(key))?.value).toBe(6);
+    expect((await kv.consistentBucket(`${fault}-seats`, NUMBERS).get(key))?.value).toBe(6);
   }
   for (const { name } of nodes) await cluster().sees(name, "up");
 });

@@ -61,9 +61,8 @@ export class Router {
    * Returns the next member to ask about `partition` that is not in `tried`; undefined if all have been tried. The order of preference:
    * owners that have greeted, other members that have greeted, members that have not, members that failed recently. In each
    * group, prompt members come before slow ones. Among owners it takes the first one, unless it has many more pending requests than the
-   * next. Among others it takes the one with
-   * the fewest pending requests, or of several the one that was asked longest ago. `favourite` comes before all, if it is an owner that
-   * takes requests.
+   * next. Among others it takes the one with the fewest pending requests, or of several the one that was asked longest ago. `favourite`
+   * comes before all, if it is an owner that takes requests.
    */
   choose(partition: number, tried: readonly Member[], favourite?: Member): Member | undefined {
     const owners = this.#ownersOf(partition);

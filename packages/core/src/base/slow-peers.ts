@@ -19,6 +19,8 @@ export interface SlowPeersOptions {
 
 /** A peer is late if its delay is above this floor, plus so many times the delay of the others, and that of this process. */
 const LATE = { floorMs: 50, timesOthers: 4, timesOwn: 2 };
+/** If a tick is later than this, this process has stood still, and the rest of that time says nothing about its peers. */
+const STEP_MAX_MS = 100;
 const OWN_DELAY_HALF_LIFE_MS = 500;
 /** So many other peers are pinged for a comparison: often while a verdict is open, and seldom afterwards. */
 const CONTROLS = { count: 2, openMs: 200, decidedMs: 1_000 };
@@ -78,8 +80,7 @@ export class SlowPeers {
   readonly #tick = (): void => {
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    // If this tick is late, this process has stood still, and that time says nothing about its peers.
-    const stepMs = Math.min(TICK_MS, nowMs - this.#tickedAtMs);
+    const stepMs = Math.min(STEP_MAX_MS, nowMs - this.#tickedAtMs);
     const lateMs = nowMs - this.#tickedAtMs - TICK_MS;
     if (lateMs > this.#ownDelayMs(nowMs)) this.#own = { delayMs: lateMs, atMs: nowMs };
     this.#tickedAtMs = nowMs;
