@@ -23,7 +23,7 @@ export async function copyShipped(workspace, to) {
     writeFileSync(join(to, file), readFileSync(join(folder, file), "utf8").replace(MAP_COMMENT, ""));
   }
   const places = { absWorkingDir: folder, outbase: ".", outdir: to };
-  await build({ ...places, entryPoints: reached(workspace, ".js") });
+  await build({ ...places, minifySyntax: true, entryPoints: reached(workspace, ".js") });
   if (!existsSync(join(folder, "bin"))) return;
   // The command runs from its bundle.
   for (const part of ["bin", "dist/bundle", "dist/console"])

@@ -120,6 +120,7 @@ if (process.argv.includes("--one-file")) {
     format: "cjs",
     // Parsing is the largest part of the start.
     minifyWhitespace: true,
+    minifySyntax: true,
     lineLimit: 200,
     plugins: [licences.plugin],
   });
