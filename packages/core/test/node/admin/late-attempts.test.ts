@@ -175,6 +175,8 @@ describe("a write that meets a pause", () => {
   test("I1142: is refused if another member has passed it on", () => {
     const cluster = TestCluster.of(4, 1, DEFAULT_GOSSIP);
     const keys = Array.from({ length: 60 }, (_, at) => `k${at}`).filter((key) => !cluster.owners(key).includes("n4"));
+    // A member that has not just answered a ping gets no write.
+    for (const key of keys) cluster.put("n4", key, "earlier");
     const wake = cluster.pause("n3");
     const codes: string[] = [];
     for (const key of keys) cluster.begin("n4", key, "v", (outcome) => codes.push(codeOf(outcome)));

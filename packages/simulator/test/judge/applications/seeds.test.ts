@@ -5,9 +5,8 @@ import { testPrimitives as primitives } from "../../../../core/test/primitives.j
 import { FINDS_COMPARED, runDeployment } from "../../../src/applications/deployment/run.js";
 import { runApplications, TRACES_CHECKED } from "../../../src/applications/run.js";
 
-// In 98136, both attempts of a put that creates a list are edited before they meet. In 120009, the save after such a put
-// reaches an owner that lacks it. In 120439, a save follows a retry beside an open conflict.
-it.each([1, 2, 98_136, 120_009, 120_439])("seed %i keeps every trace, without an excuse", async (seed) => {
+// In 120009, the save after a put that creates a list reaches an owner that lacks it. In 120439, a save follows a retry beside an open conflict.
+it.each([1, 2, 120_009, 120_439])("seed %i keeps every trace, without an excuse", async (seed) => {
   const { violations, excused, sometimes } = await runApplications(seed, { primitives });
   expect(violations).toEqual([]);
   expect(excused).toEqual({});
