@@ -161,8 +161,9 @@ export class Registry {
     try {
       edited = edit(entry);
     } catch (error) {
-      // Otherwise the first attempt could still be applied, and delete a table that its caller has created since.
-      if ((change.isRetry || change.mayBeDecided) && error instanceof DynamoError)
+      // Otherwise a delayed attempt could still be applied, and delete a table that its caller has created since. Even
+      // a first attempt may have one, because a browser repeats a request without marking it as a retry.
+      if (error instanceof DynamoError)
         await this.#decide(change, stored, undefined, { refusal: { type: error.type, message: error.message } });
       throw error;
     }

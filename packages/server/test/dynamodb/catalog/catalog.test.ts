@@ -100,6 +100,16 @@ test("I447: after a retry was refused, its delayed first attempt is refused too"
   expect((await served.client().listTables({})).TableNames).not.toContain(TableName);
 });
 
+test("I447: after a first attempt was refused, a delayed copy of it is refused too", async () => {
+  const TableName = "resent";
+  const headers = { "amz-sdk-invocation-id": "twice", "amz-sdk-request": "attempt=1; max=3" };
+  const { json: notFound } = await served.raw("DeleteTable", { TableName }, headers, 1);
+  expect(notFound).toMatchObject({ message: "Requested resource not found: Table: resent not found" });
+  await served.client().createTable(tableInput(TableName));
+  expect((await served.raw("DeleteTable", { TableName }, headers, 2)).json).toEqual(notFound);
+  await served.client().deleteTable({ TableName });
+});
+
 test("I445: tables change while a member is down; it learns of that, and later knows them without any other", async () => {
   const gone = await served.table();
   await served.stop(3);
