@@ -90,7 +90,7 @@ export interface Dispatcher {
  * it.
  */
 const GRACE_MS = 100;
-/** A shorter timeout says nothing against the member. */
+/** A shorter wait says nothing against the member. */
 const FAIR_WAIT_MS = 500;
 const SIGNED_OUT =
   'the user is signed out: the token function returned "", and this cluster requires a token or a grant';
@@ -159,8 +159,7 @@ export class Call<T> implements Waiter {
     const { question, hedgeMs } = this.asked;
     const member = this.#member;
     if (this.#settled || hedgeMs !== undefined || member === undefined) return;
-    // The read of an update takes its turn at the owner that will write, so it follows only when that role moves.
-    if (question.isForProposer === true && !member.promptness.isSlow) return;
+    if (this.#takesTurn && !member.promptness.isSlow) return;
     const other = this.dispatcher.next(question, [member]);
     const isBetter = other?.ready === true && other.promptness.rank < member.promptness.rank;
     if (isBetter && this.dispatcher.slowPeers.takeHedge()) this.#hedge();
@@ -193,6 +192,15 @@ export class Call<T> implements Waiter {
     return this.asked.isImpatient === true;
   }
 
+  get needsCheck(): boolean {
+    return this.isHedged ? this.#takesTurn : !this.isWatch;
+  }
+
+  /** The read of an update takes its turn at the owner that will write, so it is hedged only when that role moves. */
+  get #takesTurn(): boolean {
+    return this.#message.kind === "get" && this.#message.lostForMs !== undefined;
+  }
+
   /** Only once, so that a request which is slow at every member still ends. The puts of a batch are repeated one by one. */
   get isMovable(): boolean {
     return !this.#mayHaveArrived && (this.asked.question.isRepeatable || this.#message.kind === "client-puts");
@@ -202,8 +210,8 @@ export class Call<T> implements Waiter {
     if (message.kind === "failed") return this.#failed(message.failure);
     if (message.kind === "send-again") return this.#sendAgain();
     // An owner that has just been cut off waits for the others at each step, before it asks a fallback.
-    if (this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0)
-      this.#member?.blame();
+    const hasFallbacks = this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0;
+    if (hasFallbacks && this.dispatcher.nowMs() - this.sentMs >= FAIR_WAIT_MS) this.#member?.blame();
     const value = this.asked.question.accept(message);
     if (value === undefined)
       return this.fail(this.#error("protocol", `${message.kind} is not a valid response to this request`));

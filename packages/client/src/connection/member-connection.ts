@@ -54,8 +54,10 @@ export interface Waiter {
   readonly isImpatient: boolean;
   /** Whether it only waits for changes, so that another connection can serve it as well. */
   readonly isWatch: boolean;
-  /** Whether a second member is asked if this one falls behind. Any other request is sent only to a member that was checked. */
+  /** Whether a second member is asked if this one falls behind. */
   readonly isHedged: boolean;
+  /** Whether it is sent only to a member that has lately answered a ping, because it could not leave a slow one quickly. */
+  readonly needsCheck: boolean;
   /** Whether it goes to another member if this one falls silent while others respond. */
   readonly isMovable: boolean;
   /** Set by the connection: where the request ends in its stream. */

@@ -201,7 +201,7 @@ export class Member {
   #mustCheck(waiter: Waiter): boolean {
     if (this.#isReleasing) return false;
     if (this.isHolding) return true;
-    return this.peer.hasChoice && !waiter.isHedged && !waiter.isWatch && !this.promptness.isChecked(waiter.sentMs);
+    return this.peer.hasChoice && waiter.needsCheck && !this.promptness.isChecked(waiter.sentMs);
   }
 
   #hold(waiter: Waiter): SendResult {

@@ -123,3 +123,17 @@ test("a client leaves a URL that hangs just after a large response", async () =>
   (await inbox.take("get")).reply(got(bytes()));
   await reading;
 });
+
+test.each([
+  [0, false],
+  [500, true],
+])("after a document's write has counted a fallback within %i ms, its member is slow: %s", async (ms, isSlow) => {
+  const { inbox, client, first, pass } = await members();
+  const writing = client.put("b", "k", bytes(1), { document: { action: "put" } });
+  const { reply } = await inbox.take("put");
+  vi.spyOn(first.promptness, "judge").mockReturnValue();
+  await pass(ms);
+  reply({ ...putDone(), fallbacks: 1 });
+  await writing;
+  expect(first.promptness.isSlow).toBe(isSlow);
+});
