@@ -1,8 +1,8 @@
 /** Measures how long one kind of disk operation takes. It times one at a time, so that the others read no clock. */
 import type { Clock } from "../../ports/clock.js";
 
-/** A disk that has had nothing to do for so long is no longer taken for slow. */
-const VALID_MS = 5_000;
+/** The time of the last operation fades. A disk that has recovered may get no further one, and must not hide another that is slow. */
+const HALF_LIFE_MS = 500;
 
 export class DiskTimer {
   #begunAtMs: number | undefined;
@@ -14,7 +14,7 @@ export class DiskTimer {
   /** The time of the last operation, or of the present one if that is longer already. */
   get delayMs(): number {
     const nowMs = this.clock.monotonicMs();
-    return Math.max(nowMs - this.#endedAtMs < VALID_MS ? this.#tookMs : 0, nowMs - (this.#begunAtMs ?? nowMs));
+    return Math.max(this.#tookMs / 2 ** ((nowMs - this.#endedAtMs) / HALF_LIFE_MS), nowMs - (this.#begunAtMs ?? nowMs));
   }
 
   /** Returns whether the operation is timed. If so, call {@link end} after it. */
