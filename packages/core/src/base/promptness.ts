@@ -32,7 +32,7 @@ export const SILENT_MS = 700;
 /** The report of a peer whose release makes none. */
 export const NO_REPORT: PeerReport = { diskMs: 0, isSlow: false };
 
-/** The time between two pings of a peer that is watched. One that is late but not yet slow is pinged at each tick. */
+/** The time between two pings of a peer that is watched. One that has been late but is not yet slow is pinged at each tick, so that no pause is missed. */
 const PING_EVERY_MS = 200;
 /** For so long an answer stands for the peer's present delay, and for its usual one. */
 const VALID_MS = { present: 2 * PING_EVERY_MS, usual: 1_500 };
@@ -252,7 +252,7 @@ export class Promptness {
 
   pingIfDue(nowMs: number): void {
     const isWanted = this.#wantsPing || this.#isSuspect(nowMs);
-    const everyMs = this.isLate && !this.isSlow ? 0 : this.#wantsPing && !this.isAwaited ? TICK_MS : PING_EVERY_MS;
+    const everyMs = this.#lateMs > 0 && !this.isSlow ? 0 : this.#wantsPing && !this.isAwaited ? TICK_MS : PING_EVERY_MS;
     if (this.#ping !== undefined) this.#isDoubted ||= isWanted;
     else if (isWanted && nowMs - this.#pingedAtMs >= everyMs) this.#send(nowMs, true);
     this.#wantsPing = false;

@@ -4,9 +4,12 @@ import { expect, it } from "vitest";
 import { testPrimitives as primitives } from "../../../core/test/primitives.js";
 import { runSlow } from "../../src/slow/all.js";
 
-it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 29, 30])("in seed %i, no request is late or fails", async (seed) => {
-  expect((await runSlow(seed, { primitives })).violations).toEqual([]);
-});
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 29, 30, 1_101_057, 1_103_010, 1_103_025])(
+  "in seed %i, no request is late or fails",
+  async (seed) => {
+    expect((await runSlow(seed, { primitives })).violations).toEqual([]);
+  },
+);
 
 it.each([
   ["counter", 1],

@@ -144,7 +144,7 @@ export interface PermitParts extends Pick<Environment, "self" | "identity" | "cl
   readonly membership: Pick<Membership, "seemsAlive" | "heardFrom">;
   readonly placements: Pick<Placements, "of">;
   readonly releases: Pick<Releases, "protocolOf">;
-  readonly slowMembers: Pick<SlowMembers, "of" | "isSilent" | "whenSilent" | "slowLast">;
+  readonly slowMembers: Pick<SlowMembers, "of" | "isSilent" | "whenSilent" | "rankOf">;
 }
 
 /** Passing a request on to an owner. */

@@ -118,17 +118,17 @@ export class Permits {
     this.#advance(desk);
   }
 
-  /** Asks a slow member for the permits that this node will need, so that no write has to wait for one (I1402). */
+  /** Asks a slow member for the permits that it shares with this node, so that no write has to wait for one (I1402). */
   collectFrom(name: string): void {
-    const { self, identity, membership, placements, releases, slowMembers } = this.node;
+    const { self, identity, placements, releases, slowMembers } = this.node;
     if (!this.#answers(name) || releases.protocolOf(name) < 4) return;
+    if (slowMembers.rankOf(self) >= slowMembers.rankOf(name)) return;
     let room = COLLECTED_AT_ONCE;
     for (let partition = 0; partition < identity.partitions && room > 0; partition++) {
-      const { reads, all } = placements.of(partition);
+      const { all } = placements.of(partition);
       if (!all.includes(name) || !all.includes(self)) continue;
-      const writer = slowMembers.slowLast(reads).find((owner) => owner === self || membership.seemsAlive(owner));
       const desk = this.#deskOf(partition);
-      if (writer !== self || desk.held.has(name) || desk.asked.has(name) || desk.askers.length > 0) continue;
+      if (desk.held.has(name) || desk.asked.has(name) || desk.askers.length > 0) continue;
       this.#ask(desk, name);
       room--;
     }
