@@ -64,7 +64,7 @@ interface Ping {
 
 export class Promptness {
   isLate = false;
-  /** Whether this process has found the peer slow by its own pings. */
+  /** Whether this process has found the peer slow itself, and not only by the peer's report. */
   isFoundSlow = false;
   /** When a request to it was last timed, and when it was last suspected for another reason. */
   usedAtMs = -Infinity;
@@ -215,6 +215,10 @@ export class Promptness {
     return this.#waiters.size > 0;
   }
 
+  get isTimed(): boolean {
+    return this.#timedId !== 0;
+  }
+
   advance(stepMs: number, nowMs: number): void {
     if (this.#isUsed) this.usedAtMs = nowMs;
     this.#isUsed = false;
@@ -273,7 +277,7 @@ export class Promptness {
   }
 
   isSettled(nowMs: number): boolean {
-    const isOpen = this.#timedId !== 0 || this.#ping !== undefined || this.isAwaited || this.#isUsed;
+    const isOpen = this.isTimed || this.#ping !== undefined || this.isAwaited || this.#isUsed;
     return !isOpen && !this.#isSuspect(nowMs) && !this.needsComparison(nowMs);
   }
 

@@ -91,7 +91,8 @@ export class SlowPeers {
       this.#watchUntilMs = Math.max(this.#watchUntilMs, this.usedAtMs + WATCH_MS, peer.suspectedAtMs + WATCH_MS);
     }
     for (const peer of watched) {
-      if (this.#isStopped || peer.line.isDown() || (nowMs > this.#watchUntilMs && !peer.isAwaited)) peer.forget();
+      const isIdle = nowMs > this.#watchUntilMs && !peer.isAwaited && !peer.isTimed;
+      if (this.#isStopped || peer.line.isDown() || isIdle) peer.forget();
       else {
         peer.judge(this.#isLate(peer, nowMs), stepMs, nowMs);
         peer.pingIfDue(nowMs);

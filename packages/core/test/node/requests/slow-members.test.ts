@@ -49,7 +49,7 @@ test.each([
   const cluster = TestCluster.of(4, 1, SHIPPED);
   // Half of the partitions' permits have never been asked for.
   for (const key of KEYS.slice(20)) valueOf(cluster.put("n1", key, "{}", DOCUMENT));
-  cluster.timeline.run(3_000);
+  cluster.timeline.run(30_000);
   fault(cluster, "n2");
   cluster.timeline.run(2_000);
   for (const [n, key] of KEYS.entries()) {
