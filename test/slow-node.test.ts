@@ -20,7 +20,7 @@ const NUMBERS = { codec: json<number>() };
 const faults = {
   hangs({ pid }: KvorumNode) {
     process.kill(pid, "SIGSTOP");
-    return async () => void process.kill(pid, "SIGCONT");
+    return () => void process.kill(pid, "SIGCONT");
   },
   limps({ pid }: KvorumNode) {
     const end = new AbortController();
@@ -60,9 +60,7 @@ test.each(["hangs", "limps"] as const)("no call fails, and each counts once, whi
   const victim = cluster().node(fault === "hangs" ? 1 : 2);
   // A client stays with the URL that has opened first.
   const wakes = nodes.filter((node) => node !== victim).map((node) => faults.hangs(node));
-  const overUrls = await connect(nodes.map(({ http }) => http.url)).finally(() =>
-    Promise.all(wakes.map((wake) => wake())),
-  );
+  const overUrls = await connect(nodes.map(({ http }) => http.url)).finally(() => wakes.forEach((wake) => wake()));
   const clients = [await connect(nodes.map(({ peer }) => peer)), overUrls] as const;
   onTestFinished(async () => void (await Promise.all(clients.map((kv) => kv.close()))));
   const workAll = () => Promise.all(clients.map((kv) => work(kv, fault)));
