@@ -14,6 +14,7 @@ const cluster = useCluster({ flags: ["--gossip-interval", "1s"] });
 /** So many that each node is the first replica of some. */
 const KEYS = Array.from({ length: 12 }, (_, n) => `k${n}`);
 
+const MODEL = { merge: { "/n": "sum" }, indexes: { byN: { paths: ["/n"] } } } as const;
 const NUMBERS = { codec: json<number>() };
 
 /** Each returns the function that ends the fault. */
@@ -36,18 +37,21 @@ const faults = {
   },
 };
 
-/** Adds 1 to each counter in two buckets, with every kind of call in between. */
+/** Adds 1 to each counter in two buckets. */
 async function work(kv: Kvorum, name: string): Promise<void> {
-  const counters = kv.documents<{ n: number }>(name, { merge: { "/n": "sum" }, indexes: { byN: { paths: ["/n"] } } });
+  const counters = kv.documents<{ n: number }>(name, MODEL);
   const seats = kv.consistentBucket(`${name}-seats`, NUMBERS);
   for (const key of KEYS) {
     await counters.patch(key, { increment: { "/n": 1 } });
     await counters.get(key);
     await seats.update(key, (n = 0) => n + 1);
   }
+}
+
+async function keysFound(kv: Kvorum, name: string): Promise<string[]> {
   const found: string[] = [];
-  for await (const { key } of counters.find("byN", {})) found.push(key);
-  expect(found.toSorted()).toEqual(KEYS.toSorted());
+  for await (const { key } of kv.documents(name, MODEL).find("byN", {})) found.push(key);
+  return found.toSorted();
 }
 
 test("a node of the last release joins", async () => {
@@ -63,7 +67,11 @@ test.each(["hangs", "limps"] as const)("no call fails, and each counts once, whi
   const overUrls = await connect(nodes.map(({ http }) => http.url)).finally(() => wakes.forEach((wake) => wake()));
   const clients = [await connect(nodes.map(({ peer }) => peer)), overUrls] as const;
   onTestFinished(async () => void (await Promise.all(clients.map((kv) => kv.close()))));
-  const workAll = () => Promise.all(clients.map((kv) => work(kv, fault)));
+  const workAll = async (): Promise<void> => {
+    await Promise.all(clients.map((kv) => work(kv, fault)));
+    // Only now, because a find may miss a document that moves in the index meanwhile.
+    for (const kv of clients) expect(await keysFound(kv, fault)).toEqual(KEYS.toSorted());
+  };
   await workAll();
   const recover = faults[fault](victim);
   try {
