@@ -162,6 +162,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   /** Whether the read has ended or continues on the general path. */
   #isOver = false;
   #isSplit = false;
+  #hasUncached = false;
   #isSlow = false;
   #asked = NONE;
   /** The number of owners that were asked and have not answered. */
@@ -207,6 +208,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   take(_: OtherOwner, said: DigestSaid | undefined, nowMs: number): void {
     this.#waiting--;
     if (this.#isOver) return;
+    this.#hasUncached ||= said?.status === "unknown";
     if (said !== undefined && said.status !== "unknown" && this.#isContained(said)) this.#agreeing++;
     this.#proceed(nowMs);
   }
@@ -241,9 +243,10 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     if (this.#waiting === 0 && !this.#isOver) this.#end();
   }
 
-  /** An owner with another state counts on the general path, so that need not wait for a slow one. */
+  /** An owner with another state, or with its record only on disk, counts on the general path. So that need not wait for a slow one. */
   #isStuck(): boolean {
-    return this.#agreeing + this.#waiting < this.needed || (this.#isSplit && this.#isSlow);
+    if (this.#agreeing + this.#waiting < this.needed || (this.#isSplit && this.#isSlow)) return true;
+    return this.#hasUncached && this.others.some(({ promptness }) => promptness.rank > 0);
   }
 
   #answer(nowMs: number): void {

@@ -98,6 +98,15 @@ test("I1404: a forwarded read is hedged when its owner stands still", () => {
   expect(Math.max(...times)).toBeLessThan(150);
 });
 
+test("I1404: a read does not wait for a slow owner when the prompt one has the record only on its disk", () => {
+  const cluster = TestCluster.of(3, 1, SHIPPED);
+  valueOf(cluster.put("n1", "k", "v", { w: "all" }));
+  cluster.pause("n3");
+  cluster.timeline.run(2_000);
+  cluster.member("n2").storage.readDelayMs = 1;
+  expect(timed(cluster, () => expect(cluster.values("n1", "k")).toEqual(["v"]))).toBeLessThan(150);
+});
+
 test("I1404: a forwarded write is not hedged, and waits through a pause of its owner", () => {
   const cluster = TestCluster.of(4, 1, SHIPPED);
   const [via, first] = [outsiderOf(cluster, "k"), cluster.owners("k")[0] as string];
