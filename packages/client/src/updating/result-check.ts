@@ -4,11 +4,13 @@
  */
 import { equalBytes } from "@kvorum/core/client";
 import type { Codec } from "../codecs/codec.js";
+import { originOf } from "../codecs/edits/origins.js";
+import { same } from "../codecs/edits/trees.js";
 import { ValidationError } from "../errors.js";
 import type { Held } from "./target.js";
 
 /**
- * `given`: what the function got, decoded from `start`. Returns a promise only for a result that may be meant.
+ * `given`: what the function got, decoded from `start`. Returns a promise only for a result of another kind.
  * @throws ValidationError `bad-value`
  */
 export function checkResult<T>(
@@ -25,8 +27,7 @@ export function checkResult<T>(
   if (start === undefined || typeof given !== "object" || given === null) return undefined;
   const [got, returned] = [kindOf(given), kindOf(result)];
   if (got === returned) return undefined;
-  if (returned !== "null" && returned !== "an object") throw refusal(`got ${got} and returned ${returned}`);
-  // Programs clear a value with null, and wrap a list in an object. But those do not change it first, as `x.note = null` and `list.pop()` do.
+  // Programs clear a value with null, and wrap it in a list. But those do not change it first, as `x.note = null` and `list.pop()` do.
   return isUnchanged(codec, start, given).then((isMeant) => {
     if (!isMeant) throw refusal(`changed ${got} and returned ${returned}`);
   });
@@ -37,11 +38,17 @@ function kindOf(value: unknown): string {
   return value === null ? "null" : Array.isArray(value) ? "an array" : "an object";
 }
 
-/** False also if that cannot be told. Both are encoded, because another program may have formatted the stored bytes. */
+/** False also if that cannot be told. */
 async function isUnchanged<T>(codec: Codec<T>, { bytes, contentType }: Held, given: T): Promise<boolean> {
   try {
-    const before = new Uint8Array(await codec.encode(await codec.decode(new Uint8Array(bytes), { contentType })));
-    return equalBytes(before, await codec.encode(given));
+    // A schema has kept a copy of what it gave. A second run of it would draw random defaults anew.
+    const reading = originOf(given)?.reading;
+    if (reading !== undefined) return same(reading.shown, given);
+    const before = await codec.decode(new Uint8Array(bytes), { contentType });
+    // Bytes also show changes of private fields. But a codec that encrypts gives other bytes each time.
+    const encoded = async (value: T): Promise<Uint8Array> => new Uint8Array(await codec.encode(value));
+    const old = await encoded(before);
+    return equalBytes(old, await encoded(before)) ? equalBytes(old, await encoded(given)) : same(before, given);
   } catch {
     return false;
   }

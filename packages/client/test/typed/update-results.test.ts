@@ -37,7 +37,7 @@ const ways: Record<string, Untyped> = {
 
 describe.each(Object.entries(ways))("%s", (_, values) => {
   test.each<[string, unknown, (x: Untyped) => unknown, RegExp]>([
-    ["push", START, (x) => x.list.push(1), /got an object and returned a number.*return the changed.*put/],
+    ["push", START, (x) => x.list.push(1), /changed an object and returned a number.*return the changed.*put/],
     ["++", START, (x) => x.n++, /a number/],
     ["delete", START, (x) => delete x.n, /a boolean/],
     ["+=", START, (x) => (x.note += "b"), /a string/],
@@ -45,7 +45,7 @@ describe.each(Object.entries(ways))("%s", (_, values) => {
     ["async", START, async (x) => x.list.push(1), /a number/],
     ["no return", START, (x) => void x.n++, /undefined.*delete/],
     ["= null", START, (x) => (x.note = null), /changed .* returned null/],
-    ["push to an array", [1], (list) => list.push(2), /got an array and returned a number/],
+    ["push to an array", [1], (list) => list.push(2), /changed an array and returned a number/],
     ["pop", [{ id: 1 }, { id: 2 }], (list) => list.pop(), /changed .* returned an object/],
   ])("%s writes nothing", async (key, start, change, words) => {
     await values.put(key, start);
@@ -58,6 +58,18 @@ describe.each(Object.entries(ways))("%s", (_, values) => {
     for (const result of results) expect((await values.update("meant", () => result)).value).toEqual(result);
   });
 
+  test.each<[string, unknown, (x: Untyped) => unknown, unknown]>([
+    ["an object in an array", START, (one) => [one], [START]],
+    ["a string for an object", START, () => "done", "done"],
+    ["a number for an array", [1, 2], (list) => list.length, 2],
+    ["a field for its object", START, async (x) => x.list, [1, 2]],
+    ["a boolean, later", START, async () => false, false],
+  ])("%s is stored, because the function has not changed its argument", async (key, start, change, result) => {
+    await values.put(key, start);
+    expect((await values.update(key, change)).value).toEqual(result);
+    expect((await values.get(key)).value).toEqual(result);
+  });
+
   test("updates that share a write with a refused one are stored, without its change", async () => {
     await values.put("shared", START);
     const raise = (x: Untyped): unknown => ({ ...x, n: x.n + 1 });
@@ -66,6 +78,26 @@ describe.each(Object.entries(ways))("%s", (_, values) => {
     expect(outcomes.map(({ status }) => status)).toEqual(["fulfilled", "fulfilled", "rejected", "fulfilled"]);
     expect((await values.get("shared")).value).toEqual({ ...START, n: 4 });
   });
+});
+
+let drawn = 0;
+const withCode = z.object({ list: z.array(z.number()), code: z.number().default(() => ++drawn) });
+const withSet = z.object({ list: z.array(z.number()).transform((list) => new Set(list)) });
+const salted = {
+  contentType: "application/octet-stream",
+  encode: (value: unknown) => new TextEncoder().encode(JSON.stringify([++drawn, value])),
+  decode: (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes))[1],
+};
+
+test.each<[string, Untyped, (x: Untyped) => unknown]>([
+  ["a default that varies", json(withCode.or(z.string())), (x) => ++x.code],
+  ["a transform", json(withSet.or(z.string())), (x) => x.list.delete(1)],
+  ["a codec whose bytes vary", salted, (x) => x.list.push(3)],
+])("%s is not taken for a change of the argument", async (key, own, mistake) => {
+  await kv.bucket("varying", { codec: own === salted ? own : codec }).put(key, { list: [1] });
+  const values = kv.bucket<Untyped>("varying", { codec: own, resolve });
+  await expect(values.update(key, mistake)).rejects.toEqual(refusal(/changed an object/));
+  expect((await values.update(key, () => "done")).value).toBe("done");
 });
 
 test("the value of initial counts as what the function got", async () => {
