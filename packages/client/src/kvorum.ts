@@ -49,6 +49,7 @@ import { DeclaringTransport } from "./transports/declaring.js";
 import { OrderedKinds, OrderingTransport } from "./transports/ordering.js";
 import { OwnWritesTransport } from "./transports/own-writes.js";
 import { RetryingTransport } from "./transports/retrying.js";
+import { RuleWarningsTransport } from "./transports/rule-warnings.js";
 import { SessionTransport } from "./transports/session.js";
 import { TracedTransport } from "./transports/trace.js";
 import type { Transport } from "./transports/transport.js";
@@ -351,9 +352,11 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 }
 
-/** Adds to a transport what all clients have: tracing outside, then the memory of their own writes, and retries inside. */
+/** Adds to a transport what all clients have: tracing outside, then the memory of their own writes, the check of merge rules, and retries inside. */
 export function stackOver(transport: Transport, timeoutMs?: number): Transport {
-  return new TracedTransport(new OwnWritesTransport(new RetryingTransport(transport, timeoutMs)));
+  return new TracedTransport(
+    new OwnWritesTransport(new RuleWarningsTransport(new RetryingTransport(transport, timeoutMs))),
+  );
 }
 
 /** @internal For each error of `connect`, how to try again. An adapter may have nothing but the rejected promise. */

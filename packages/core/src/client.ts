@@ -36,6 +36,7 @@ export { continuesSave } from "./merging/write/successive.js";
 export { withoutAnnex } from "./merging/record/codec.js";
 export { contentOf } from "./merging/record/contents.js";
 export { namesOfPointer } from "./merging/values/paths.js";
+export { RuleCheck } from "./merging/write/rule-check.js";
 export { startIn } from "./merging/write/derived.js";
 export { recordOfWrite } from "./merging/write/recording.js";
 export {

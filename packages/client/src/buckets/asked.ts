@@ -1,6 +1,7 @@
 /** Turns the options of a call into the form that transports take. An option that the call does not set comes from the bucket. */
 import { contextBytes } from "../results/context-text.js";
 import type { GetOptions as RawGetOptions, PutOptions as RawPutOptions } from "../connection/request-options.js";
+import { resolverRules } from "../merging/rules.js";
 import { msOf, secondsOf } from "./durations.js";
 import { checkOptions } from "./option-check.js";
 import type { BucketDefaults, PutOptions, ReadOptions } from "./options.js";
@@ -49,7 +50,7 @@ const NO_CONTEXT = new Uint8Array(0);
 /** `register`: given for a key of a consistent bucket. @throws ValidationError for an invalid option. */
 export function writingOf(
   each: PutOptions,
-  bucket: BucketDefaults & Urgency,
+  bucket: BucketDefaults & Urgency & { readonly resolve?: object | undefined },
   contentType: string,
   register?: Pick<RawPutOptions, "ifVersion" | "patch" | "keepsValue" | "isNextStep">,
 ): Open<RawPutOptions> {
@@ -79,6 +80,7 @@ export function writingOf(
     attempt: undefined,
     own: undefined,
     changes: undefined,
+    rules: bucket.resolve && resolverRules.get(bucket.resolve),
     group: undefined,
     isImpatient: undefined,
     limitMs: undefined,

@@ -161,7 +161,12 @@ export class Versions<T> {
     const { contentType = "" } = writing;
     const changes =
       basis !== undefined && isJsonOrText(contentType) ? recordOf(basis, { value, contentType }) : undefined;
-    const sent = this.transport.put(this.name, key, value, changes === undefined ? writing : { ...writing, changes });
+    const sent = this.transport.put(
+      this.name,
+      key,
+      value,
+      changes === undefined ? writing : { ...writing, changes, rules: basis?.rules },
+    );
     if (!this.hasSchema && this.saves === undefined) return sent;
     return sent.then((done) => {
       rememberWritten(contextText(done.context), value);

@@ -2,7 +2,7 @@
  * The options of a request in bytes: those of a bucket's calls, but with milliseconds in their names and contexts as bytes. Only types,
  * in a separate file, so that a program that imports them compiles without Node's types.
  */
-import type { DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
+import type { MergeRules, DocumentWrite, GetCommand, Trace, Transact } from "@kvorum/core/client";
 import type * as buckets from "../buckets/options.js";
 import type { QuorumReport, ReadResult } from "../results/read-result.js";
 import type { DrawnKey } from "../transactions/drawn-key.js";
@@ -82,6 +82,8 @@ export interface PutOptions extends DeleteOptions, Pick<buckets.PutOptions, "ifA
   readonly own?: Uint8Array | undefined;
   /** The change record, or `NO_CHANGES` for none. If it is undefined, the coordinator makes one where it can. */
   readonly changes?: Uint8Array | undefined;
+  /** Those of the program's resolver. They are not sent. */
+  readonly rules?: MergeRules | undefined;
   /** Marks the write as a touch; made by `touchOf`. */
   readonly touch?: Uint8Array | undefined;
   /** Only the expiry of a register changes, and the bytes are empty. */

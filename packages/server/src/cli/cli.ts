@@ -53,6 +53,7 @@ export class Cli {
   /** The exit code of the process. */
   exit: ExitCode = exitCodes.done;
   readonly colours: Colours;
+  readonly #warned = new Set<string>();
   #hasWarnedOfWriter = false;
 
   constructor(
@@ -65,6 +66,11 @@ export class Cli {
   /** Writes a line for people, to stderr. */
   say(line: string): void {
     this.io.stderr.write(`${line}\n`);
+  }
+
+  /** Says a warning, unless this command has said it before. */
+  warn(text: string): void {
+    if (this.#warned.size < this.#warned.add(text).size) this.say(`warning: ${printable(text)}`);
   }
 
   /** Writes data to stdout, unchanged. */
@@ -126,7 +132,14 @@ export class Cli {
       options.url === undefined
         ? (url: string) => this.#otherMember(url, clusterOf(this.io.env, url), credentials)
         : undefined;
-    const http = new HttpClient(urlOf(this.io, options), { connections, silenceMs, findOther, ...credentials });
+    const onWarning = (text: string): void => this.warn(text);
+    const http = new HttpClient(urlOf(this.io, options), {
+      connections,
+      silenceMs,
+      findOther,
+      onWarning,
+      ...credentials,
+    });
     return new KvorumApi(http, this.#writer());
   }
 

@@ -9,6 +9,8 @@ export interface MergeSettings {
   readonly merge?: MergeRules | undefined;
   /** What a version keeps of the values that it replaced; absent for the default, `digests`. */
   readonly changes?: ChangesSetting | undefined;
+  /** A response has it only for a bucket that has rules, and never applies them because it keeps only the last write. */
+  readonly conflicts?: "siblings" | "lww" | undefined;
 }
 
 const DEFAULTS: MergeSettings = Object.freeze({});

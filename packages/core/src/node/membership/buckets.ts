@@ -389,6 +389,7 @@ export class Buckets {
     const merging = JSON.stringify({
       merge: config.merge,
       changes: config.conflicts === "lww" ? "off" : config.changes,
+      conflicts: config.merge !== undefined && config.conflicts === "lww" ? "lww" : undefined,
     });
     if (merging !== "{}") this.#merging.set(config, merging);
     return config;

@@ -1,6 +1,6 @@
 /** The REST API: finds the route of a request, whose handler answers it. All errors become problem documents (RFC 9457). */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { CERTIFICATE_TOPIC, openAccess } from "@kvorum/core";
+import { CERTIFICATE_TOPIC, openAccess, RuleCheck } from "@kvorum/core";
 import type { AccessControl, CertificateReport, NodeApi, Primitives, TokenAdmin } from "@kvorum/core";
 import type { HttpContext } from "../../network/http/context.js";
 import type { HttpApi } from "../../network/http/server.js";
@@ -122,6 +122,7 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
     primitives,
     access,
     events,
+    ruleCheck: new RuleCheck(primitives.text, () => clock.monotonicMs()),
     watching: new Set(),
     snapshots,
     tables: options.tables,

@@ -281,7 +281,13 @@ async function runImport(
   source: Source,
   options: ImportCommandOptions,
 ): Promise<ExitCode> {
-  const imported = new ImportedBucket(api, bucket, options.settings, (note) => cli.say(note));
+  const imported = new ImportedBucket(
+    api,
+    bucket,
+    options.settings,
+    (note) => cli.say(note),
+    (text) => cli.warn(text),
+  );
   await imported.learnKind();
   if (imported.isConsistent && options.blind === true)
     throw usageError(

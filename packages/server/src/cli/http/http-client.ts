@@ -32,6 +32,8 @@ export interface HttpClientOptions {
   readonly member?: string | true | undefined;
   /** Called if the node can't be reached. Resolves with the URL of another member, which is asked from then on. */
   readonly findOther?: ((url: string) => Promise<string | undefined>) | undefined;
+  /** Called for each `Kvorum-Warning` of a response. */
+  readonly onWarning?: ((text: string) => void) | undefined;
 }
 
 export class HttpClient {
@@ -43,6 +45,7 @@ export class HttpClient {
   readonly #agent: HttpAgent | HttpsAgent;
   readonly #request: typeof httpRequest;
   readonly #silenceMs: number;
+  readonly #onWarning: HttpClientOptions["onWarning"];
   /** What it proves itself with, and how it knows the server: also for connections to the members' peer ports. */
   readonly security: Pick<HttpClientOptions, "token" | "tls">;
   readonly #credentials: Readonly<Record<string, string>>;
@@ -50,11 +53,12 @@ export class HttpClient {
   /** @throws CliError with the usage exit code, if `url` is not a URL. */
   constructor(
     url: string,
-    { connections = 8, silenceMs = 30_000, token, tls, member, findOther }: HttpClientOptions = {},
+    { connections = 8, silenceMs = 30_000, token, tls, member, findOther, onWarning }: HttpClientOptions = {},
   ) {
     this.#target = targetOf(url);
     this.findOther = findOther;
     this.#member = member;
+    this.#onWarning = onWarning;
     const secure = this.url.startsWith("https:");
     // TLS takes longer to load than most commands take without it.
     const https = secure ? process.getBuiltinModule("node:https") : undefined;
@@ -138,6 +142,8 @@ export class HttpClient {
             // The server refused the request before its body was sent. It would read the next request as this body, so
             // the connection cannot be used again.
             if (!outgoing.writableFinished) outgoing.destroy();
+            if ("kvorum-warning" in incoming.headers)
+              for (const text of incoming.headersDistinct["kvorum-warning"] ?? []) this.#onWarning?.(text);
             const reply = { status: incoming.statusCode ?? 0, headers: flat(incoming), body };
             if (isForeign(request, reply)) reject(foreignError(this.url, request, reply));
             else resolve(reply);

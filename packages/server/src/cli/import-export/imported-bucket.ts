@@ -1,9 +1,12 @@
 /** The settings of the bucket that an import fills. A token may lack the right to read them, which matters only if the input has settings or siblings. */
+import { nodeText } from "@kvorum/client/internal";
 import { notOrderedText } from "@kvorum/core/checks";
 import { isDeepStrictEqual } from "node:util";
-import type { BucketChange, BucketConfig } from "@kvorum/core";
+import { RuleCheck, type BucketChange, type BucketConfig } from "@kvorum/core";
 import type { KvorumApi } from "../api.js";
 import { messageOf } from "../exit.js";
+import type { LazyBody } from "../http/messages.js";
+import type { SourceItem } from "./entry.js";
 
 export class ImportedBucket {
   isConsistent = false;
@@ -11,12 +14,15 @@ export class ImportedBucket {
   /** False if the token may not read the settings. */
   #isKindKnown = false;
   #config: Promise<BucketConfig> | undefined;
+  #merging: Pick<BucketConfig, "merge" | "conflicts"> | undefined;
+  readonly #ruleCheck = new RuleCheck(nodeText);
 
   constructor(
     readonly api: KvorumApi,
     readonly name: string,
     readonly takesSettings: boolean,
     readonly onNote: (note: string) => void,
+    readonly onWarning: (text: string) => void,
   ) {}
 
   async learnKind(): Promise<void> {
@@ -34,7 +40,25 @@ export class ImportedBucket {
     return `has a sort key, and ${notOrderedText(this.name)}`;
   }
 
-  #learn({ consistency, ordered = false }: BucketConfig): void {
+  /** Warns about merge rules that do not apply to the item's value. A file is checked when it is read. */
+  checked(item: SourceItem): SourceItem {
+    const [{ entry }, merging] = [item, this.#merging];
+    if (entry === undefined || merging?.merge === undefined) return item;
+    const { value, contentType } = entry;
+    const check = <Body extends Uint8Array | LazyBody>(body: Body): Body => {
+      const written = () => (body instanceof Uint8Array ? { value: body, contentType } : undefined);
+      for (const { text, isNew } of this.#ruleCheck.warnings(this.name, merging, written))
+        if (isNew) this.onWarning(text);
+      return body;
+    };
+    if (typeof value === "function")
+      return { progress: item.progress, entry: { ...entry, value: async () => check(await value()) } };
+    check(value);
+    return item;
+  }
+
+  #learn({ consistency, ordered = false, merge, conflicts }: BucketConfig): void {
+    this.#merging = { merge, conflicts };
     this.isConsistent = consistency === "consistent";
     this.isOrdered = ordered;
     this.#isKindKnown = true;

@@ -175,7 +175,7 @@ export class Batch {
     const what: Written = { value, contentType: type, document, ttlSeconds, expiresAtMs };
     return async () => {
       const outcome = await this.#ask(workOfPut(what), (quorum) =>
-        writing(this.exchange, { id, headers, conditions, quorum }, what),
+        writing(this.exchange, { bucket: fields.bucket, id, headers, conditions, quorum }, what),
       );
       if (!outcome.ok) return problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
       return written(

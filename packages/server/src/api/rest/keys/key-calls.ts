@@ -4,10 +4,12 @@ import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
 import type { Conditions } from "./conditions.js";
+import { warnOfRules } from "./rule-warnings.js";
 import type { WriteHeaders } from "./write-headers.js";
 
 /** A write without its value. */
 export interface Write {
+  readonly bucket: string;
   readonly id: Uint8Array;
   readonly headers: WriteHeaders;
   readonly conditions: Conditions;
@@ -45,7 +47,7 @@ export function reading(exchange: Exchange, id: Uint8Array, quorum: QuorumParame
 
 export function writing(
   exchange: Exchange,
-  { id, headers, conditions, quorum }: Write,
+  { bucket, id, headers, conditions, quorum }: Write,
   what: Written,
 ): NodeCall<PutDone> {
   const { value, contentType, ttlSeconds, expiresAtMs } = what;
@@ -90,11 +92,11 @@ export function writing(
     requestId: exchange.id,
     caller: exchange.caller.name,
   });
-  if (ifMatch !== "any") return (reply) => node.put(asked, named, reply);
-  // A failed precondition is 412 in every kind of bucket (RFC 9110 §13.1.1).
   return (reply) =>
     node.put(asked, named, (outcome) => {
-      const isMissing = !outcome.ok && outcome.failure.code === "not-found";
+      if (outcome.ok) warnOfRules(exchange, bucket, what, outcome.value);
+      // A failed precondition is 412 in every kind of bucket (RFC 9110 §13.1.1).
+      const isMissing = ifMatch === "any" && !outcome.ok && outcome.failure.code === "not-found";
       reply(isMissing ? { ok: false, failure: { ...outcome.failure, code: "condition-failed" } } : outcome);
     });
 }

@@ -24,7 +24,11 @@ const causal = {
   "Kvorum-Questions": parameters.questionsHeader,
 };
 const tagged = { ...causal, ETag: parameters.entityTagHeader };
-const written = { ...tagged, "Kvorum-Siblings": parameters.writtenSiblingsHeader };
+const written = {
+  ...tagged,
+  "Kvorum-Siblings": parameters.writtenSiblingsHeader,
+  "Kvorum-Warning": parameters.warningHeader,
+};
 const found = {
   ...tagged,
   "Kvorum-Siblings": parameters.siblingsHeader,

@@ -124,7 +124,7 @@ function writeOf(exchange: Exchange, target: Target): NamedWrite {
   const quorum = quorumParametersOf(exchange, target, bucket, false);
   const headers = writeHeadersOf(exchange);
   const { id } = api.node.keyOf(bucket, key, undefined, sort);
-  return { names, id, headers, conditions: conditionsOf(request.headers), quorum };
+  return { names, bucket, id, headers, conditions: conditionsOf(request.headers), quorum };
 }
 
 function submit(exchange: Exchange, write: Write, what: Written): void {

@@ -1,0 +1,70 @@
+/**
+ * Warns once for each merge rule that does not apply to a value that this client has written (SPEC, I1480). It learns the rules from the
+ * responses that pass through it, and so sends no request of its own.
+ */
+import { RuleCheck, type BucketConfig, type BucketEdit, type MergeSettings } from "@kvorum/core/client";
+import { realTime, warn } from "#platform";
+import type { Key } from "../base/key.js";
+import { nodeText } from "../base/primitives.js";
+import { JSON_TYPE } from "../codecs/json-codec.js";
+import type { CallOptions, GetOptions, PutOptions, WriteResult } from "../connection/request-options.js";
+import { joinedRules, NO_RULES } from "../merging/rules.js";
+import type { ReadResult } from "../results/read-result.js";
+import { TransportAround } from "./around.js";
+import { Recent } from "./recent.js";
+
+const BUCKETS_MAX = 2_000;
+
+export class RuleWarningsTransport extends TransportAround {
+  readonly #settings = new Recent<MergeSettings>(BUCKETS_MAX);
+  readonly #check = new RuleCheck(nodeText, realTime.now);
+
+  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
+    return observed(this.inner.get(bucket, key, options), (read) => this.#settings.set(bucket, read.merging));
+  }
+
+  override put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult> {
+    const writing = this.inner.put(bucket, key, value, options);
+    return options.consistent === true
+      ? writing
+      : observed(writing, (done) => this.#wrote(bucket, value, options, done));
+  }
+
+  override bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig> {
+    return this.#learning(bucket, this.inner.bucketConfig(bucket, options));
+  }
+
+  override setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig> {
+    return this.#learning(bucket, this.inner.setBucketConfig(bucket, change, options));
+  }
+
+  override deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig> {
+    return this.#learning(bucket, this.inner.deleteBucket(bucket, options));
+  }
+
+  #learning(bucket: string, asking: Promise<BucketConfig>): Promise<BucketConfig> {
+    return observed(asking, ({ merge, conflicts }) => this.#settings.set(bucket, { merge, conflicts }));
+  }
+
+  #wrote(bucket: string, sent: Uint8Array, options: PutOptions, done: WriteResult): void {
+    const { document, patch, rules, contentType = "" } = options;
+    const known = done.after?.merging ?? this.#settings.get(bucket);
+    // A resolver's rules are not checked alone, because one of the bucket's may name the ids.
+    if (known === undefined || (known.merge ?? rules) === undefined) return;
+    const settings = rules === undefined ? known : { ...known, merge: joinedRules(known.merge ?? NO_RULES, rules) };
+    const warnings = this.#check.warnings(bucket, settings, () => {
+      if (patch !== undefined) return done.value && { value: done.value, contentType: JSON_TYPE };
+      const isComputed = document?.action === "patch" || document?.action === "decide";
+      return isComputed ? done.after?.versions.at(-1) : { value: sent, contentType };
+    });
+    for (const { text, isNew } of warnings) if (isNew) warn("KVORUM_RULE_NOT_APPLIED", text);
+  }
+}
+
+/** `see` runs before the caller goes on. It neither delays the call nor can make it fail. */
+function observed<R>(call: Promise<R>, see: (result: R) => void): Promise<R> {
+  call.then(see).catch(ignore);
+  return call;
+}
+
+function ignore(): void {}

@@ -1,0 +1,131 @@
+/**
+ * Finds the merge rules that name a part of a value, but that a merge would not apply to it (SPEC, I1480).
+ *
+ *     rules                              value                     why
+ *     /seats/*: sum                      { seats: [4, 2] }         the elements have no ids
+ *     /votes: sum                        { votes: "0" }            it is not a number
+ *     /price: whole, /price/cents: sum   { price: { cents: 5 } }   the price is a single value
+ */
+import { isJsonList, isJsonNumber, isJsonObject, type Json } from "./json.js";
+import { namesOfPointer, pointerOf } from "./paths.js";
+import { isKeyedRule, isWholeRule, mergeRuleText, RulesAt } from "./rules.js";
+import type { MergeRule, MergeRules, PathRule } from "./rules.js";
+import { takeApart } from "./shapes.js";
+
+interface Declared {
+  readonly path: string;
+  readonly names: readonly string[];
+  readonly rule: MergeRule;
+}
+
+/** Why the merge does not look into a value, for a rule that has this path to it. */
+type Obstacle = (place: string) => string;
+
+interface Place {
+  readonly depth: number;
+  readonly rules: RulesAt;
+  /** The outermost obstacle above this place, and its depth. */
+  readonly blocked?: readonly [Obstacle, number] | undefined;
+}
+
+const ANY_ELEMENT = { id: null };
+
+/**
+ * By the rule's path: the reason and the remedy, which quote nothing of the value. A rule whose path the value lacks, or has `null` at,
+ * is not reported, because the field may be optional.
+ */
+export function unappliedRules(value: Json, rules: MergeRules): Map<string, string> {
+  const found = new Map<string, string>();
+  const visit = (part: Json, declared: readonly Declared[], { depth, rules: at, blocked }: Place): void => {
+    if (part === null) return;
+    for (const each of declared) {
+      if (found.has(each.path)) continue;
+      const why =
+        each.names.length > depth
+          ? indexProblem(each, part, depth)
+          : blocked === undefined
+            ? at.rule === each.rule && valueProblem(each, part, declared)
+            : !holdsInsideOneValue(each.rule) && blocked[0](placeIn(each, blocked[1]));
+      if (why) found.set(each.path, why);
+    }
+    const deeper = declared.filter(({ names }) => names.length > depth);
+    const matching = (name: string): Declared[] =>
+      deeper.filter(({ names }) => names[depth] === "*" || names[depth] === name);
+    if (deeper.length === 0 || !(isJsonList(part) || isJsonObject(part))) return;
+    const obstacle = blocked === undefined ? obstacleIn(part, at.rule) : undefined;
+    const inside = { depth: depth + 1, blocked: obstacle === undefined ? blocked : ([obstacle, depth] as const) };
+    if (isJsonList(part)) {
+      const [each, place] = [matching("*"), { ...inside, rules: at.below(ANY_ELEMENT) }];
+      for (const element of part) visit(element, each, place);
+      return;
+    }
+    for (const name of Object.keys(part)) {
+      const each = matching(name);
+      if (each.length > 0) visit(part[name] as Json, each, { ...inside, rules: at.below(name) });
+    }
+  };
+  const all = Object.entries(rules).map(([path, rule]) => ({ path, rule, names: namesOfPointer(path) ?? [] }));
+  visit(value, all, { depth: 0, rules: RulesAt.root(rules) });
+  return found;
+}
+
+function placeIn({ names }: Declared, depth: number): string {
+  return pointerOf(names.slice(0, depth)) || "the top level";
+}
+
+/** Inside a value that merges as a whole, different changes are a conflict, which is all that these rules ask for. */
+function holdsInsideOneValue(rule: MergeRule): boolean {
+  return rule === "ask" || rule === "whole";
+}
+
+function obstacleIn(value: Json, rule: PathRule | undefined): Obstacle | undefined {
+  if (isWholeRule(rule) || (rule === "set" && isJsonList(value)))
+    return (place) => `the rule ${mergeRuleText(rule as PathRule)} for ${place} covers that path; remove one of them`;
+  if (!isJsonList(value) || takeApart([value], rule) !== undefined) return undefined;
+  return (place) => lacksIds(place, rule);
+}
+
+function lacksIds(place: string, rule: PathRule | undefined): string {
+  const field = JSON.stringify(isKeyedRule(rule) ? rule.by : "id");
+  const other = isKeyedRule(rule) ? "" : ', or name another field with the rule { by: "name" }';
+  return `the elements of the array at ${place} have no unique ids; add ids, as a field ${field} with a different string or number in each element${other}`;
+}
+
+/** Elements move, so a rule can name neither their index nor their id. */
+function indexProblem(declared: Declared, value: Json, depth: number): string | false {
+  const isNamed = isJsonList(value) && value.length > 0 && declared.names[depth] !== "*";
+  // Below a *, the path may be meant for the objects that stand beside this array.
+  const isMeant = !declared.names.slice(0, depth).includes("*") || /^\d+$|=/.test(declared.names[depth] as string);
+  return isNamed && isMeant && `${placeIn(declared, depth)} is an array, whose elements only * can name; use * there`;
+}
+
+/** `max` and `min` are left out: they hold for the parts of a value too, and where they cannot compare, the merge reports a conflict. */
+function valueProblem(declared: Declared, value: Json, all: readonly Declared[]): string | false {
+  const { rule, names } = declared;
+  const place = placeIn(declared, names.length);
+  const needs = (kind: string): string | false =>
+    // A final * also matches the fields beside those that it is meant for, such as the title of a map of counters.
+    (names.at(-1) !== "*" ||
+      (rule === "sum" &&
+        hidesNumber(
+          value,
+          all.some((each) => each.names.length > names.length),
+        ))) &&
+    `the value there is not ${kind}; store ${kind}, or give that path another rule`;
+  if (rule === "sum") return !isJsonNumber(value) && needs("a number");
+  if (rule === "text") return typeof value !== "string" && needs("a string");
+  if (rule !== "set" && rule !== "union" && !isKeyedRule(rule)) return false;
+  if (!isJsonList(value)) return needs("an array");
+  if (rule === "set" || value.length === 0) return false;
+  const hasIds = takeApart([value], rule) !== undefined;
+  if (rule !== "union") return !hasIds && lacksIds(place, rule);
+  return (
+    hasIds && "its elements have ids, so they are merged by those, and a removed one stays removed; remove the rule"
+  );
+}
+
+/** Whether it is a number in quotes, or holds numbers that no further rule sees to. */
+function hidesNumber(value: Json, hasRulesBelow: boolean): boolean {
+  if (typeof value === "string") return /^-?\d+(?:\.\d+)?$/.test(value);
+  return !hasRulesBelow && isJsonObject(value) && Object.values(value).some(isJsonNumber);
+}

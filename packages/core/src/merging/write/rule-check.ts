@@ -1,0 +1,72 @@
+/** Checks written values against their bucket's merge rules, for all interfaces, within a budget of time (SPEC, I1480, I1481). */
+import type { TextCodec } from "../../base/bytes.js";
+import { contentOf } from "../record/contents.js";
+import type { MergeSettings } from "../read/settings.js";
+import type { MergeVersion } from "../types.js";
+import { mergeRuleText, takesNewest, type MergeRules } from "../values/rules.js";
+import { unappliedRules } from "../values/unapplied-rules.js";
+
+type Written = Pick<MergeVersion, "value" | "contentType">;
+
+/** A check parses the value. At this rate, that takes a few thousandths of a CPU. */
+const BYTES_PER_MS = 128;
+/** What a check costs apart from the value's size. */
+const OVERHEAD_BYTES = 512;
+/** What a quiet bucket can save up: 1 MiB. */
+const SAVED_MS = 8_192;
+
+export interface RuleWarning {
+  /** Names the bucket, the rule, the reason and the remedy, and nothing of the key or its value. */
+  readonly text: string;
+  /** False if this check has reported the bucket's rule before. */
+  readonly isNew: boolean;
+}
+
+const NONE: readonly RuleWarning[] = [];
+
+export class RuleCheck {
+  /** By bucket: the time up to which its budget is spent. Only buckets with rules have an entry. */
+  readonly #spentUntilMs = new Map<string, number>();
+  readonly #reported = new Set<string>();
+
+  /** `nowMs`: a monotonic clock. Without one there is no budget, and every value is checked. */
+  constructor(
+    private readonly text: TextCodec,
+    private readonly nowMs?: () => number,
+  ) {}
+
+  /** The rules that do not apply to the value. Empty also if the budget is spent; `written` is then not called. */
+  warnings(bucket: string, settings: MergeSettings, written: () => Written | undefined): readonly RuleWarning[] {
+    const { merge } = settings;
+    if (merge === undefined) return NONE;
+    const nowMs = this.nowMs?.() ?? Infinity;
+    const spentMs = Math.max(this.#spentUntilMs.get(bucket) ?? -Infinity, nowMs - SAVED_MS);
+    const version = spentMs > nowMs ? undefined : written();
+    // The writes that only change an expiry have no bytes.
+    if (version === undefined || version.value.length === 0) return NONE;
+    // One large value must not use up the checks of more than a few seconds.
+    const costMs = Math.min((version.value.length + OVERHEAD_BYTES) / BYTES_PER_MS, 2 * SAVED_MS);
+    this.#spentUntilMs.set(bucket, spentMs + costMs);
+    const reasons = this.#reasons(merge, settings.conflicts === "lww", version);
+    return Object.entries(merge).flatMap(([path, rule]) => {
+      if (!reasons.has(path)) return [];
+      const what = `the merge rule ${mergeRuleText(rule)} for ${JSON.stringify(path)} in the bucket ${bucket}`;
+      const isNew = this.#reported.size < this.#reported.add(what).size;
+      return { text: `${what} does not apply: ${reasons.get(path)}`, isNew };
+    });
+  }
+
+  #reasons(rules: MergeRules, isLww: boolean, version: Written): ReadonlyMap<string, string> {
+    const all = Object.entries(rules);
+    if (isLww) {
+      const why = 'its setting "conflicts" is lww, which merges nothing; set it to siblings';
+      return new Map(all.filter(([, rule]) => !takesNewest(rule)).map(([path]) => [path, why]));
+    }
+    const content = contentOf(version, this.text);
+    if (content.kind === "json") return unappliedRules(content.value, rules);
+    const holds = ([path, rule]: (typeof all)[number]): boolean =>
+      path === "" &&
+      (takesNewest(rule) || rule === "ask" || rule === "whole" || (content.kind === "text" && rule !== "sum"));
+    return new Map(all.filter((each) => !holds(each)).map(([path]) => [path, "a value is not JSON; store JSON"]));
+  }
+}
