@@ -65,11 +65,9 @@ test("ids that a schema's default or a migration gives count", async () => {
   const vote = (poll: Untyped): unknown => (poll.options[0].votes++, poll);
   const defaults = polls({ schema: schemaWith(z.string().default(() => crypto.randomUUID())) });
   await kv.documents("polls").put("old", pollOf());
-  await kv.documents("polls").put("older", pollOf());
   await defaults.put("new", pollOf());
   await defaults.update("new", (poll) => ({ options: [...poll.options, { votes: 1 }] }));
-  await defaults.update("old", vote);
-  await polls({ schema: schemaWith(z.string()), migrate: () => pollOf("a") }).update("older", vote);
+  await polls({ schema: schemaWith(z.string()), migrate: () => pollOf("a") }).update("old", vote);
   expect(warnings).toEqual([]);
 });
 

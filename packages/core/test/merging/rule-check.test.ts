@@ -75,9 +75,9 @@ test("a busy bucket is sampled, and takes nothing from the others", () => {
     check.warnings(bucket, { merge: VOTES }, () => (parsed++, written({ o: [{ v: 0 }] })));
   expect([write("busy"), write("busy")]).toMatchObject([[{ isNew: true }], [{ isNew: false }]]);
   for (let count = 0; count < 10_000; count++) write("busy");
-  expect(parsed).toBeGreaterThan(1_900);
-  expect(parsed).toBeLessThan(2_100);
+  expect(parsed).toBeGreaterThan(240);
+  expect(parsed).toBeLessThan(260);
   expect([write("busy"), write("quiet")]).toMatchObject([[], [{ isNew: true }]]);
-  nowMs += 10;
+  nowMs += 100;
   expect(write("busy")).toHaveLength(1);
 });

@@ -9,11 +9,11 @@ import { unappliedRules } from "../values/unapplied-rules.js";
 type Written = Pick<MergeVersion, "value" | "contentType">;
 
 /** A check parses the value. At this rate, that takes a few thousandths of a CPU. */
-const BYTES_PER_MS = 128;
+const BYTES_PER_MS = 16;
 /** What a check costs apart from the value's size. */
-const OVERHEAD_BYTES = 512;
-/** What a quiet bucket can save up: 1 MiB. */
-const SAVED_MS = 8_192;
+const OVERHEAD_BYTES = 1_024;
+/** What a quiet bucket can save up: 256 KiB. */
+const SAVED_MS = 16_384;
 
 export interface RuleWarning {
   /** Names the bucket, the rule, the reason and the remedy, and nothing of the key or its value. */
@@ -44,7 +44,7 @@ export class RuleCheck {
     const version = spentMs > nowMs ? undefined : written();
     // The writes that only change an expiry have no bytes.
     if (version === undefined || version.value.length === 0) return NONE;
-    // One large value must not use up the checks of more than a few seconds.
+    // One large value must not use up the checks of the next minutes.
     const costMs = Math.min((version.value.length + OVERHEAD_BYTES) / BYTES_PER_MS, 2 * SAVED_MS);
     this.#spentUntilMs.set(bucket, spentMs + costMs);
     const reasons = this.#reasons(merge, settings.conflicts === "lww", version);
