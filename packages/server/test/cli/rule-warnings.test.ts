@@ -3,7 +3,9 @@ import { afterAll, expect, test } from "vitest";
 import { documentApi } from "../api/rest/document-api.js";
 import { runCli, type CliSetup } from "./run-cli.js";
 
-const { ask, url, close } = await documentApi();
+const logged: string[] = [];
+const log = (_: string, event: string): void => void logged.push(event);
+const { ask, url, close } = await documentApi(() => ({ log }) as object);
 afterAll(close);
 await ask("PUT", "buckets/polls", '{"merge":{"/wähl€n/*/votes":"sum"}}');
 
@@ -25,10 +27,11 @@ test.each([
   ["PUT", "?siblings=document", "json"],
   ["PATCH", "", "merge-patch+json"],
   ["PATCH", "?siblings=document", "merge-patch+json"],
-])("%s%s has the header", async (method, query, type) => {
+])("%s%s has the header, and the log has one line", async (method, query, type) => {
   const write = (body: string) => warningOf(method, `kv/polls/${crypto.randomUUID()}${query}`, type, body);
   expect(await write(GOOD)).toBeNull();
   expect(await write(BAD)).toMatch(/^the merge rule sum for "\/w\\u00e4hl\\u20acn.* add ids/);
+  expect(logged.filter((event) => event === "merge rule does not apply")).toHaveLength(1);
 });
 
 test("a batch has it once", async () => {
