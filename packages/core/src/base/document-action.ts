@@ -11,4 +11,4 @@ export const documentActions = ["put", "update", "patch", "decide", "touch"] as 
 export type DocumentAction = (typeof documentActions)[number];
 
 /** The releases whose clients merge a document's versions otherwise than this one's do. */
-export type OlderRelease = "0.3" | "0.4";
+export type OlderRelease = "0.3" | "0.4" | "0.5";

@@ -32,6 +32,8 @@ export interface MergeVersion {
   readonly sites?: Readonly<Record<number, string>> | undefined;
   /** Set if release 0.2 has written it, or may have (release-0.2.ts). */
   readonly release02?: "certainly" | "possibly" | undefined;
+  /** Set to find out what a client before release 0.6 has shown (write/older-clients.ts). */
+  readonly isReadAs05?: boolean | undefined;
 }
 
 /** Merges changes of a text by lines, as diff3 does. Undefined if they overlap. */

@@ -142,10 +142,10 @@ const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
 /** The same, with a `start` in the place of `initial`. Release 0.4 would refuse a further flag, but passes these bytes on. */
 const FIELDS_WITH_START = /* @__PURE__ */ Uint8Array.of(0xff, 0xfc);
 /**
- * A document has no `touch` either. These bytes in its place say that the writer merges as release 0.5 does. Earlier releases check
+ * A document has no `touch` either. These bytes in its place say that the writer has release 0.5 or a later one. Earlier releases check
  * that they are a touch, pass them on, and ignore them. So they are the touch of a version that no member can have written.
  */
-const CURRENT_MERGE = /* @__PURE__ */ Uint8Array.of(0, 1, 0, 0, 0, 0, 0, 0, 1, 0, 0, 1, 1, 1);
+const MERGE_MARK = /* @__PURE__ */ Uint8Array.of(0, 1, 0, 0, 0, 0, 0, 0, 1, 0, 0, 1, 1, 1);
 /** The flags of the fields that release 0.1 would misunderstand. */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
@@ -194,7 +194,7 @@ export const putMessages = {
         operation?.maybeRetry ?? false,
         expiry !== undefined,
         name !== undefined,
-        message.replacesOwn === true,
+        message.replacesOwn === true || (message.document !== undefined && hasCurrentMerge(message.document)),
       );
       if (value !== undefined) {
         writer.blob(value);
@@ -247,8 +247,10 @@ export const putMessages = {
       const operation = tag && ageMs !== undefined ? { ...tag, ageMs } : tag;
       const isDocument = reader.remaining > 0 && equalBytes(context, DOCUMENT_CONTEXT);
       const later = isDocument ? laterFieldsIn(changes) : undefined;
-      const isCurrent = isDocument && touch !== undefined && equalBytes(touch, CURRENT_MERGE);
-      const document = isDocument ? readDocument(reader, later, isCurrent) : undefined;
+      const isMarked = isDocument && touch !== undefined && equalBytes(touch, MERGE_MARK);
+      const isCurrent = isMarked && hasFlag(bits, 7);
+      const release = isCurrent ? undefined : isMarked ? "0.5" : later === undefined ? "0.3" : "0.4";
+      const document = isDocument ? readDocument(reader, later, release) : undefined;
       // Always the same fields: a command that has some of them only at times is slow to make and to read.
       const put = {
         kind: "put" as const,
@@ -258,7 +260,7 @@ export const putMessages = {
         ttlSeconds,
         expiresAtMs,
         context: document !== undefined ? reader.blob() : (more & BEYOND_PROTOCOL_1) === 0 ? context : NO_CONTEXT,
-        replacesOwn: hasFlag(bits, 7) ? true : undefined,
+        replacesOwn: hasFlag(bits, 7) && !isCurrent ? true : undefined,
         w,
         sloppy: hasFlag(bits, 1),
         ifAbsent: hasFlag(bits, 2),
@@ -268,7 +270,7 @@ export const putMessages = {
         operation,
         writer,
         changes: later === undefined ? changes : undefined,
-        touch: isCurrent ? undefined : touch,
+        touch: isMarked ? undefined : touch,
         patch,
         document,
         hops: countOf(passing),
@@ -367,7 +369,15 @@ function followsMerge(action: DocumentAction): boolean {
 }
 
 export function mergeMarkOf({ action, olderRelease }: DocumentWrite): Uint8Array | undefined {
-  return olderRelease === undefined && followsMerge(action) ? CURRENT_MERGE : undefined;
+  return (olderRelease ?? "0.5") === "0.5" && followsMerge(action) ? MERGE_MARK : undefined;
+}
+
+/**
+ * Such a write also has the flag `replacesOwn`, which means nothing else for a document. A new mark would not do, because a
+ * member of release 0.5 would take its writer for a client of 0.4. That member passes the flag on.
+ */
+export function hasCurrentMerge({ action, olderRelease }: DocumentWrite): boolean {
+  return olderRelease === undefined && followsMerge(action);
 }
 
 type LaterFields = Pick<DocumentWrite, "initial" | "start" | "isImmediate">;
@@ -402,7 +412,11 @@ function laterFieldsIn(changes: Uint8Array | undefined): LaterFields | undefined
 }
 
 /** The context follows. */
-function readDocument(reader: Reader, later: LaterFields | undefined, isCurrent: boolean): DocumentWrite {
+function readDocument(
+  reader: Reader,
+  later: LaterFields | undefined,
+  release: OlderRelease | undefined,
+): DocumentWrite {
   const action = documentActions[reader.u8()];
   if (action === undefined) throw new MalformedError("an unknown action on a document");
   const bits = readBits(reader, 4);
@@ -419,7 +433,7 @@ function readDocument(reader: Reader, later: LaterFields | undefined, isCurrent:
     initial: later?.initial,
     start: later?.start,
     isImmediate: later?.isImmediate,
-    olderRelease: !followsMerge(action) || isCurrent ? undefined : later === undefined ? "0.3" : "0.4",
+    olderRelease: followsMerge(action) ? release : undefined,
   };
 }
 

@@ -118,9 +118,11 @@ it("decides a conflict whose value changes or that is named, and no other", () =
 });
 
 it("keeps a conflict of a list's order, and one with a removal", () => {
-  const key = created().edit(setting({ a: "0" }));
+  const key = created()
+    .edit(setting({ a: "0" }))
+    .edit((list) => list.todos.push({ id: 4, text: "" }));
   key.race(
-    (list) => [list.todos.reverse(), (list.fields["a"] = "1")],
+    (list) => [list.todos.splice(2, 0, ...list.todos.splice(0, 1)), (list.fields["a"] = "1")],
     (list) => [list.todos.push(...list.todos.splice(0, 1)), delete list.fields["a"]],
   );
   const { questions } = key;

@@ -71,9 +71,9 @@ it("keeps a candidate that two writes carry beside different rivals", () => {
 });
 
 it("offers no further orders after concurrent additions", () => {
-  const key = new Asking(list("abc"), [list("bac"), list("acb")]);
+  const key = new Asking(list("abcde"), [list("cabde"), list("abdec")]);
   const read = key.read();
-  for (const ids of ["acbx", "yacb"]) key.save(list(ids), read);
+  for (const ids of ["abdecx", "yabdec"]) key.save(list(ids), read);
   expect(key.candidates).toMatchObject([{ length: 2 }]);
 });
 
@@ -84,7 +84,7 @@ it("decides an order by a move of an element that only the older candidate has",
 });
 
 it("keeps two orders that differ only in an element whose removal is in question", () => {
-  const key = new Asking(list("abc"), [list("bc"), list("bac"), list("bcA")]);
+  const key = new Asking(list("abcd"), [list("bcd"), list("bcad"), list("bcdA")]);
   const { candidates } = key;
   key.save({ other: 1 });
   expect([key.candidates, candidates.length]).toEqual([candidates, 2]);

@@ -31,7 +31,7 @@ const cases: [name: string, base: unknown, sides: unknown[], result: unknown, ru
   ["a line behind one that moves back", [pen, book, lamp], [[pen, cup, book, lamp], [book, lamp, pen]], [cup, book, lamp, pen]],
   ["a new order of the second", [pen, book, lamp], [[pens, book, lamp], [lamp, pen, book]], [lamp, pens, book]],
   ["one new order, and one new line in two places", [pen, book], [[lamp, book, pen], [book, pen, lamp]], [lamp, book, pen]],
-  ["two new orders", [pen, book, lamp], [[lamp, pen, book], [book, pen, lamp]], open({ "": "conflict" })],
+  ["two new places of one line", [pen, book, lamp, cup], [[book, lamp, pen, cup], [book, lamp, cup, pen]], open({ "": "conflict" })],
   ["identities that look like secrets", [id(1), id(2)], [[id(2)], [id(1), id(2), id(3)]], [id(2), id(3)]],
   ["a list without identities", { at: [3, 4] }, [{ at: [5, 4] }, { at: [3, 6] }], open({ "/at": "conflict" })],
   ["a declared identity", [{ n: 1 }], [[{ n: 1, x: 1 }], [{ n: 1 }, { n: 2 }]], [{ n: 1, x: 1 }, { n: 2 }], { "": { by: "n" } }],

@@ -7,7 +7,7 @@ import { BASE_PROTOCOL } from "../../src/wire/descriptor.js";
 import { messagesOfClients } from "../../src/wire/messages-of-clients.js";
 import { allMessages, descriptors, type Message } from "../../src/wire/messages.js";
 import { count } from "../counts.js";
-import { laterFieldsOf, mergeMarkOf } from "../../src/wire/put-messages.js";
+import { hasCurrentMerge, laterFieldsOf, mergeMarkOf } from "../../src/wire/put-messages.js";
 import { testPrimitives } from "../primitives.js";
 import { anyMessage, messagesByKind } from "./arbitrary/messages.js";
 
@@ -53,6 +53,7 @@ function withoutLastFields(message) {
         document: undefined,
         changes: laterFieldsOf(message.document),
         touch: mergeMarkOf(message.document),
+        replacesOwn: hasCurrentMerge(message.document) || undefined,
         context: Uint8Array.of(0xff, 0xfe),
       },
     ];

@@ -75,10 +75,10 @@ test.each<[string, [object, object, object], object[], string, object]>([
   ["a removal is a candidate", [{ a: 0 }, {}, { a: 2 }], [{ a: 3, b: 1 }], "", { b: 1 }],
   [
     "an order keeps new elements",
-    [order("abc"), order("bac"), order("acb")],
-    [order("cbad")],
-    '["b","a","c"]',
-    order("bacd"),
+    [order("abce"), order("bcae"), order("bcea")],
+    [order("abced")],
+    '["b","c","a","e"]',
+    order("bcaed"),
   ],
 ])("%s", async (_, versions, later, candidate, expected) => {
   const { write, read, restore, shown } = document(...versions);

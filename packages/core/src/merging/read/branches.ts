@@ -1,6 +1,7 @@
 /**
  * Merges concurrent edits of one candidate while its conflict stays open (I906). This is for candidates that are
- * objects, sets or lists with ids. The edited copies of a candidate are its branches.
+ * objects, sets or lists with ids. The edited copies of a candidate are its branches. The edits of a value that another
+ * writer has removed are merged in the same way (I1473).
  *
  *     conflict between   "none" and { "city": "Rome" }
  *     Ada adds zip       "none" and { "city": "Rome", "zip": 1 }
@@ -11,7 +12,8 @@ import { carriedBy, isEditedCandidate } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
 import { boundOf } from "../record/record.js";
-import { MergePath, type Side } from "./merge-path.js";
+import { isJsonList, isJsonObject } from "../values/json.js";
+import { isReadAs05, MergePath, type Side } from "./merge-path.js";
 
 /**
  * Groups the sides by the candidate from which they descend. It returns only groups of at least two sides, of which one
@@ -32,6 +34,36 @@ export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][]
     if (group && path.shapeOf([...group.sides, side]) !== undefined) group.sides.push(side);
   }
   return groups.map((group) => group.sides).filter(({ length }) => length > 1);
+}
+
+/**
+ * The objects, and the lists, that would be merged part by part if no other side had removed the value or changed its
+ * type. Each group has at least two sides.
+ */
+export function alikeAmong(path: MergePath, sides: readonly Side[]): Side[][] {
+  if (sides.length < 3 || sides[0]?.at.isWhole === true || isReadAs05(path)) return [];
+  return [isJsonObject, isJsonList].flatMap((isOfType) => {
+    const group = sides.filter(({ at }) => isOfType(at.value));
+    const isOfOneShape = group.every((side) => side.group === undefined) && path.shapeOf(group) !== undefined;
+    const mayMerge = isOfOneShape && !haveRivals(path.sides.filter(({ at }) => isOfType(at.value)));
+    return mayMerge && group.length > 1 && group.length < sides.length ? [group] : [];
+  });
+}
+
+/**
+ * Whether one write has carried two of these sides as different candidates. The clock of each then covers the changes of
+ * the other, which a merge by parts would take for replaced.
+ */
+function haveRivals(sides: readonly Side[]): boolean {
+  const carriers = sides.flatMap(({ at, version: { clock } }) => {
+    const origin = carriedBy(at.node?.entry)?.origin;
+    return origin === undefined ? [] : { origin, clock };
+  });
+  return carriers.some((a) =>
+    carriers.some(
+      (b) => !sameMarks(a.origin, b.origin) && coversAll(a.clock, b.origin) && coversAll(b.clock, a.origin),
+    ),
+  );
 }
 
 /** The group as it would be if the candidate had never been carried: only the edits below it are changes. */

@@ -56,7 +56,8 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
     if (origins.some((other) => sameMarks(other, origin))) origin = [version.dot];
     origins.push(origin);
     const isEdited = isEditedCandidate(at.node?.entry) || group !== undefined;
-    const parts = isEdited && at.node?.children !== undefined ? at.node : undefined;
+    // A carried value has entries for its parts only if it counts as edited (`isCarrier` in merge-path.ts).
+    const parts = isEdited && at.node?.children !== undefined && !sameMarks(marks, origin) ? at.node : undefined;
     const { provenance } = at.node?.entry ?? {};
     return { ...candidate, marks, origin, setter: setterOf(candidate, sides), provenance, group, parts };
   });

@@ -8,6 +8,7 @@
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import { provenanceOfEqual } from "../sequences/groups.js";
+import { movesOfEqual } from "../sequences/moved-ids.js";
 import type { Shape } from "../values/shapes.js";
 import { commonBirth } from "../record/births.js";
 import { isDecision } from "../record/carried.js";
@@ -113,7 +114,7 @@ export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
   }
   const isAbsent = cursors[0]?.value === undefined;
   const entry = isAbsent ? joinWholes(cursors, true) : joinOwn(cursors);
-  const provenance = provenanceOfEqual(sides);
+  const provenance = cursors[0]?.isWhole === true ? movesOfEqual(cursors) : provenanceOfEqual(sides);
   return { entry: entry && provenance ? { ...entry, provenance } : entry, shape, children: undefined };
 }
 

@@ -1,7 +1,7 @@
 /**
- * Merges the order of a list with ids. The order is merged like one more field, whose value is the list of ids. Two
- * orders count as equal if the elements that both have are in the same order, so adding or removing an element is no
- * move.
+ * Merges the order of a list with ids. Where the records name all moves, those are merged (moved-orders.ts). Otherwise
+ * the order is merged like one more field, whose value is the list of ids. Two orders count as equal if the elements
+ * that both have are in the same order, so adding or removing an element is no move.
  *
  *     ancestor   Ada      Bob        result
  *     a b c      c a b    a b c d    c a b d      only Ada has moved an element
@@ -15,13 +15,15 @@ import { annexIn } from "../record/codec.js";
 import { coversAll, sameMarks } from "../record/marks.js";
 import { inSameOrder, interleaved } from "../values/shapes.js";
 import { hasSeen, hasUnseenEntry, isCarrier, type Side, type MergePath } from "./merge-path.js";
+import { mergedMoves } from "./moved-orders.js";
 
 /**
- * The sides that were not dropped. If their orders agree, `order` is the result. Otherwise `judge` is set, and the
- * caller applies a rule or reports a conflict.
+ * The sides that were not dropped. If their moves were merged, `moved` has the results. If their orders agree, `order`
+ * is the result. Otherwise `judge` is set, and the caller applies a rule or reports a conflict.
  */
 export interface MergedOrder {
   readonly sides: readonly Side[];
+  readonly moved?: readonly Side[];
   readonly order?: Json;
   readonly judge?: Judge;
 }
@@ -34,6 +36,8 @@ export function mergedOrder(
   ancestors: Ancestors,
 ): MergedOrder {
   let sides = taking;
+  let moved = mergedMoves(path, sides, element);
+  if (moved !== undefined) return { sides, moved };
   const keys = new Map(taking.map(({ at }) => [at.value, keysOf(at.value)]));
   const orders = (): string[][] => sides.map(({ at }) => keys.get(at.value) as string[]);
   const all = interleaved(orders());
@@ -48,6 +52,9 @@ export function mergedOrder(
     const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
     const judge = new Judge(ancestors, path, same);
     sides = judge.withoutUnchanged(sides);
+    // The sides whose moves are not known may be out now.
+    moved = mergedMoves(path, sides, element);
+    if (moved !== undefined) return { sides, moved };
     if (sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)))) return { sides, judge };
     sides = moversFirst(sides);
   }

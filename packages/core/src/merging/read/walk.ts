@@ -12,7 +12,7 @@
  *     /price     a conflict between 3 and 4 (step 7)
  */
 import type { Ancestors } from "./ancestors.js";
-import { branchesAmong, withoutCarrying } from "./branches.js";
+import { alikeAmong, branchesAmong, withoutCarrying } from "./branches.js";
 import { candidatesOf, markedCandidates } from "./candidates.js";
 import { withCarriedSums } from "./carried-sums.js";
 import { combined, summed } from "./combining.js";
@@ -20,7 +20,7 @@ import { carriedAncestor } from "./earlier.js";
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { Judge, withoutReplaced, withoutSuperseded } from "./judging.js";
 import { keysOf, mergedOrder } from "./orders.js";
-import { carriedBy, type Carried } from "../record/carried.js";
+import { carriedBy, carriesAny, isEditedCandidate, type Carried } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./joining.js";
 import { sameMarks } from "../record/marks.js";
@@ -29,7 +29,7 @@ import { ORDER } from "../record/trail.js";
 import type { PathRule } from "../values/rules.js";
 import { mergedSides, sequenceGroups, type SequenceGroup } from "../sequences/groups.js";
 import { interleaved, isKeyed, putTogether, type Parts, type Shape } from "../values/shapes.js";
-import { hasSeen, hasUnseenEntry, isCarrier, type Level, type Side, type MergePath } from "./merge-path.js";
+import { hasSeen, hasUnseenEntry, isCarrier, isReadAs05, type Level, type Side, type MergePath } from "./merge-path.js";
 import type { MergeOptions, OpenPath, Place } from "../types.js";
 
 export interface Outcome {
@@ -171,21 +171,52 @@ export class Walk {
 
   /** Edits that are in conflict make further candidates. Those of the newest are enough, because the others have the same edits. */
   #mergeBranches(path: MergePath, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
-    const merged: Side[] = [];
-    for (const group of branches) {
-      const plainly = withoutCarrying(path, group);
-      const shape = plainly.path.shapeOf(plainly.sides) as Shape;
-      if (group.length === sides.length) return this.#mergeParts(plainly.path, plainly.sides, shape);
-      const holders = group.toSorted((a, b) => Number(isCarrier(a)) - Number(isCarrier(b))).reverse();
-      for (const [choice, holder] of holders.entries()) {
-        const walk = new Walk({ ...this.options, isRecorded: true, choice });
-        const { value, node } = walk.#mergeParts(plainly.path, plainly.sides, shape);
-        const at = new Cursor(value, { entry: holder.at.entry, shape, children: node?.children }, holder.at.above);
-        merged.unshift({ ...holder, at, group });
-        if (group !== branches.at(-1) || walk.open.every(({ candidates }) => candidates.length <= choice + 1)) break;
+    if (branches[0]?.length === sides.length) {
+      const plainly = withoutCarrying(path, branches[0]);
+      return this.#mergeParts(plainly.path, plainly.sides, plainly.path.shapeOf(plainly.sides) as Shape);
+    }
+    const merged = this.#mergeAlike(path, sides);
+    const others = branches.filter(([first]) => !merged.some(({ group }) => group?.includes(first as Side)));
+    for (const group of others) {
+      for (let choice = 0, hasMore = true; hasMore && choice < group.length; choice++) {
+        const { side, open } = this.#mergeGroup(path, group, choice);
+        merged.unshift(side);
+        hasMore = group === others.at(-1) && open.some(({ candidates }) => candidates.length > choice + 1);
       }
     }
     return this.#ask(path, withMerged(sides, merged), carriesUnknown(sides) ? "unknown" : "conflict", sides);
+  }
+
+  /** Merges sides of one shape into one candidate, which has this `choice` at each of the conflicts `open`. */
+  #mergeGroup(path: MergePath, group: readonly Side[], choice: number): { side: Side; open: readonly OpenPath[] } {
+    const plainly = withoutCarrying(path, group);
+    const shape = plainly.path.shapeOf(plainly.sides) as Shape;
+    // A candidate that is being edited keeps its origin and its stamp. Any other is as new as its last change.
+    const isEdited = group.some(({ at }) => isEditedCandidate(at.node?.entry));
+    const rank = (side: Side): number => (isEdited ? Number(isCarrier(side)) : side.at.stamp);
+    const holder = group.toSorted((a, b) => rank(a) - rank(b)).at(-1 - choice) as Side;
+    const walk = new Walk({ ...this.options, isRecorded: true, choice });
+    const { value, node } = walk.#mergeParts(plainly.path, plainly.sides, shape);
+    const at = new Cursor(value, { entry: holder.at.entry, shape, children: node?.children }, holder.at.above);
+    return { side: { ...holder, at, group }, open: walk.open };
+  }
+
+  /**
+   * Where one writer has removed a value or changed its type, the changes of the others still merge with each other (I1473).
+   * If they are in conflict too, each stays a candidate as it was written. Mixed values could not be told apart by their marks.
+   */
+  #mergeAlike(path: MergePath, sides: readonly Side[]): Side[] {
+    const merged = alikeAmong(path, sides)
+      .map((group) => this.#mergeGroup(path, group, 0))
+      .flatMap(({ side, open }) => (open.length === 0 ? side : []));
+    const isSum = path.trail.rules.rule === "sum" && !isReadAs05(path) && !sides.some(isCarrier);
+    const group = isSum ? sides.filter(({ at }) => isJsonNumber(at.value)) : [];
+    const sum = group.length > 1 && group.length < sides.length && summed(path, group, this.options.ancestors);
+    if (sum) {
+      const holder = group.reduce((a, b) => (b.at.stamp >= a.at.stamp ? b : a));
+      merged.push({ ...holder, at: new Cursor(sum.value, holder.at.node, holder.at.above), group });
+    }
+    return merged;
   }
 
   #equal(sides: readonly Side[]): Outcome {
@@ -220,7 +251,9 @@ export class Walk {
     const { ancestors, mergeText } = this.options;
     const [{ at, group }] = left as [Side];
     if (left.length === 1) return this.#made(at.value, sides, { provenance: at.entry.provenance });
-    if (carriesUnknown(sides)) return this.#ask(path, left, "unknown", sides);
+    const ask = (kind: OpenPath["kind"]): Outcome =>
+      this.#ask(path, withMerged(left, this.#mergeAlike(path, left)), kind, sides);
+    if (carriesUnknown(sides)) return ask("unknown");
     const isConflict = group?.length === sides.length || judge.isConflict(sides);
     if (path.way?.shape === "[]") {
       // An addition wins, so it does not matter whether the others have removed the element or never had it.
@@ -235,7 +268,7 @@ export class Walk {
     const isRuled = isConflict && !(rule === "text" && sides.some(isCarrier));
     const result = isRuled ? combined(rule, path, sides, { ancestors, mergeText }) : undefined;
     if (result !== undefined) return this.#made(result.value, sides);
-    return this.#ask(path, left, isConflict ? "conflict" : "unknown", sides);
+    return ask(isConflict ? "conflict" : "unknown");
   }
 
   /** `all`: the sides of which those were made. */
@@ -302,8 +335,20 @@ export class Walk {
   }
 
   #mergeOrder(path: MergePath, taking: readonly Side[], element: (key: string) => readonly Side[]): Outcome {
-    const { sides, order, judge } = mergedOrder(path, taking, element, this.options.ancestors);
-    return judge === undefined ? plain(order, this.#equal(sides).node) : this.#applyRuleOrAsk(path, sides, judge);
+    const { ancestors, mergeText, isRecorded } = this.options;
+    const { sides, moved, order, judge } = mergedOrder(path, taking, element, ancestors);
+    if (judge !== undefined) return this.#applyRuleOrAsk(path, sides, judge);
+    if (moved === undefined) return plain(order, this.#equal(sides).node);
+    if (moved.length > 1) {
+      const ruled = combined(this.#ruleAt(path), path, moved, { ancestors, mergeText });
+      return ruled === undefined ? this.#ask(path, moved, "conflict", sides) : this.#made(ruled.value, sides);
+    }
+    const { value, entry } = (moved[0] as Side).at;
+    const movers = withoutSuperseded(sides).map(({ at }) => at);
+    // A single mover's entry keeps the earlier orders, from which a conflict gets its ancestor.
+    const own = movers.length === 1 && !carriesAny(movers[0] as Cursor) ? movers[0]?.node?.entry : undefined;
+    const { provenance } = entry;
+    return plain(value, isRecorded ? leafOf({ ...(own ?? joinWholes(movers, false)), provenance }) : undefined);
   }
 }
 

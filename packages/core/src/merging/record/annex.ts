@@ -34,6 +34,9 @@ const NAME = 64;
  */
 const REVISION_2 = "+2";
 
+/** The moves of a list with ids are stored under this token below its order. Earlier releases skip them, so their writes drop them. */
+const MOVES = "+m";
+
 /** The writer of the entries whose stamps are up to `stamp`, and above that of the span before. */
 export interface WriterSpan {
   readonly stamp: number;
@@ -61,7 +64,7 @@ export function encodeAnnex(
   const encoder = new Encoder(writer, 0);
   let end = writer.length;
   for (const { tokens, provenance } of found.sort((a, b) => a.provenance.runs.length - b.provenance.runs.length)) {
-    writeProvenance(writer, encoder, tokens, asRevision1(provenance));
+    writeProvenance(writer, encoder, tokens.at(-1) === ORDER ? [...tokens, MOVES] : tokens, asRevision1(provenance));
     if (provenance.revision === 2) writeProvenance(writer, encoder, [REVISION_2], additionsOf(provenance));
     if (writer.length + TAIL_BYTES > room) break;
     end = writer.length;
@@ -98,6 +101,7 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
   let node: ChangeNode | undefined;
   while (reader.remaining > 0) {
     const tokens = Array.from({ length: reader.count() }, () => reader.string());
+    if (tokens.at(-1) === MOVES) tokens.pop();
     const isAddition = tokens[0] === REVISION_2;
     if (!isAddition) node = tokens.reduce<ChangeNode | undefined>((at, token) => at?.children?.get(token), root);
     const { forgotten } = decoder;

@@ -24,7 +24,8 @@ export interface Origin {
    */
   readonly born: Marks;
   /**
-   * Its number among the items that `born` has placed, or among those of the first value.
+   * Its number among the items that `born` has placed, or among those of the first value. That of a moved element
+   * includes its {@link weightOf weight}.
    *
    * Invariant: it is not negative (asserted), and insertions and removals around the item do not change it.
    */
@@ -93,6 +94,19 @@ export function originOf(born: Marks, index: number): Origin {
  * such an item can come back if its insertion was retried elsewhere.
  */
 export const GONE_MAX = 32;
+
+/** No write places this many items, so the index of a moved element has room for its {@link weightOf weight} above that. */
+const WEIGHT_UNIT = 2 ** 24;
+const WEIGHT_MAX = 2 ** 20;
+
+/** How much an element was moved: 1 for each exchange with a neighbour, and 2 for each other move (I1471). */
+export function weightOf({ index }: Origin): number {
+  return Math.floor(index / WEIGHT_UNIT);
+}
+
+export function withWeight(index: number, weight: number): number {
+  return index + Math.min(weight, WEIGHT_MAX) * WEIGHT_UNIT;
+}
 
 /** An item keeps its tag when it is moved. The items that two attempts of one write have inserted under different dots share one. */
 export function tagOf(item: Origin): number {

@@ -106,9 +106,10 @@ export interface PathEntry {
   /** For a counter, its increments. On an object or a list, it only names the put that has set the counters below. */
   readonly tally: Tally | undefined;
   /**
-   * For a list without ids or a text, the identities of its items.
+   * For a list without ids or a text, the identities of its items. For the order of a list with ids, the moves of
+   * its elements (sequences/moved-ids.ts).
    *
-   * Invariant: it is stored only if the node has no children, and is used only if it has as many items as the value.
+   * Invariant: it is stored only if the node has no children, and the identities are used only if they are as many as the items.
    */
   readonly provenance?: Provenance | undefined;
 }

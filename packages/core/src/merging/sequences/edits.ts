@@ -8,13 +8,13 @@
  */
 import type { Cursor } from "../record/cursor.js";
 import { NO_MARKS, OWN, type Marks } from "../record/marks.js";
-import { GONE_MAX, itemCount, originOf, tagOf, type Provenance } from "../record/provenance.js";
+import { GONE_MAX, itemCount, originOf, tagOf, weightOf, withWeight, type Provenance } from "../record/provenance.js";
 import { isJsonList, type Json } from "../values/json.js";
 import type { PathRule } from "../values/rules.js";
 import { takeApart } from "../values/shapes.js";
 import type { Trail } from "../record/trail.js";
 import { sequenceOfElements } from "./keyed-lists.js";
-import { matched, matchedByPlaces, singlesIn } from "./matching.js";
+import { isExchange, matched, matchedByPlaces, singlesIn } from "./matching.js";
 import { keysByNames } from "./names.js";
 import { contentsOf, firstSequence, insertionOf, itemOf, keysOfItems, lineEndOf, provenanceOf } from "./sequence.js";
 import { sequenceKind, sequenceOf, undisputed } from "./sequence.js";
@@ -97,7 +97,11 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
       const [at, content] = [items.length, next[items.length] as Content];
       const before = old.items[(places[at] = moved.get(at) ?? replacing.get(at) ?? -1)];
       if (before === undefined) items.push(itemOf(content, originOf(OWN, placed++)));
-      else items.push(withContent(moved.has(at) ? movedTo(before, placed++) : before, content));
+      else if (!moved.has(at)) items.push(withContent(before, content));
+      else {
+        const weight = weightOf(before) + (isExchange(staying, at, places[at] as number) ? 1 : 2);
+        items.push(withContent(movedTo(before, withWeight(placed++, weight)), content));
+      }
     }
     const replaced = new Set(replacing.values());
     for (const item of left.flatMap((place) => (replaced.has(place) ? [] : (old.items[place] as Item))))

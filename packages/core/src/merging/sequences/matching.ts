@@ -66,6 +66,14 @@ export function matchedByPlaces(
   return Int32Array.from(next, (key, at) => (key === old[at] ? at : -1));
 }
 
+/**
+ * Whether the item that has moved from `place` to `at` has passed only one other. From `a b` to `b a`, the writer may as
+ * well have moved that other one (I1471). `staying`: the result of {@link matched}.
+ */
+export function isExchange(staying: Int32Array, at: number, place: number): boolean {
+  return (place > 0 && staying[at + 1] === place - 1) || staying[at - 1] === place + 1;
+}
+
 /** The keys that stand there only once, with their places, in their order. */
 export function singlesIn(keys: readonly string[], from: number, to: number): Map<string, number> {
   const places = new Map<string, number>();

@@ -5,10 +5,11 @@
  *     Ada   c a b           c a b
  *     Bob     a b C    →    C a b
  *
- * If two writers have moved one element, one of the two places is taken, and the element stays one.
+ * If two writers have moved one element, one of the two places is taken, and the element stays one. The writer
+ * that has moved it less gives way, because one that has exchanged it with a neighbour may have moved the neighbour.
  */
 import { coversAll } from "../record/marks.js";
-import { tagOf } from "../record/provenance.js";
+import { tagOf, weightOf } from "../record/provenance.js";
 import { idOf, insertionOf, isMoved, type Item, type VersionSequence } from "./sequence.js";
 
 /** An element's item in one version. */
@@ -47,10 +48,14 @@ function movedElements(versions: readonly VersionSequence[]): Placed[][] {
   );
 }
 
-/** A place is out of date if a version has seen it, and has the element elsewhere. All merges take the lowest of the others. */
+/** A place is out of date if a version has seen it, and has the element elsewhere. All merges take the same of the others. */
 function lastPlaceOf(all: readonly Placed[], versions: readonly VersionSequence[]): Placed {
   const isLeft = ({ item, id }: Placed): boolean =>
     all.some((other) => other.id !== id && coversAll((versions[other.version] as VersionSequence).clock, item.born));
-  const rank = (each: Placed): string => `${Number(isLeft(each))}${Number(!isMoved(each.item))}${each.id}`;
-  return all.reduce((best, each) => (each.id !== best.id && rank(each) < rank(best) ? each : best));
+  const isBetter = (a: Placed, b: Placed): boolean =>
+    (Number(isLeft(b)) - Number(isLeft(a)) ||
+      Number(isMoved(a.item)) - Number(isMoved(b.item)) ||
+      weightOf(a.item) - weightOf(b.item) ||
+      Number(a.id < b.id)) > 0;
+  return all.reduce((best, each) => (each.id !== best.id && isBetter(each, best) ? each : best));
 }

@@ -21,6 +21,12 @@ export function orderOf(versions: readonly VersionSequence[]): readonly string[]
   return (versions.some(({ revision }) => revision === 2) && agreeingWith(orders, order)) || order;
 }
 
+/** One order of the places that these lists have. Where they contradict each other, the first prevails. */
+export function joinedOrder(orders: readonly (readonly string[])[]): readonly string[] {
+  const order = interleaved(orders);
+  return agreeingWith(orders, order) ?? order;
+}
+
 /** Rivals stay together, so that a later insertion stands before or behind all of them. */
 function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly string[] {
   const orders = byId.map((items) => [...items.keys()]);

@@ -77,12 +77,11 @@ export function besideConflicts(
     const newest = question.candidates.at(-1) as MarkedCandidate;
     // The order that was shown also has the elements that only other versions have.
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
-    const rule = question.order ? "whole" : here.rules.rule;
     const intent = intentAt(question, options);
     const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
     const { carried, provenance } = isMigrated
       ? afterMigration(question, value)
-      : afterWrite(here, rule, question, value, intent);
+      : afterWrite(here, here.rules.rule, question, value, intent);
     if (carried.length === 0) return { provenance };
     waiting.set(question, {
       ...question,

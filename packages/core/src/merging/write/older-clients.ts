@@ -7,7 +7,8 @@
  *     sent by the client    ["book", "ink", "lamp"]
  *     written               ["book", "pen", "ink", "lamp"]
  *
- * The merge knows nothing of releases. To learn what the client has shown, it gets the records without what that release skips.
+ * To learn what the client has shown, the merge gets the records without what that release skips, and leaves out the steps
+ * that release 0.6 has added.
  */
 import type { OlderRelease } from "../../base/document-action.js";
 import { asRevision1 } from "../record/provenance.js";
@@ -30,8 +31,9 @@ export function asReadBy<V extends MergeVersion>(
   versions: readonly V[],
   { text }: Hashing,
 ): V[] {
-  return versions.map((version) => {
-    const record = decodeRecord(version, text);
+  return versions.map((stored) => {
+    const version = { ...stored, isReadAs05: true };
+    const record = release === "0.5" ? undefined : decodeRecord(version, text);
     if (record === undefined) return version;
     const root = withEntries(record, release === "0.3" ? withoutEditsBesideConflict : withoutRevision2);
     const encoding = { newest: version.stamp, valueBytes: version.value.length, text };
@@ -73,7 +75,7 @@ export function translated(
   // If undoing the edit leaves more than the merge has, it has doubled an item that the two merges show differently.
   const sizeOf = (value: Json | undefined): number => printJson(value ?? null).length;
   const isDoubling = (): boolean => sizeOf(rebased(root, [written, then.value], moved, () => true)) > sizeOf(now.value);
-  if (release === "0.4" && moved !== written && isDoubling())
+  if (release !== "0.3" && moved !== written && isDoubling())
     return { versions: asRead, value: written, decided: new Set() };
 
   const answers = then.questions.flatMap((question) => {

@@ -11,7 +11,9 @@ import { addDecimals, compareDecimals, type Decimal } from "../values/decimal.js
 import { isJsonList, isJsonObject, sameJson, type Json } from "../values/json.js";
 import type { PathStep } from "../values/paths.js";
 import { emptyLike, isOfKind, rebased } from "./rebasing.js";
+import { keysOf } from "../read/orders.js";
 import { amountIn } from "../record/cursor.js";
+import { OWN } from "../record/marks.js";
 import type { Provenance } from "../record/provenance.js";
 import type { MarkedCandidate, CarriedConflict } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
@@ -21,7 +23,8 @@ import { areEquallyManyNumbers, isTupleChange, mayBeShift } from "../sequences/t
 import { hasChangesOfRival } from "../values/containment.js";
 import { matched } from "../sequences/matching.js";
 import { contentsOf, keysOfItems, sequenceKind, sequenceOf } from "../sequences/sequence.js";
-import { takeApart } from "../values/shapes.js";
+import { hasDisputedMove, movesAfter, withDisputesSettled } from "../sequences/moved-ids.js";
+import { inSameOrder, takeApart } from "../values/shapes.js";
 import type { OpenPath, RecordOptions } from "../types.js";
 
 /** What a write means, beyond the difference between its value and the one that was shown. */
@@ -79,6 +82,7 @@ export function afterWrite(
   next: Json | undefined,
   intent: Intent,
 ): AfterWrite {
+  if (question.order !== undefined) return afterReordering(trail, question, next as Json[], intent);
   const { candidates } = question;
   const shown = candidates.at(-1) as MarkedCandidate;
   const isEdited = !sameJson(shown.value, next);
@@ -100,6 +104,24 @@ export function afterWrite(
   }
   // Otherwise release 0.3 would take the edited candidate for one that has replaced the others.
   return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
+}
+
+/** A conflict about the places of some elements stays open while a write moves only others (I1472). */
+function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Json[], intent: Intent): AfterWrite {
+  const [shown, rivals] = [candidates.at(-1) as MarkedCandidate, candidates.slice(0, -1)];
+  if (!intent.decides && sameJson(shown.value, next)) return { carried: candidates };
+  const old = shown.provenance;
+  if (!hasDisputedMove(old) || !rivals.every(({ provenance }) => hasDisputedMove(provenance))) return { carried: [] };
+  const moves = movesAfter(trail, old, shown.value as Json[], next);
+  const disputed = new Set(old.runs.flatMap((run) => (run.disputed.length > 0 ? run.name : [])));
+  const decides =
+    intent.decides ||
+    !hasDisputedMove(moves) ||
+    moves.runs.some(({ born, name }) => born === OWN && disputed.has(name)) ||
+    rivals.some(({ value }) => inSameOrder(keysOf(value), keysOf(next)));
+  if (decides) return { carried: [], provenance: withDisputesSettled(moves) };
+  const own = { ...shown, value: next, provenance: moves, edited: { from: shown.value } };
+  return { carried: [...rivals.map((each) => ({ ...each, edited: { from: each.value } })), own] };
 }
 
 /**
@@ -136,9 +158,9 @@ function replaces(
   next: Json,
   intent: Intent,
 ): boolean {
-  const { candidates, order } = question;
+  const { candidates } = question;
   const shown = candidates.at(-1)?.value;
-  if (order !== undefined || isWholeRule(rule)) return true;
+  if (isWholeRule(rule)) return true;
   const isChosen = !intent.isRelative && candidates.some(({ value }) => sameJson(value, next));
   if (isChosen && !(sequenceKind(next, rule) && onlyRemoves(shown, next))) return true;
   const amount = amountIn(next, rule);

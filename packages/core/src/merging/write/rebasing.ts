@@ -10,7 +10,7 @@ import { amountIn } from "../record/cursor.js";
 import type { Trail } from "../record/trail.js";
 import { matched } from "../sequences/matching.js";
 import { contentsOf, keysOfItems, lineEndOf, valueOf, type Content } from "../sequences/sequence.js";
-import { inSameOrder, interleaved, putTogether, stepTo, takeApart, type Parts } from "../values/shapes.js";
+import { interleaved, putTogether, stepTo, takeApart, unmoved, type Parts } from "../values/shapes.js";
 import { isWholeRule } from "../values/rules.js";
 
 export type Edit = readonly [before: Json | undefined, after: Json | undefined];
@@ -41,8 +41,10 @@ export function rebased(
 
   const { shape } = apart;
   const [was, is, other] = apart.parts as [Parts, Parts, Parts];
-  const orders = [[...other.keys()], [...is.keys()]];
-  const keys = interleaved(inSameOrder([...was.keys()], [...is.keys()]) ? orders : orders.reverse());
+  const [oldKeys, ownKeys, otherKeys] = [[...was.keys()], [...is.keys()], [...other.keys()]];
+  // The parts that the edit has moved are placed like new ones, so the others keep the order of `onto`.
+  const staying = new Set(unmoved(oldKeys, ownKeys));
+  const keys = interleaved([otherKeys.filter((key) => staying.has(key) || !was.has(key) || !is.has(key)), ownKeys]);
   const parts = keys.flatMap((key) => {
     const below = trail.below(stepTo(shape, key, (other.get(key) ?? is.get(key)) as Json));
     const part = rebased(below, [was.get(key), is.get(key)], other.get(key), isCounted);

@@ -37,6 +37,7 @@ import { seal } from "../record/sealing.js";
 import { bounded } from "../record/tally.js";
 import { ORDER, Trail } from "../record/trail.js";
 import { provenanceAfter } from "../sequences/edits.js";
+import { movesAfter, movesAt } from "../sequences/moved-ids.js";
 import { inSameOrder, isKeyed, stepTo, takeApart, type Parts, type Shape } from "../values/shapes.js";
 import { identitiesIn } from "../read/merge-path.js";
 import type { MergeVersion, RecordOptions } from "../types.js";
@@ -136,12 +137,15 @@ export class Recorder {
       (question?.totals.length && amountIn(next, rule) !== undefined
         ? { base: OWN, totals: question.totals }
         : undefined);
-    const isAssigned = old.isWhole || this.options.isIncremented?.(trail.steps) === false;
+    const isOrder = old.isWhole && trail.token === ORDER;
+    const isAssigned = !isOrder && (old.isWhole || this.options.isIncremented?.(trail.steps) === false);
     const provenance = isAssigned
       ? undefined
       : question
         ? carried?.provenance
-        : provenanceAfter(trail, old, next, rule);
+        : isOrder
+          ? movesAfter(trail, movesAt(old), old.value as Json[], next as Json[])
+          : provenanceAfter(trail, old, next, rule);
     const node = leafOf({
       marks: OWN,
       removals,

@@ -16,7 +16,7 @@ import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
  * Raise it when a release merges the same versions to another value, or computes other index keys. Every index then gets
  * a new id and is built again, because a write could not remove the entries that the earlier release has stored.
  */
-const MERGE_VERSION = 3;
+const MERGE_VERSION = 4;
 /**
  * The version in the id by which members ask each other. It stays when the merge changes, so that finds work during a rolling
  * upgrade: another release's entries are candidates like any others. Raise it only when the same value loses index keys, or gets others.

@@ -140,7 +140,7 @@ export const clientMessages = {
               only: optional(fc.string()),
               initial: optional(bytes()),
               start: optional(bytes()),
-              olderRelease: optional(fc.constantFrom("0.3" as const, "0.4" as const)),
+              olderRelease: optional(fc.constantFrom("0.3" as const, "0.4" as const, "0.5" as const)),
             })
             // Release 0.3 knows no initial value, and the bytes of a patch or a touch do not name their writer's release.
             .map((each) => ({
@@ -157,7 +157,9 @@ export const clientMessages = {
       // A delete has no content type; a write that says nothing of its expiry has no such field.
       .map(({ expiry, own, ...put }) => ({ ...put, ...expiry, ...own }))
       .map(({ writer, ...put }) => (writer === undefined ? put : { ...put, writer }))
-      .map((put) => (put.document === undefined ? put : { ...put, changes: undefined, touch: undefined }))
+      .map((put) =>
+        put.document === undefined ? put : { ...put, changes: undefined, touch: undefined, replacesOwn: undefined },
+      )
       .map((put) =>
         (put.patch ?? put.ifMatch ?? put.ifNoneMatch ?? put.keepsValue) === undefined
           ? put

@@ -27,6 +27,8 @@ export interface Writing {
 export interface Waiting {
   readonly question: OpenPath;
   readonly left: readonly Leaves[];
+  /** A drag closes a conflict about the order if it may be of a disputed todo (I1472). */
+  readonly mayClose?: boolean;
 }
 
 export function unchanged(question: OpenPath): Waiting {
@@ -41,6 +43,21 @@ const common = (ids: unknown, others: unknown): string[] =>
   (ids as string[]).filter((id) => (others as string[]).includes(id));
 const agree = (a: unknown, b: unknown): boolean => common(a, b).join() === common(b, a).join();
 
+/** The order that a write has saved, and the todo that it has certainly dragged, if that is known. */
+interface Reordering {
+  readonly ids: readonly string[];
+  readonly dragged: string | undefined;
+}
+
+/** The todos of which one drag explains the difference: one, or two neighbours that were exchanged. */
+const draggedBetween = (before: readonly string[], after: readonly string[]): string[] =>
+  common(after, before).filter((id) =>
+    agree(
+      before.filter((each) => each !== id),
+      after,
+    ),
+  );
+
 export class DocumentOracle {
   /** Merges of concurrent writes, those with a question, and those with a question that contains no conflict. */
   readonly counts = { merges: 0, asking: 0, needless: 0 };
@@ -50,10 +67,9 @@ export class DocumentOracle {
    */
   readonly repeats = new Set<Change>();
   readonly #shown: ReadonlyMap<string, unknown>[] = [];
-  /** For writes that have moved todos, the order before. */
-  readonly #unmoved = new Map<number, string[]>();
   readonly #values = new PathHistory();
-  readonly #orders = new PathHistory();
+  /** For each todo, the writes that may have moved it. */
+  readonly #moves = new PathHistory();
   /** A decision to keep a todo does not set its fields anew. For each such field, the write that has set it. */
   readonly #origins = new Map<Change, number>();
   readonly #sum = new SumHistory();
@@ -77,7 +93,8 @@ export class DocumentOracle {
     const changed = paths.filter((path) => before.get(path) !== after.get(path));
     const isMoved = read === undefined || !agree(idsOf(read.value), idsOf(saved));
     const open = questions.flatMap((question): Waiting[] => {
-      if (how.named?.includes(question.path) === true || (question.order && isMoved)) return [];
+      if (how.named?.includes(question.path) === true) return [];
+      if (question.order && isMoved) return [{ question, left: [], mayClose: true }];
       const left = question.order ? [] : candidatesAfter(question, before, after, how.action);
       return left === undefined ? [] : [{ question, left }];
     });
@@ -92,9 +109,14 @@ export class DocumentOracle {
       if (isKept) this.#origins.set(change, origin?.value === undefined ? 0 : this.#originOf(origin));
       this.#values.add(path, change);
     }
-    if (isMoved || decided.some(({ order }) => order)) this.#orders.add(LIST, { write, seen, value: idsOf(saved) });
+    const mayDecide = decided.some(({ order }) => order) || open.some(({ mayClose }) => mayClose);
+    if (isMoved || mayDecide) {
+      const ids = idsOf(saved);
+      const dragged = read && isMoved ? draggedBetween(idsOf(read.value), ids) : [];
+      const value: Reordering = { ids, dragged: dragged.length === 1 ? dragged[0] : undefined };
+      for (const id of mayDecide || dragged.length === 0 ? ids : dragged) this.#moves.add(id, { write, seen, value });
+    }
     if (how.isUnrecorded === true) this.#unrecorded |= bit;
-    if (read && isMoved) this.#unmoved.set(write, idsOf(read.value));
     this.#shown.push(before);
     this.#sum.wrote(seen, read?.value.count ?? 0, saved.count, isDecided(COUNTER));
     return { bit, open };
@@ -104,7 +126,7 @@ export class DocumentOracle {
   judgeWrite({ value, questions }: View, saved: TodoList, open: readonly Waiting[]): void {
     if (!isDeepStrictEqual(leavesOf(value), leavesOf(saved)) || !agree(idsOf(value), idsOf(saved)))
       this.report("a-write-is-read-back", `${JSON.stringify(saved)} reads as ${JSON.stringify(value)}`);
-    for (const { question, left } of open) {
+    for (const { question, left } of open.filter(({ mayClose }) => mayClose !== true)) {
       const { path, order, candidates } = question;
       const kept = questions.find((each) => each.path === path)?.candidates ?? (order ? [{ value: idsOf(value) }] : []);
       const lost = order
@@ -136,12 +158,16 @@ export class DocumentOracle {
 
   /** Returns the paths of the needless questions. */
   countMerge({ past, questions }: View): string[] {
-    const orders = this.#orders.heads(LIST, past);
+    // A drag beside the conflict may have left it open, so the concurrent moves need not be the last ones.
+    const isMovedTwice = (id: string): boolean => {
+      const moves = this.#moves.of(id).filter(({ write }) => has(past, write));
+      return moves.some((a) => moves.some((b) => a.write > b.write && !has(a.seen, b.write)));
+    };
     const isConflict = (path: string): boolean =>
       path !== COUNTER && !this.#isRuled(path) && this.#values.isConflict(path, past);
     const isNeeded = ({ path, order }: OpenPath): boolean =>
       order
-        ? orders.some((a) => orders.some((b) => !agree(a.value, b.value)))
+        ? this.#moves.paths.some(isMovedTwice)
         : this.#values.paths.some((each) => isWithin(each, path) && isConflict(each));
     const needless = questions.filter((question) => !isNeeded(question));
     this.counts.merges++;
@@ -193,10 +219,19 @@ export class DocumentOracle {
       this.#values.of(`${LIST}/id=${id}`).every(({ write }) => write === 0 || !has(past, write)),
     );
     const offered = questions.find(({ order }) => order)?.candidates ?? [{ value: idsOf(value) }];
-    for (const head of this.#orders.heads(LIST, past)) {
-      const [ids, unmoved] = [common(head.value, lasting), this.#unmoved.get(head.write)];
-      if (!(unmoved && agree(ids, unmoved)) && !offered.some((each) => agree(ids, each.value)))
-        this.report("no-change-is-lost", `the order of ${head.write} is gone`);
+    for (const id of lasting) {
+      const heads = this.#moves.heads(id, past);
+      for (const { write, seen, value: saved } of heads) {
+        const { ids, dragged } = saved as Reordering;
+        if (heads.length > 1 && dragged !== id) continue;
+        // A move decides on which side of each other todo it stands, unless that one was moved concurrently.
+        const isStill = (other: string): boolean =>
+          this.#moves.heads(other, past).every((head) => head.write === write || has(seen, head.write));
+        const kept = common(ids, [id, ...lasting.filter(isStill)]);
+        const isOffered = (other: string): boolean =>
+          offered.some((each) => agree(common(kept, [id, other]), each.value));
+        if (!kept.every(isOffered)) this.report("no-change-is-lost", `the place of ${id} after ${write} is gone`);
+      }
     }
   }
 }

@@ -1,0 +1,88 @@
+/**
+ * Records which write has last moved each element of a list with ids (decision 100). The entry of the list's order keeps
+ * that as a provenance with one run for each moved element. The runs name their elements, so insertions and removals
+ * need not touch them.
+ *
+ *     write 1   a b c d
+ *     write 2   c a b d   c: moved by write 2
+ *     write 3   c b d a   c: moved by write 2   a: moved by write 3
+ *
+ * The fields have these meanings here:
+ * - `since` covers all moves that have no run, such as those that an earlier release has recorded.
+ * - `name` is a hash of the element's token, and `born` is its last move.
+ * - `changed` is the last move that was certainly of this element. See {@link isExchange}.
+ * - `disputed` is set in the candidates of a conflict, for the elements that they have in different places.
+ */
+import { birthOf, derivedSince } from "../record/births.js";
+import { carriedBy } from "../record/carried.js";
+import type { Cursor } from "../record/cursor.js";
+import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "../record/marks.js";
+import { hashOf, originOf, type Provenance, type Run } from "../record/provenance.js";
+import type { Trail } from "../record/trail.js";
+import { canonicalJson, type Json } from "../values/json.js";
+import { isExchange, matched } from "./matching.js";
+
+export function movesFrom(since: Marks, runs: readonly Run[]): Provenance {
+  return { revision: 1, since, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
+}
+
+/** The moves that a version knows of. `order`: the cursor at the order of its list. */
+export function movesAt(order: Cursor): Provenance {
+  const { node, entry, marks } = order;
+  const stored = node?.entry?.provenance;
+  // Candidates without a disputed element differ by moves that have no runs.
+  if (stored !== undefined && (carriedBy(entry) === undefined || hasDisputedMove(stored))) return stored;
+  const birth = node === undefined ? birthOf(entry) : undefined;
+  // The write that has created a list has moved nothing in it.
+  const isUnmoved = birth !== undefined && sameMarks(birth, marks);
+  return movesFrom(isUnmoved ? (derivedSince(entry) ?? NO_MARKS) : marks, []);
+}
+
+export function hasDisputedMove(moves: Provenance | undefined): moves is Provenance {
+  return moves?.runs.some(({ disputed }) => disputed.length > 0) === true;
+}
+
+/** `order`: the trail of the list's order. The name is never 0, which `withName` would replace. */
+export function nameOfId(order: Trail, id: Json): number {
+  return hashOf(order.below({ id }).token) || 1;
+}
+
+/** The moves after a write that changes the ids from `before` to `after`. It finds them as it would in a list without ids. */
+export function movesAfter(order: Trail, old: Provenance, before: readonly Json[], after: readonly Json[]): Provenance {
+  const [keys, nextKeys] = [before.map(canonicalJson), after.map(canonicalJson)];
+  const places = new Map(keys.map((key, at) => [key, at]));
+  const staying = matched(keys, nextKeys);
+  const earlier = new Map(old.runs.map((run) => [run.name, run]));
+  const runs = after.flatMap((id, at): Run | never[] => {
+    const [name, place] = [nameOfId(order, id), places.get(nextKeys[at] as string)];
+    const last = earlier.get(name);
+    if (place === undefined || staying[at] === place) return last ?? [];
+    const changed = isExchange(staying, at, place) ? (last?.changed ?? NO_MARKS) : OWN;
+    return { ...originOf(OWN, 0), name, changed, count: 1 };
+  });
+  return movesFrom(old.since, runs);
+}
+
+/** To resolve a conflict counts as a move of the disputed elements, so two different resolutions are a conflict again. */
+export function withDisputesSettled({ since, runs }: Provenance): Provenance {
+  const settled = (run: Run): Run => ({ ...run, born: OWN, changed: OWN, disputed: NO_MARKS });
+  return movesFrom(
+    since,
+    runs.map((run) => (run.disputed.length > 0 ? settled(run) : run)),
+  );
+}
+
+/** One run for these moves of one element, which have all led to the same place. */
+export function joinedMove(runs: readonly Run[]): Run {
+  const [born, changed] = [unionOf(runs.map((run) => run.born)), unionOf(runs.map((run) => run.changed))];
+  return { ...(runs[0] as Run), born, changed, disputed: NO_MARKS };
+}
+
+/** The moves of versions whose orders agree. Undefined if none has any. */
+export function movesOfEqual(orders: readonly Cursor[]): Provenance | undefined {
+  const all = orders.map(movesAt);
+  const byName = new Map<number, Run[]>();
+  for (const run of all.flatMap(({ runs }) => runs)) byName.set(run.name, [...(byName.get(run.name) ?? []), run]);
+  if (byName.size === 0) return undefined;
+  return movesFrom(unionOf(all.map(({ since }) => since)), [...byName.values()].map(joinedMove));
+}
