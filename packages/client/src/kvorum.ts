@@ -30,8 +30,9 @@ import type { ConsistentBucketOptions, ConsistentSchemaOptions } from "./consist
 import { Registers } from "./consistent/registers.js";
 import { Documents } from "./documents/documents.js";
 import { initialOf } from "./documents/initial.js";
-import { closeWithEditors, noteOpen, type OpenEditor } from "./documents/open-editors.js";
+import { closeWithEditors, holdSaves, noteOpen, type OpenEditor } from "./documents/open-editors.js";
 import type { DocumentsOptions } from "./documents/options.js";
+import { afterSaves, deleting } from "./documents/own-deletes.js";
 import { DocumentSteps } from "./documents/steps.js";
 import { KvorumError, ValidationError } from "./errors.js";
 import { lockKeysIn, LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
@@ -54,6 +55,7 @@ import { SessionTransport } from "./transports/session.js";
 import { TracedTransport } from "./transports/trace.js";
 import type { Transport } from "./transports/transport.js";
 import { UpdateLines } from "./updating/update-line.js";
+import { Deadline } from "./waits/deadline.js";
 import { keptAlive } from "./waits/keep-alive.js";
 
 export interface ConnectOptions extends ClientDefaults {
@@ -326,7 +328,18 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   async deleteBucket(bucket: string, options: CallOptions = {}): Promise<void> {
     checkOptions(taken("deleteBucket", options));
     const { timeout, signal } = options;
-    await at(bucket, this.#transport.deleteBucket(bucket, { timeoutMs: msOf(timeout), signal }));
+    const transport = this.#transport;
+    const [timeoutMs, { closed }] = [msOf(timeout), transport];
+    const held = holdSaves(closed, bucket);
+    const send = async (): Promise<unknown> => {
+      if (held.length > 0)
+        await afterSaves(held, new Deadline(timeoutMs ?? transport.defaultTimeoutMs, { signal, closed }));
+      return transport.deleteBucket(bucket, { timeoutMs, signal });
+    };
+    await at(
+      bucket,
+      deleting(held, send, () => true),
+    );
     this.#orders.forget(bucket);
     this.#declarations.forget(bucket, true);
   }

@@ -72,6 +72,7 @@ export type * from "./ports/network.js";
 export type { Pipe, PipeHandler } from "./ports/session.js";
 export { formatActor, formatDot, parseDot, type Dot } from "./versions/actor.js";
 export { CURRENT_CONTEXT, isTokenOfNothing, peekContext } from "./versions/context-token.js";
+export { followingContext } from "./versions/following-context.js";
 export { EMPTY_STATE, live, versionsOf, valued, type KeyState } from "./versions/key-state.js";
 export { isJsonOrText, racedAmong } from "./versions/reading/conflict.js";
 export { SessionMemory, type Knowledge, type ReadVerdict } from "./versions/reading/session-memory.js";

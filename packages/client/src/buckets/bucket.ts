@@ -50,6 +50,7 @@ import {
   type ValueSource,
 } from "./value-lists.js";
 import { Versions } from "./versions.js";
+import { deleteKey } from "../documents/own-deletes.js";
 import { liveOf, type Live, type LiveOptions } from "./live.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "./watch.js";
 
@@ -197,7 +198,7 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
     key = copyOfKey(key);
     try {
       if (options !== NO_OPTIONS) options = taken("delete", options, key);
-      return writtenOf(options, await this.#transport.delete(this.name, key, this.#versions.writing(options)));
+      return writtenOf(options, await deleteKey(this.#transport, this.name, key, this.#versions.writing(options)));
     } catch (error) {
       throw errorAt(shownKey(this.name, key), error);
     }

@@ -12,17 +12,21 @@ import { encodeWith, readWith } from "../codecs/rounded.js";
 import { ConflictError, KvorumError, reasonOf, ResolverError, ValidationError } from "../errors.js";
 import { isBytes } from "../base/is-bytes.js";
 import { historyOf, type Conflicted } from "../merging/conflicted.js";
+import { recall } from "../merging/memory.js";
+import { unlessPageEnds } from "../platform/page-end.js";
 import { Undecided, type Resolver } from "../resolvers/resolver.js";
 import { RawSibling, type Sibling } from "../results/read-result.js";
 import type { Transport } from "../transports/transport.js";
 import { after } from "../waits/after.js";
 import { inTime, type Deadline } from "../waits/deadline.js";
+import type { BucketDefaults, BucketModel } from "./options.js";
 
 /** A bucket with its codec. */
 export interface Place<T> {
   readonly name: string;
   readonly transport: Transport;
   readonly codec: Codec<T>;
+  readonly options?: BucketModel & BucketDefaults;
 }
 
 /** @throws ValidationError `bad-value` if the codec refuses the value; then nothing was written. */
@@ -51,23 +55,36 @@ export function encodedEdit<T>(
   const schema = source && schemaOf(place.codec);
   if (source === undefined || schema === undefined) return inTime(encoded(place.codec, value, context), deadline);
   const { bytes, value: given, siblings, isLater = false } = source;
-  const known = { bytes, value: given, siblings, isLater, pointers: pointersOf(place, deadline) };
+  const known = { bytes, value: given, siblings, isLater, pointers: pointersOf(place, deadline, context) };
   return inTime(
     refusing(() => schema.edit(value, known, readWith(context))),
     deadline,
   );
 }
 
-/** The settings are asked for each time: a backfill may begin right after another program has added its index. */
-export function pointersOf({ name, transport }: Place<unknown>, deadline: Deadline): Source["pointers"] {
+/**
+ * The settings are asked for each time: a backfill may begin right after another program has added its index. A page that ends cannot
+ * wait for them. It takes what it has declared, and the rules that came with the read of `context`.
+ */
+export function pointersOf(
+  { name, transport, options }: Place<unknown>,
+  deadline: Deadline,
+  context?: string | null,
+): Source["pointers"] {
   return async () => {
     const asking = { timeoutMs: deadline.left("read"), signal: deadline.ends.signal };
-    const config = await transport.bucketConfig(name, asking).catch((error: unknown) => {
-      if (error instanceof KvorumError && error.code === "forbidden") return undefined;
-      throw error;
-    });
-    const indexed = Object.values(config?.indexes ?? {}).flatMap(({ paths }) => paths);
-    return [...Object.keys(config?.merge ?? {}), ...indexed].map((path) => namesOfPointer(path) ?? []);
+    const config = await unlessPageEnds<BucketModel>(() =>
+      transport.bucketConfig(name, asking).catch((error: unknown) => {
+        if (error instanceof KvorumError && error.code === "forbidden") return {};
+        throw error;
+      }),
+    );
+    const { merge = {}, indexes = {} } = config ?? {
+      ...options,
+      merge: recall(context, "state")?.read.merging.merge ?? options?.merge,
+    };
+    const indexed = Object.values(indexes).flatMap(({ paths }) => paths);
+    return [...Object.keys(merge), ...indexed].map((path) => namesOfPointer(path) ?? []);
   };
 }
 

@@ -28,6 +28,7 @@ import { SendTurn } from "./send-turn.js";
 import { SlabPool } from "./slab-pool.js";
 import { systemClock } from "../base/system-clock.js";
 import { onReturn } from "../platform/network-events.js";
+import { onPageEnd } from "../platform/page-end.js";
 import type { TlsOptions } from "../tls/tls-options.js";
 import { Tokens, type Token } from "./tokens.js";
 import { pause } from "../waits/aborts.js";
@@ -86,7 +87,7 @@ export class ClientSession implements Dispatcher {
   readonly tokens: Tokens;
   readonly review: GrantReview;
   readonly slowPeers: SlowPeers;
-  readonly #stopListening: (() => void) | undefined;
+  readonly #stopListening: readonly (() => void)[];
   readonly #timeoutMs: number | undefined;
   readonly #ringMaxAgeMs: number;
   readonly #keepAlive = new KeepAlive(() => this.#isAwaited());
@@ -134,7 +135,9 @@ export class ClientSession implements Dispatcher {
       clusterId,
       roundTripMs: 0,
     });
-    this.#stopListening = dialer.hasUrls ? onReturn((what) => this.#wake(what === "network")) : undefined;
+    this.#stopListening = dialer.hasUrls
+      ? [onReturn((what) => this.#wake(what === "network")), onPageEnd(() => this.#sendAll())]
+      : [];
   }
 
   /** That of calls, if neither they nor the client have one. */
@@ -186,7 +189,7 @@ export class ClientSession implements Dispatcher {
   /** Resolves when all connections have ended. Calls that still wait reject with a {@link ClosedError}. */
   async close(): Promise<void> {
     this.#end.abort();
-    this.#stopListening?.();
+    for (const stop of this.#stopListening) stop();
     this.review.close();
     this.slowPeers.stop();
     for (const member of this.#router.members) member.close("the client is closed");
@@ -270,6 +273,13 @@ export class ClientSession implements Dispatcher {
     this.tokens.hurry();
     for (const member of members) member.wake(isNewNetwork);
     this.#sweepIn(SWEEP_INTERVAL_MS);
+  }
+
+  /** The page may end, so requests wait neither for a ping nor for the next task (I1490). */
+  #sendAll(): void {
+    const { members, peer } = this.#router;
+    for (const member of members) member.releaseUnchecked();
+    peer.frames.turn.hurry();
   }
 
   /** Calls `run` after `delayMs`, unless the returned function cancels it. */

@@ -8,6 +8,7 @@ import type { Address, Message, PeerReport, Promptness } from "@kvorum/core/clie
 import type { SendResult } from "./frame-connection.js";
 import { MemberConnection, type ClientPeer, type Ending, type Waiter } from "./member-connection.js";
 import { isOffline } from "../platform/network-events.js";
+import { isPageEnding } from "../platform/page-end.js";
 
 const BACKOFF_FIRST_MS = 50;
 const BACKOFF_MAX_MS = 1_000;
@@ -182,6 +183,13 @@ export class Member {
     this.#connection?.resumeHeld();
   }
 
+  /** Lets the requests that wait for the answer to a ping choose a member again. */
+  releaseUnchecked(): void {
+    this.#isReleasing = true;
+    for (const each of this.#unchecked.splice(0)) each.resume();
+    this.#isReleasing = false;
+  }
+
   check(nowMs: number): void {
     this.#connection?.check(nowMs);
     for (const connection of this.#retired) {
@@ -201,18 +209,16 @@ export class Member {
   #mustCheck(waiter: Waiter): boolean {
     if (this.#isReleasing) return false;
     if (this.isHolding) return true;
-    return this.peer.hasChoice && waiter.needsCheck && !this.promptness.isChecked(waiter.sentMs);
+    return this.peer.hasChoice && waiter.needsCheck && !isPageEnding() && !this.promptness.isChecked(waiter.sentMs);
   }
 
   #hold(waiter: Waiter): SendResult {
     if (this.#unchecked.push(waiter) > 1) return "taken";
     const { promptness, peer } = this;
-    const release = (): void => {
-      this.#isReleasing = true;
-      for (const each of this.#unchecked.splice(0)) each.resume();
-      this.#isReleasing = false;
-    };
-    promptness.until(() => promptness.isChecked(peer.clock.monotonicMs()), release);
+    promptness.until(
+      () => promptness.isChecked(peer.clock.monotonicMs()),
+      () => this.releaseUnchecked(),
+    );
     return "taken";
   }
 

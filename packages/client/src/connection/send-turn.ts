@@ -3,7 +3,8 @@
  * been read. So replies to several requests leave together. Measured with the null Dynamo, a node with several
  * connections needs a sixth less CPU than if it sends after each read.
  */
-import { nextTurn } from "#platform";
+import { nextTick, nextTurn } from "#platform";
+import { isPageEnding } from "../platform/page-end.js";
 
 export class SendTurn {
   #before: (() => void)[] = [];
@@ -21,10 +22,16 @@ export class SendTurn {
     this.#schedule();
   }
 
+  /** Ends the turn within the current task. */
+  hurry(): void {
+    nextTick(this.#end);
+  }
+
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    nextTurn(this.#end);
+    if (isPageEnding()) this.hurry();
+    else nextTurn(this.#end);
   }
 
   readonly #end = (): void => {

@@ -9,17 +9,18 @@ import { msOf, type Duration } from "../buckets/durations.js";
 import { errorAt } from "../buckets/error-at.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
 import { ClosedError, KvorumError, ValidationError } from "../errors.js";
-import { shownKey, type Key } from "../base/key.js";
+import { nameOf, shownKey, type Key } from "../base/key.js";
 import { isTemporary, REPEAT_MAX_MS, retryPauseMs } from "../base/retryable.js";
+import { isPageEnding, unlessPageEnds } from "../platform/page-end.js";
 import { contextText } from "../results/context-text.js";
 import type { ReadResult } from "../results/read-result.js";
 import { onAbort } from "../waits/aborts.js";
 import { Age, wakeAfter } from "../waits/time.js";
 import { baseAfter, EditorBases, type Base, type Latest, type Save } from "./editor-bases.js";
 import { Following } from "./following.js";
-import { noteOpen } from "./open-editors.js";
+import { noteOpen, type HeldSaves, type StoredSave } from "./open-editors.js";
 import type { Document } from "./options.js";
-import type { DocumentSteps } from "./steps.js";
+import type { DocumentSteps, Edited } from "./steps.js";
 
 export interface EditorOptions {
   /** Called when a property of the editor may have changed. Show a new `value` before the user's next input, which would otherwise undo it. */
@@ -28,7 +29,7 @@ export interface EditorOptions {
   readonly delay?: Duration | undefined;
 }
 
-/** The one save that may have been stored. Each attempt sends the same bytes under the same idempotency key. */
+/** A save that may have been stored. Each attempt sends the same bytes under the same idempotency key. */
 interface Pending {
   readonly save: Save;
   readonly idempotencyKey: string;
@@ -36,6 +37,12 @@ interface Pending {
   readonly changes: number;
   /** Since the first attempt began. */
   readonly age: Age;
+  /** The idempotency key of the save whose value this one edits, if it was sent before the response to that. */
+  readonly follows?: string;
+  /** The first attempt of such a save, until the loop takes it over. */
+  sent?: Promise<Edited> | undefined;
+  /** The save that follows this one. */
+  next?: Pending;
 }
 
 /** A call of `flush` or `close`, which waits until so many calls of `set` are saved. */
@@ -91,6 +98,12 @@ export class Editor<T> {
   #closed: Promise<void> | undefined;
   #hasEnded = false;
   #wake: (() => void) | undefined;
+  /** The latest attempt to save, and whether it waits for a response. */
+  #attempt: Promise<void> | undefined;
+  #isSending = false;
+  #lastStored: StoredSave | undefined;
+  /** How many deletes of the document this client is running. */
+  #deletes = 0;
 
   /** @internal */
   constructor(steps: DocumentSteps<T>, key: Key, { onChange, delay = DELAY_MS }: EditorOptions) {
@@ -138,7 +151,8 @@ export class Editor<T> {
       throw new ValidationError("bad-parameter", `the editor is ${isClosed ? "closed" : "still loading"}`);
     this.#value = value;
     this.#changes++;
-    if (this.#cancelTimer === undefined && !this.#isDue) this.#saveIn(this.#delayMs);
+    if (isPageEnding()) this.#saveNow();
+    else if (this.#cancelTimer === undefined && !this.#isDue) this.#saveIn(this.#delayMs);
     this.#tell();
   }
 
@@ -185,7 +199,8 @@ export class Editor<T> {
     const forget = noteOpen({
       client,
       isUnsaved: () => this.#isUnsaved,
-      saveNow: () => this.#isUnsaved && this.#saveIn(0),
+      saveNow: () => this.#saveNow(),
+      document: { bucket: this.#steps.name, name: nameOf(this.#steps.name, this.#key), hold: () => this.#hold() },
       end: () => {
         this.#isLastTry = true;
         this.#saveIn(0);
@@ -199,7 +214,7 @@ export class Editor<T> {
     while (!client.aborted && !(this.#closing.signal.aborted && this.#waiters.length === 0)) {
       if (!this.#hasNews && !this.#isDue) await new Promise<void>((wake) => (this.#wake = wake));
       if (this.#hasNews) await this.#look();
-      if (this.#isDue) await this.#save();
+      if (this.#isDue) await (this.#attempt = this.#save());
     }
     if (this.#isUnsaved && client.aborted) this.#fail(new ClosedError({ effect: this.#pending ? "unknown" : "none" }));
     this.#hasEnded = true;
@@ -256,7 +271,7 @@ export class Editor<T> {
   /** One attempt. */
   async #save(): Promise<void> {
     this.#isDue = false;
-    if (!this.#isUnsaved || this.#question !== undefined) return;
+    if (!this.#isUnsaved || this.#question !== undefined || this.#deletes > 0) return;
     const [isLastTry, changes] = [this.#isLastTry, this.#changes];
     try {
       await (this.#pending === undefined ? this.#saveChanges() : this.#settle(this.#pending));
@@ -279,7 +294,9 @@ export class Editor<T> {
     const following = this.#following;
     const isGone = (): boolean => this.#base?.branch.bytes !== undefined && following.newest?.siblings.length === 0;
     if (isGone() || following.age.ms > SILENCE_MAX_MS) {
-      const read = await following.read();
+      const ask = (): Promise<ReadResult> => following.read();
+      const read =
+        (await (following.age.ms > SILENCE_MAX_MS ? ask() : unlessPageEnds(ask))) ?? (following.newest as ReadResult);
       if (this.#hasNews) await this.#look();
       // While the cluster has the delete, the save makes a conflict with it.
       const isRemembered = read.hasTombstone && read.vector.dominates((this.#base as Base).branch.read.vector);
@@ -290,18 +307,51 @@ export class Editor<T> {
     if (!this.#isUnsaved || base !== this.#base || saved !== this.#saved) return;
     this.#mayRevive = false;
     const pending = { save, idempotencyKey: randomUUID(), changes: save.side ? saved : changes, age: new Age() };
+    await this.#sendFirst((this.#pending = pending), save.from.read === following.newest);
+  }
+
+  async #sendFirst(pending: Pending, isRecent = false): Promise<void> {
     try {
-      await this.#send((this.#pending = pending), save.from.read === following.newest);
+      await this.#send(pending, isRecent);
     } catch (error) {
       // A save that was never sent is not in doubt. The next one starts from the state of that time.
       const isUnsent = error instanceof KvorumError && error.effect === "none" && error.code !== "protocol";
       if (isUnsent) this.#pending = this.#looked = undefined;
-      throw error;
+      // An ordinary save takes the place of one that was sent ahead, and tells if something is wrong.
+      if (!isUnsent || pending.follows === undefined) throw error;
     }
+  }
+
+  #saveNow(): void {
+    if (!this.#isUnsaved) return;
+    this.#saveIn(0);
+    if (this.#isSending) void this.#sendAhead();
+  }
+
+  /** The page may end before the pending save has its response. So the later changes are sent now, as an edit of that save (SPEC, I1491). */
+  async #sendAhead(): Promise<void> {
+    const [last, changes] = [lastOf(this.#pending), this.#changes];
+    if (last === undefined || last.changes === changes || last.save.side || this.#deletes > 0) return;
+    const { from } = last.save;
+    let save: Save;
+    try {
+      const base = baseAfter(this.#base as Base, last.save, from.context, from.read);
+      save = { ...(await this.#bases.saveOf(base, copyWithOrigins(this.#value as T))), from };
+    } catch {
+      // The loop reports the invalid value.
+      return;
+    }
+    if (last !== lastOf(this.#pending)) return this.#sendAhead();
+    if (save.side) return;
+    const next: Pending = { save, idempotencyKey: randomUUID(), changes, age: new Age(), follows: last.idempotencyKey };
+    last.next = next;
+    next.sent = this.#request(next, false);
+    next.sent.catch(() => {});
   }
 
   /** Repeats a save that is in doubt, but only while the cluster would recognize it (SPEC, I1252). */
   async #settle(pending: Pending): Promise<void> {
+    if (pending.sent !== undefined) return this.#sendFirst(pending);
     if (pending.age.ms < REPEAT_MAX_MS) return this.#send(pending);
     const base = this.#base as Base;
     const latest = await this.#bases.latest(await this.#following.read(), base);
@@ -309,18 +359,42 @@ export class Editor<T> {
     const isNeedless = await this.#bases.contains(latest.base, base, pending.save);
     if (this.#pending !== pending) return;
     if (!isNeedless) throw this.#ask(SAVE_FORGOTTEN);
-    [this.#base, this.#pending] = [{ ...base, shown: pending.save.shown }, undefined];
+    [this.#base, this.#pending] = [{ ...base, shown: pending.save.shown }, pending.next];
     this.#noteSaved(pending.changes);
   }
 
   async #send(pending: Pending, isRecent = false): Promise<void> {
-    const { save, idempotencyKey, changes } = pending;
-    const options = { context: save.from.context, idempotencyKey };
-    const { context, after } = await this.#steps.save(this.#key, save.edit, options, isRecent);
+    const { save, changes, sent = this.#request(pending, isRecent) } = pending;
+    [pending.sent, this.#isSending] = [undefined, true];
+    if (isPageEnding()) void this.#sendAhead();
+    const { context, after } = await sent.finally(() => (this.#isSending = false));
+    this.#lastStored = { from: save.from.context, context };
     this.#following.wrote(after);
     if (this.#pending !== pending) return;
-    [this.#base, this.#pending] = [baseAfter(this.#base as Base, save, contextText(context), after.copy()), undefined];
+    [this.#base, this.#pending] = [
+      baseAfter(this.#base as Base, save, contextText(context), after.copy()),
+      pending.next,
+    ];
     this.#noteSaved(changes);
+  }
+
+  #request({ save: { edit, from }, idempotencyKey, follows }: Pending, isRecent: boolean): Promise<Edited> {
+    return this.#steps.save(this.#key, edit, { from, idempotencyKey, follows }, isRecent);
+  }
+
+  /** This client begins to delete the document. No further save starts until that has ended (SPEC, I1492). */
+  #hold(): HeldSaves {
+    const [changes, before] = [this.#changes, this.#lastStored];
+    this.#deletes++;
+    const attempts = Promise.allSettled([this.#attempt, lastOf(this.#pending)?.sent]);
+    return {
+      stored: attempts.then(() => (this.#lastStored === before ? undefined : this.#lastStored)),
+      release: (isGone) => {
+        this.#deletes--;
+        if (isGone && changes === this.#changes) this.discard();
+        if (this.#isUnsaved) this.#saveIn(0);
+      },
+    };
   }
 
   #ask(why: string): KvorumError {
@@ -373,6 +447,10 @@ export class Editor<T> {
       });
     }
   }
+}
+
+function lastOf(pending: Pending | undefined): Pending | undefined {
+  return pending?.next ? lastOf(pending.next) : pending;
 }
 
 function isSame({ shown: a }: Base, { shown: b }: Base): boolean {

@@ -24,6 +24,8 @@ import { checkDecision, storedAnswers, type Answered } from "./checked-answers.j
 import { draftContext, draftOf, rebased, writtenContext } from "./drafts.js";
 import { isRefusalOfInitial, refusePatch } from "./initial.js";
 import type { DecideOptions, Document } from "./options.js";
+import { holdSaves } from "./open-editors.js";
+import { deleting } from "./own-deletes.js";
 import { editedAlone } from "./refused-merge.js";
 import type { DocumentSteps, Edit, Edited } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
@@ -119,8 +121,10 @@ export class Editing<T> {
       all.map(([path, value]) => (value === undefined ? [path] : [path, value]));
     const isDelete = entries.some(([path, value]) => path === "" && value === undefined);
     const send = async (bytes: Uint8Array): Promise<Document<T> | undefined> => {
-      const found = await this.#write({ action: "decide", bytes, contentType: JSON_TYPE }, { ...options, context });
-      return isDelete ? found : standing(found);
+      const write = (): Promise<Document<T> | undefined> =>
+        this.#write({ action: "decide", bytes, contentType: JSON_TYPE }, { ...options, context });
+      if (!isDelete) return standing(await write());
+      return deleting(holdSaves(steps.transport.closed, steps.name, this.key), write, (found) => found === undefined);
     };
     const asGiven = encoded(format, listOf(entries), context) as Uint8Array;
     if (!this.#hasSchema) return send(asGiven);

@@ -1,5 +1,12 @@
 /** The steps of which the calls on documents consist: requests, and values through the codec. */
-import { READ_ON_REQUEST, sharedLimits, type DocumentWrite, type Trace } from "@kvorum/core/client";
+import {
+  followingContext,
+  operationIdOf,
+  READ_ON_REQUEST,
+  sharedLimits,
+  type DocumentWrite,
+  type Trace,
+} from "@kvorum/core/client";
 import { readingOf, writingOf } from "../buckets/asked.js";
 import { msOf } from "../buckets/durations.js";
 import type { BucketOptions, CallOptions, PatchOptions, PutOptions, ReadOptions } from "../buckets/options.js";
@@ -9,12 +16,13 @@ import type { Codec } from "../codecs/codec.js";
 import type { Source } from "../codecs/edits/source.js";
 import { startOf } from "../codecs/edits/start.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { contextText } from "../results/context-text.js";
+import { contextBytes, contextText } from "../results/context-text.js";
 import { KvorumError, ValidationError } from "../errors.js";
 import type { Key } from "../base/key.js";
 import { recall } from "../merging/memory.js";
 import { recordOfCreation, rememberRead, rememberState, rememberWritten } from "../merging/recent-reads.js";
 import { Saves } from "../merging/saves.js";
+import { isPageEnding } from "../platform/page-end.js";
 import type { ReadResult } from "../results/read-result.js";
 import type { GetOptions, WriteResult } from "../connection/request-options.js";
 import type { Transport } from "../transports/transport.js";
@@ -26,11 +34,19 @@ import { documentOf, valueIn, viewOf, type View } from "./view.js";
 
 /** What a request needs beside its value and the versions that were read. */
 const FRAME_SPARE_BYTES = 256 * 1024;
+/** A page that ends can answer no request for a state, so it sends that along. A larger one would take the room of the values. */
+const LAST_STATE_BYTES_MAX = 4 * 1024;
 
 export type Edit = Pick<Held, "bytes" | "contentType"> & Omit<DocumentWrite, "r">;
 export type Edited = WriteResult & { readonly after: ReadResult };
 
-type Saving = Readonly<Record<"context" | "idempotencyKey", string>>;
+interface Saving {
+  /** The context that the save edits, and a state that has its versions. */
+  readonly from: { readonly context: string; readonly read: ReadResult };
+  readonly idempotencyKey: string;
+  /** The idempotency key of a save without a response, whose value this one edits. `from` is then that of the earlier save. */
+  readonly follows?: string | undefined;
+}
 
 export class DocumentSteps<T> implements Target<T> {
   readonly codec: Codec<T>;
@@ -111,10 +127,12 @@ export class DocumentSteps<T> implements Target<T> {
    * The write of an editor. `isRecent`: the state of `context` was the newest a moment ago, so the owner is likely to have it, and asks
    * for it otherwise (SPEC, I1253).
    */
-  async save(key: Key, edit: Edit, options: Saving, isRecent: boolean): Promise<Edited> {
-    if (options.context === "" && edit.initial === undefined) return this.#create(key, edit, options);
+  async save(key: Key, edit: Edit, saving: Saving, isRecent: boolean): Promise<Edited> {
+    const options = { context: this.#contextOf(saving), idempotencyKey: saving.idempotencyKey };
+    if (options.context === "" && edit.initial === undefined) return this.#create(key, edit, saving);
     const send = (read = edit.read): Promise<Edited> => this.write(key, { ...edit, read }, options, this.deadline({}));
-    if (!isRecent || edit.initial !== undefined) return send();
+    const isLast = isPageEnding() && saving.from.read.body.length <= LAST_STATE_BYTES_MAX;
+    if (!isRecent || isLast || edit.initial !== undefined) return send();
     try {
       return await send(READ_ON_REQUEST);
     } catch (error) {
@@ -123,13 +141,18 @@ export class DocumentSteps<T> implements Target<T> {
     }
   }
 
-  /** The writer has found nothing, so it replaces nothing. The first read tells the bucket's rules. */
-  async #create(key: Key, { bytes: value, contentType }: Edit, { idempotencyKey }: Saving): Promise<Edited> {
-    const read = (): Promise<ReadResult> => this.read(key, {}, this.deadline({}));
+  #contextOf({ from: { context }, follows }: Saving): string {
+    if (follows === undefined) return context;
+    const id = operationIdOf(this.transport.primitives, follows);
+    return contextText(followingContext({ follows: id, token: contextBytes(context) }));
+  }
+
+  /** The writer has found nothing, so it replaces nothing. That read has told the bucket's rules. */
+  async #create(key: Key, { bytes: value, contentType }: Edit, { from, idempotencyKey }: Saving): Promise<Edited> {
     const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
-    writing.changes = recordOfCreation(await read(), { value, contentType }, idempotencyKey);
+    writing.changes = recordOfCreation(from.read, { value, contentType }, idempotencyKey);
     const done = await this.transport.put(this.name, key, value, writing);
-    return { ...done, after: await read().catch(inDoubt) };
+    return { ...done, after: await this.read(key, {}, this.deadline({})).catch(inDoubt) };
   }
 
   /** What `get` gives for a read. */

@@ -65,17 +65,18 @@ function editorStore<T>(
   return {
     loading,
     start(show, options) {
+      const guard = pageGuard();
       const onChange = (): void => {
         const { value, status, error, stored } = opened();
+        guard(status === "unsaved");
         show({ ...loading, value, status, error, stored });
       };
       const editor = (current = open({ delay: options().delay, onChange }));
       if (editor === undefined) return () => {};
-      const stopGuarding = guardPage(editor);
       return () =>
         void editor
           .close()
-          .finally(stopGuarding)
+          .finally(() => guard(false))
           .catch((error: Error) => {
             const { onUnsaved } = options();
             if (onUnsaved === undefined) throw error;
@@ -85,12 +86,12 @@ function editorStore<T>(
   };
 }
 
-/** Makes the browser ask before it leaves unsaved changes behind. A component could not do that for the save that outlasts it. */
-function guardPage(editor: Pick<Editor<unknown>, "status">): () => void {
+/**
+ * Makes the browser ask before it leaves unsaved changes behind. A component could not do that for the save that outlasts it. The listener
+ * exists only while it is needed, because some browsers keep a page that has one out of their back/forward cache.
+ */
+function pageGuard(): (isUnsaved: boolean) => void {
   const page = globalThis as Partial<EventTarget>;
-  const ask = (event: Event): void => {
-    if (editor.status === "unsaved") event.preventDefault();
-  };
-  page.addEventListener?.("beforeunload", ask);
-  return () => page.removeEventListener?.("beforeunload", ask);
+  const ask = (event: Event): void => event.preventDefault();
+  return (isUnsaved) => page[isUnsaved ? "addEventListener" : "removeEventListener"]?.("beforeunload", ask);
 }

@@ -1,13 +1,15 @@
 /** An editor outlasts errors, and never repeats a save that the cluster may have forgotten (I1250 to I1257). */
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { READ_ON_REQUEST } from "@kvorum/core/client";
+import { followingContext, operationIdOf, READ_ON_REQUEST } from "@kvorum/core/client";
 import { RecentStates } from "../../../core/src/node/replica/recent-states.js";
+import { bytes } from "../../src/codecs/codecs.js";
 import { KvorumError, type KvorumErrorCode } from "../../src/errors.js";
 import type { Documents } from "../../src/documents/documents.js";
 import type { Editor, EditorOptions } from "../../src/documents/editor.js";
 import type { PutOptions } from "../../src/connection/request-options.js";
 import { Kvorum } from "../../src/kvorum.js";
+import { contextBytes } from "../../src/results/context-text.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { TransportAround } from "../../src/transports/around.js";
 import type { Transport } from "../../src/transports/transport.js";
@@ -29,6 +31,7 @@ class Line extends TransportAround {
   /** Runs before each write is passed on. */
   beforeWrite: (() => Promise<unknown>) | undefined;
   hasFunction = true;
+  deletes = 0;
   readonly requests: string[] = [];
   readonly writes: PutOptions[] = [];
   readonly #end = new AbortController();
@@ -44,6 +47,7 @@ class Line extends TransportAround {
   }
   override get: Transport["get"] = (...request) => this.#pass("get", () => this.inner.get(...request));
   override watch: Transport["watch"] = (...request) => this.#pass("watch", () => this.inner.watch(...request));
+  override delete: Transport["delete"] = (...request) => this.inner.delete(...request).finally(() => this.deletes++);
   override put: Transport["put"] = async (...request) => {
     this.#check();
     this.writes.push(request[3]);
@@ -352,22 +356,151 @@ describe("the end", () => {
     expect([line.closed.aborted, editor.status]).toEqual([true, "unsaved"]);
   });
 
-  test("a hidden page saves at once, and editors that are closed at once leave nothing", async () => {
-    const document = Object.assign(new EventTarget(), { visibilityState: "visible" });
-    const [added, removed] = [vi.spyOn(document, "addEventListener"), vi.spyOn(document, "removeEventListener")];
-    vi.stubGlobal("document", document);
-    onTestFinished(() => void vi.unstubAllGlobals());
-    const key = await created({ n: 0 });
-    const { editor, client, line } = await opened(key);
-    change(editor, { n: 1 });
-    document.visibilityState = "hidden";
-    document.dispatchEvent(new Event("visibilitychange"));
-    await until(() => expect(editor.status).toBe("saved"));
-    await editor.close();
-    line.requests.length = 0;
+  test("editors that are closed at once send nothing", async () => {
+    const [key, { client, line }] = [await created({ n: 0 }), page()];
     await Promise.all(Array.from({ length: 1_000 }, () => client.documents("forms").edit(key).close()));
-    await until(() => expect(removed.mock.calls.length).toBe(added.mock.calls.length));
     expect(line.requests).toEqual([]);
+  });
+});
+
+describe("a delete by the same client", () => {
+  const deletes: Record<string, (client: Kvorum, key: string, context: string) => Promise<unknown>> = {
+    documents: (client, key) => client.documents("forms").delete(key),
+    "with a context": (client, key, context) => client.documents("forms").delete(key, { context }),
+    bucket: (client, key) => client.bucket("forms", { codec: bytes() }).delete(key),
+    session: (client, key) => client.session().documents("forms").delete(key),
+    batch: (client, key) => client.documents("forms").batch([{ op: "delete", key }]),
+  };
+  const saves: Record<string, (editor: Editor<Form>, line: Line) => unknown> = {
+    waits: () => {},
+    "is closing": (editor) => void editor.close(),
+    "is on its way": (editor, line) =>
+      new Promise<void>((isSent) => {
+        line.beforeWrite = () => (isSent(), new Promise((resolve) => setTimeout(resolve, 20)));
+        void editor.flush();
+      }),
+    "has failed": async (editor, line) => {
+      line.down = "forbidden";
+      await editor.flush().catch(() => {});
+      line.down = undefined;
+    },
+  };
+
+  describe.each(Object.entries(deletes))("%s", (_, remove) => {
+    test.each(Object.entries(saves))("I1492: the document stays deleted if its save %s", async (_, save) => {
+      const key = await created({ title: "a" });
+      const { editor, client, line } = await opened(key);
+      const { context } = await stored(key);
+      change(editor, { title: "b" });
+      await save(editor, line);
+      await Promise.all([remove(client, key, context), editor.close()]);
+      expect(await forms.get(key)).toBeUndefined();
+    });
+  });
+
+  test("I1492: so it does after a save whose response is lost, or that outlasts the delete", async () => {
+    for (const isLost of [true, false]) {
+      const key = await created({ title: "a" });
+      const { editor, client, line } = await opened(key);
+      change(editor, { title: "b" });
+      let arrive = (): void => {};
+      if (isLost) line.downAfterWrite = "unauthorized";
+      else
+        line.beforeWrite = () => new Promise<void>((resolve) => ((arrive = resolve), (line.beforeWrite = undefined)));
+      const flushed = editor.flush().catch(() => {});
+      await (isLost ? flushed : until(() => expect(line.writes).toHaveLength(1)));
+      line.down = undefined;
+      await client.documents("forms").delete(key, { timeout: isLost ? undefined : 2_000 });
+      arrive();
+      await editor.close();
+      // The late save is sent again with its state, and then deleted.
+      if (!isLost) await until(() => expect(line.deletes).toBe(2));
+      await until(async () => expect(await forms.get(key)).toBeUndefined());
+    }
+  });
+
+  test("I1492: so does an item of a collection, and no other, and all of a deleted bucket", async () => {
+    const { client } = page();
+    const items = client.documents<Form>("items", { ordered: true }).collection("list");
+    await items.putMany(["a", "b", "c"].map((sort) => ({ sort, value: { n: 0 } })));
+    const editors = ["a", "b", "c"].map((sort) => items.edit(sort, { delay: "1m" }));
+    await until(() => expect(editors.map(({ status }) => status)).not.toContain("loading"));
+    for (const editor of editors) change(editor, { n: 1 });
+    await items.delete("a");
+    await Promise.all(editors.slice(0, 2).map((editor) => editor.close()));
+    expect((await items.range().toArray()).map(({ sort, value }) => sort + value.n)).toEqual(["b1", "c0"]);
+    await client.deleteBucket("items");
+    await client.close();
+    expect(await kv.documents("items").keys().next()).toMatchObject({ done: true });
+  });
+
+  test("I1492: so does a document whose conflict is resolved by deleting it", async () => {
+    const key = await created({ title: "a" });
+    const { context } = await stored(key);
+    await forms.put(key, { title: "b" });
+    await forms.delete(key, { context });
+    const { editor, client } = await opened(key);
+    change(editor, { title: "c" });
+    await client.documents("forms").decide(key, { "": undefined });
+    await editor.close();
+    expect(await forms.get(key)).toBeUndefined();
+  });
+
+  test.each<[string, (own: Documents<Form>, key: string, editor: Editor<Form>) => Promise<unknown>]>([
+    ["another client deletes", (_, key) => forms.delete(key)],
+    ["the delete fails", (own, key) => own.delete(key, { signal: AbortSignal.abort() }).catch(() => {})],
+    [
+      "the user types on",
+      (own, key, editor) => {
+        const deleted = own.delete(key);
+        change(editor, { note: "x" });
+        return deleted;
+      },
+    ],
+    ["the same client puts", (own, key) => own.put(key, { title: "a", note: "x" })],
+    ["the same client patches", (own, key) => own.patch(key, { note: "x" })],
+    ["the same client updates", (own, key) => own.update(key, (form) => ({ ...form, note: "x" }))],
+  ])("the changes are saved if %s", async (_, act) => {
+    const key = await created({ title: "a" });
+    const { editor, client } = await opened(key);
+    change(editor, { title: "b" });
+    await act(client.documents<Form>("forms"), key, editor);
+    await editor.close();
+    expect((await stored(key)).value.title).toBe("b");
+  });
+});
+
+describe("a save that follows another", () => {
+  const write = (key: string, value: Form, context: string, idempotencyKey: string, follows?: string) => {
+    const token = contextBytes(context);
+    return node.put("forms", key, new TextEncoder().encode(JSON.stringify(value)), {
+      context: follows ? followingContext({ follows: operationIdOf(node.primitives, key + follows), token }) : token,
+      idempotencyKey: key + idempotencyKey,
+      contentType: "application/json",
+      document: { action: "put" },
+    });
+  };
+
+  test.each(["in order", "overtaking", "after another user's change"])(
+    "I1491: it edits that value once: %s",
+    async (how) => {
+      const key = await created({ title: "", note: "", n: 0 });
+      const { context } = await stored(key);
+      const first = () => write(key, { title: "a", note: "", n: 1 }, context, "first");
+      const second = () => write(key, { title: "ab", note: "", n: 2 }, context, "second", "first");
+      const other = () => forms.update(key, (form) => ({ ...form, note: "x", n: form!.n! + 10 }));
+      if (how === "after another user's change") await first().then(other).then(second);
+      else await Promise.all(how === "in order" ? [first(), second()] : [second(), first()]).then(other);
+      await Promise.all([first(), second()]);
+      expect(await stored(key)).toMatchObject({ value: { title: "ab", note: "x", n: 12 }, questions: [] });
+    },
+  );
+
+  test("I1491: it is refused while the other is not stored", async () => {
+    const key = await created({ n: 0 });
+    const following = write(key, { n: 2 }, (await stored(key)).context, "second", "first");
+    await expect(following).rejects.toMatchObject({ code: "condition-failed", effect: "none" });
+    expect((await stored(key)).value).toEqual({ n: 0 });
   });
 });
 

@@ -1,7 +1,15 @@
 /** `live` and `documents.edit`, on the fake (I1090, I1091). */
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
-import { text, ValidationError, type Documents, type Editor, type EditorOptions, type Key } from "@kvorum/client";
+import {
+  signGrant,
+  text,
+  ValidationError,
+  type Documents,
+  type Editor,
+  type EditorOptions,
+  type Key,
+} from "@kvorum/client";
 import { openFake, type FakeKvorum } from "@kvorum/client/testing";
 
 let kv: FakeKvorum;
@@ -232,11 +240,13 @@ describe("an editor", () => {
     expect([value.text.split("\n").sort(), questions]).toEqual([["", "line 0", "line 1"], []]);
   });
 
-  test("follows a delete, unless it has unsaved changes", async () => {
+  test("follows another client's delete, unless it has unsaved changes", async () => {
     const key = await created({ text: "a\n" });
     const [idle, busy] = [await opened(notes(), key), await opened(notes(), key, SLOW)];
     replace(busy, "a", "b");
-    await notes().delete(key);
+    const allow = [{ bucket: "notes", key, rights: ["read", "write"] as const }];
+    const other = await kv.connect({ token: await signGrant(kv.grantKey, { user: "bob", ttl: "15m", allow }) });
+    await other.documents("notes").delete(key);
     await until(() => expect([idle.value, idle.stored, busy.stored]).toEqual([{ text: "" }, undefined, undefined]));
     await busy.close();
     expect(await stored(key)).toMatchObject({ value: { text: "b\n" }, questions: [{ path: "" }] });

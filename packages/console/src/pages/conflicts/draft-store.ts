@@ -20,6 +20,7 @@ export function setDraft(id: string, draft: Draft): void {
   else all.delete(id);
   drafts.value = all;
   unstored.add(id);
+  addEventListener("beforeunload", askIfUnstored);
   clearTimeout(timer);
   timer = setTimeout(store, PAUSE_MS);
 }
@@ -35,13 +36,16 @@ function store(): void {
       // The browser has no room. The draft lasts as long as the page, which asks before it is closed.
     }
   }
+  if (unstored.size === 0) removeEventListener("beforeunload", askIfUnstored);
 }
 
 addEventListener("pagehide", store);
-addEventListener("beforeunload", (event) => {
+
+/** It listens only while a draft is not stored, because some browsers keep a page with this listener out of their back/forward cache. */
+function askIfUnstored(event: Event): void {
   store();
   if (unstored.size > 0) event.preventDefault();
-});
+}
 
 function storedDrafts(): Map<string, Draft> {
   const found = new Map<string, Draft>();

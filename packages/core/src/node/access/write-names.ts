@@ -8,6 +8,7 @@ import { isRegister } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 import { scratchFor } from "../../base/scratch.js";
 import { isCurrentContext } from "../../versions/context-token.js";
+import { followingContext, parseFollowingContext } from "../../versions/following-context.js";
 import { OPERATION_CLIENT_BYTES, OPERATION_ID_BYTES } from "../../versions/operation.js";
 import type { ClientPuts } from "../../wire/client-messages.js";
 import type { OperationTag, PutCommand, Transact } from "../../wire/messages.js";
@@ -30,7 +31,8 @@ export class WriteNames implements Names {
     const sent = put.operation;
     if (sent === undefined || token === "") return put;
     const tag = this.#tagOf(token, put, sent);
-    return { ...put, operation: isPlain(put) ? underBothNames(this.releases, put, tag, () => sent) : tag };
+    const operation = isPlain(put) ? underBothNames(this.releases, put, tag, () => sent) : tag;
+    return { ...put, operation, context: this.#contextOf(token, put) };
   }
 
   keyedPut(token: string, put: PutCommand, idempotencyKey: string, attempt: number | undefined): PutCommand {
@@ -40,7 +42,8 @@ export class WriteNames implements Names {
     const sent = operationTag(primitives, idempotencyKey, checked, attempt);
     const tag = this.#tagOf(token, put, sent);
     const former = (): OperationTag => formerTagOfKey(primitives, token, put, idempotencyKey);
-    return { ...put, operation: isPlain(put) ? underBothNames(releases, put, tag, former) : tag };
+    const operation = isPlain(put) ? underBothNames(releases, put, tag, former) : tag;
+    return { ...put, operation, context: this.#contextOf(token, put) };
   }
 
   puts(token: string, batch: ClientPuts): ClientPuts {
@@ -54,6 +57,13 @@ export class WriteNames implements Names {
     const { idempotencyKey } = command;
     if (idempotencyKey === undefined || token === "") return command;
     return { ...command, idempotencyKey: `${token}\n${idempotencyKey}` };
+  }
+
+  /** A write can follow only one that was sent with the same token. */
+  #contextOf(token: string, { context }: PutCommand): Uint8Array {
+    const sent = parseFollowingContext(context);
+    if (sent === undefined) return context;
+    return followingContext({ follows: this.#idOf(token, sent.follows, OPERATION_CLIENT_BYTES), token: sent.token });
   }
 
   #tagOf(token: string, put: PutCommand, { id, check, maybeRetry, ageMs }: OperationTag): OperationTag {

@@ -172,7 +172,7 @@ export class Coordinator {
     if (!planned.ok) return done(planned.failure.reason === "needs-versions" ? unconfirmed(planned) : planned);
     const plan = planned.value;
     if (plan.kind === "register") return this.#registers.put(request, plan, done);
-    const context = this.node.states.openContext(key, command.context);
+    const context = this.node.states.openContext(key, plan.kind === "document" ? plan.context : command.context);
     if (context === undefined) {
       const detail =
         "the context is malformed, was changed, or belongs to another key; send the context of this key's last read or write unchanged";

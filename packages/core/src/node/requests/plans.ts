@@ -56,6 +56,8 @@ export interface DocumentPlan extends Quorum, Pick<DocumentWrite, "r" | "read"> 
   readonly operation: OperationTag | undefined;
   /** As the client has sent it. */
   readonly context: Uint8Array;
+  /** Set if it edits the value of the write with this operation id, whose context its client does not have yet. */
+  readonly follows: Uint8Array | undefined;
   /** Set if the edit is a patch. */
   readonly patch: SentPatch | undefined;
   /** See `DocumentWrite` for these three. */

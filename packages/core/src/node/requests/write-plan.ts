@@ -8,6 +8,7 @@ import { quorumProblem } from "../../base/quorum-arg.js";
 import { patchTypes } from "../../merging/values/patch.js";
 import type { SentPatch } from "../../merging/write/patching.js";
 import { followsRead, isCurrentContext } from "../../versions/context-token.js";
+import { parseFollowingContext } from "../../versions/following-context.js";
 import { isJsonOrText } from "../../versions/reading/conflict.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { DocumentWrite } from "../../wire/put-messages.js";
@@ -109,6 +110,7 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
   if (ifAbsent && action !== "put") return fail("bad-parameter", ONLY_PUTS);
   const patch = action === "patch" ? sentPatch(command) : undefined;
   if (patch?.ok === false) return patch;
+  const following = action === "put" && operation !== undefined ? parseFollowingContext(context) : undefined;
   return ok({
     kind: "document",
     edit: {
@@ -128,7 +130,8 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
     },
     patch: patch?.value,
     operation,
-    context,
+    context: following?.token ?? context,
+    follows: following?.follows,
     read,
     r,
     w: command.w ?? bucket.w,

@@ -23,6 +23,8 @@ export interface Call {
   readonly copies: number;
   /** Of a call that follows a read: its context, and its state if the client has sent that. */
   readonly seen?: { readonly context: CausalContext; readonly body: Uint8Array | undefined } | undefined;
+  /** The operation id of an earlier write. The call runs only after that, and with its context in the place of `seen`. */
+  readonly follows?: Uint8Array | undefined;
   /** Set for a write of a document, which no other member may run at the same time (permits.ts). */
   readonly action?: DocumentAction;
   /** Whether `seen` is not of a read, but of an earlier call (remembered.ts). */

@@ -14,8 +14,11 @@ import type { WriteOrder } from "../writes.js";
 import type { Applied, Call } from "./call.js";
 import { receiptOf } from "./patches.js";
 import type { Rounds } from "./rounds.js";
+import { NOTHING_TO_FOLLOW } from "./versions-round.js";
 
 const NO_VALUE = new Uint8Array();
+/** A write may overtake the one that it follows, and its client may be gone by then. So the node tries again after these pauses. */
+const FOLLOWING_WAITS_MS = [20, 100, 400];
 
 /** A state as a read answers it. */
 export type Show = (
@@ -30,8 +33,8 @@ export function startDocument(
   show: Show,
   reply: Reply<PutDone>,
 ): void {
-  const { primitives, buckets } = rounds.node;
-  const { edit, patch, operation, read, r, w, sloppy, isRemembered } = plan;
+  const { primitives, buckets, clock } = rounds.node;
+  const { edit, patch, operation, read, follows, r, w, sloppy, isRemembered } = plan;
   const { action } = edit;
   const { id } = request.key;
   const bucket = buckets.configOf(id);
@@ -48,14 +51,18 @@ export function startDocument(
     w,
     sloppy,
     copies,
-    seen: hasContext || action === "update" ? { context, body: read } : undefined,
+    seen: hasContext || action === "update" || follows ? { context, body: read } : undefined,
+    follows,
     action,
     isRemembered,
     resultBytesMax: patch?.resultBytesMax,
     checksSize: true,
     isUnprovenFine: (action === "update" && !isRemembered && !edit.ifExists) || (action === "put" && !edit.ifAbsent),
   };
+  let waits = 0;
   const done: WriteDone<Applied> = (outcome) => {
+    if (!outcome.ok && outcome.failure === NOTHING_TO_FOLLOW.failure && waits < FOLLOWING_WAITS_MS.length)
+      return void clock.after(FOLLOWING_WAITS_MS[waits++] as number, () => rounds.start(call, done));
     if (!outcome.ok) return reply(outcome);
     const { value, needed, received, fallbacks } = outcome.value;
     const shown = show(request.key, value.body, outcome.value);

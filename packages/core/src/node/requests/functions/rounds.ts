@@ -143,7 +143,7 @@ export class Rounds {
   ): boolean {
     const { call, isGivenUp, isPrepared } = waiting;
     if (read.merged === undefined || isGivenUp || isPrepared || entry?.isCurrent() === false) return false;
-    const lone = this.#lone.apply(call, read.merged, isQuorum(request, read));
+    const lone = call.follows ? undefined : this.#lone.apply(call, read.merged, isQuorum(request, read));
     if (lone === undefined) return false;
     const { confirmedStates, mergedUpdates, putting, states } = this.node;
     const { write, digest, applied } = lone;
@@ -175,7 +175,7 @@ export class Rounds {
     const reached = read.received - read.fallbacks;
     const isFromQuorum = isQuorum(request, read);
     const operations = round.flatMap(({ call }) => call.operation ?? []);
-    const ids = operations.map(({ id }) => id);
+    const ids = [...operations.map(({ id }) => id), ...round.flatMap(({ call }) => call.follows ?? [])];
     let settled: Settled | undefined;
     let searched = NOT_SEARCHED;
     let open = 2;

@@ -21,7 +21,7 @@ import { operationsOf } from "../../../versions/retries.js";
 import type { Sibling } from "../../../versions/sibling.js";
 import { isReadOnRequest } from "../../../wire/put-messages.js";
 import type { Searched } from "../../receipts/dot-search.js";
-import { refusalIn } from "../../receipts/no-effect.js";
+import { hadNoEffect, refusalIn } from "../../receipts/no-effect.js";
 import { recordOf, type Change, type Discarding, type Held } from "../../replica/held.js";
 import type { Parsed } from "../../replica/states.js";
 import { timedReadRefusal } from "../clock-check.js";
@@ -59,6 +59,8 @@ export interface Ahead {
 const NOTHING = new Uint8Array();
 /** It leaves no deduplication record, so the client sends the same write again under its idempotency key. */
 const READ_NEEDED = fail("not-found", "the versions that this write has read are not known here: send them along");
+/** It leaves no deduplication record either. */
+export const NOTHING_TO_FOLLOW = fail("condition-failed", "the write that this one follows has not been stored");
 
 export class VersionsRound {
   /** The versions that updates of documents have made, unless they count as merged already. */
@@ -124,7 +126,9 @@ export class VersionsRound {
     const { merge = {}, changes, conflicts, ttl } = buckets.configOf(this.key.id);
     const nowMs = clock.wallMs();
     const versions = withReleases(versionsOf(this.node.states.withoutExpired(state, nowMs)), releases.timeOfRelease02);
-    const seen = call.seen && { context: call.seen.context, versions: this.#versionsSeen(call.seen, versions) };
+    const own = call.follows && earlier.kind !== "done" ? this.#followed(call, call.follows) : ok(call.seen);
+    if (!own.ok) return own;
+    const seen = own.value && { context: own.value.context, versions: this.#versionsSeen(own.value, versions) };
     const hasValue = versions.some(({ deleted }) => !deleted);
     const lacksRead = seen?.versions === undefined || !hasValue;
     if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
@@ -269,6 +273,14 @@ export class VersionsRound {
       [this.#state, this.#firstState, ...(sent ? [sent] : [])],
       () => this.#stored,
     );
+  }
+
+  /** What the client would have sent, if it had waited for the response to the write `id` (I1491). */
+  #followed(call: Call, id: Uint8Array): Outcome<Call["seen"]> {
+    const followed = { ...call, operation: { id, check: 0n, maybeRetry: true }, receipt: undefined };
+    const earlier = this.#earlier(followed);
+    if (earlier.kind !== "done" || hadNoEffect(earlier.receipt)) return NOTHING_TO_FOLLOW;
+    return ok({ context: this.#contextOfRepeat(followed), body: call.seen?.body });
   }
 
   #contextOfRepeat(call: Call): CausalContext {
