@@ -20,11 +20,11 @@ import { carriedAncestor } from "./earlier.js";
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { Judge, withoutReplaced, withoutSuperseded } from "./judging.js";
 import { keysOf, mergedOrder } from "./orders.js";
-import { carriedBy, carriesAny, isEditedCandidate, type Carried } from "../record/carried.js";
+import { carriedBy, carriesAny, isEditedCandidate, marksOfChanges, type Carried } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
 import { joinEqual, joinParts, joinWholes, takenAmong } from "./joining.js";
-import { sameMarks } from "../record/marks.js";
-import { leafOf, type ChangeNode, type PathEntry, type CarriedConflict } from "../record/record.js";
+import { sameMarks, unionOf } from "../record/marks.js";
+import { boundOf, leafOf, type ChangeNode, type PathEntry, type CarriedConflict } from "../record/record.js";
 import { ORDER } from "../record/trail.js";
 import type { PathRule } from "../values/rules.js";
 import { mergedSides, sequenceGroups, type SequenceGroup } from "../sequences/groups.js";
@@ -191,13 +191,15 @@ export class Walk {
   #mergeGroup(path: MergePath, group: readonly Side[], choice: number): { side: Side; open: readonly OpenPath[] } {
     const plainly = withoutCarrying(path, group);
     const shape = plainly.path.shapeOf(plainly.sides) as Shape;
-    // A candidate that is being edited keeps its origin and its stamp. Any other is as new as its last change.
+    // A candidate that is being edited keeps its origin and its stamp. Otherwise all changes together make a new one.
     const isEdited = group.some(({ at }) => isEditedCandidate(at.node?.entry));
     const rank = (side: Side): number => (isEdited ? Number(isCarrier(side)) : side.at.stamp);
     const holder = group.toSorted((a, b) => rank(a) - rank(b)).at(-1 - choice) as Side;
     const walk = new Walk({ ...this.options, isRecorded: true, choice });
     const { value, node } = walk.#mergeParts(plainly.path, plainly.sides, shape);
-    const at = new Cursor(value, { entry: holder.at.entry, shape, children: node?.children }, holder.at.above);
+    const marks = unionOf(group.map(({ at }) => marksOfChanges(at)));
+    const entry = isEdited ? holder.at.entry : { ...boundOf(marks, marks, holder.at.entry.stamp), isExact: true };
+    const at = new Cursor(value, { entry, shape, children: node?.children }, holder.at.above);
     return { side: { ...holder, at, group }, open: walk.open };
   }
 
