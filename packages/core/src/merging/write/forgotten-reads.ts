@@ -7,17 +7,23 @@
  *     saved                 { "phone": 2, "city": "Rome" }
  *
  * `/city` is a conflict. Its newest candidate is shown, and that would be Rome, which the writer has probably not touched. So this
- * record dates Rome back to the read. It says nothing else, and so claims no more than no record does.
+ * record dates Rome back to the read. A list without ids also gets identities (sequences/forgotten-lists.ts).
+ * The record says nothing else.
  */
 import type { Stamp } from "../../base/hlc.js";
 import type { CausalContext } from "../../versions/context.js";
 import { mergeVersions } from "../read/merge.js";
 import { withFront } from "../record/codec.js";
+import { contentOf, recordOf } from "../record/contents.js";
 import { fitted } from "../record/fitting.js";
 import { NO_MARKS, OWN, OWN_STAMP } from "../record/marks.js";
 import { boundOf, leafOf, type ChangeNode } from "../record/record.js";
 import { ORDER, Trail } from "../record/trail.js";
+import { provenanceOfForgotten } from "../sequences/forgotten-lists.js";
+import { contentsOf, sequenceOf, type Sequence } from "../sequences/sequence.js";
 import type { MergeVersion, Place, RecordOptions } from "../types.js";
+import { valueAt } from "../values/answers.js";
+import { isJsonList } from "../values/json.js";
 import { RulesAt, type MergeRules } from "../values/rules.js";
 import type { Shape } from "../values/shapes.js";
 
@@ -60,14 +66,38 @@ export function recordOfForgottenRead(
     nodeAt(root, trail, place).entry = { ...boundOf(OWN, OWN, stamp), isAbsent: own.value === undefined };
     latest = Math.max(latest ?? 0, stamp);
   }
-  if (latest === undefined) return undefined;
+  // The versions that the save replaces may be in conflict with each other, which the others would not show.
+  const mayIdentify = others.length === standing.filter(({ deleted }) => deleted !== true).length;
+  let hasList = false;
+  for (const { steps, order, candidates } of mayIdentify ? merge.open : []) {
+    const list = candidates.find(({ versions }) => versions.includes(others.length))?.value;
+    if (order !== undefined || !isJsonList(list)) continue;
+    const witnesses = others.filter(({ clock }) => clock.dominates(context.vector));
+    const sequences = witnesses.flatMap((version) => sequenceAt(version, trail, steps) ?? []);
+    const provenance = provenanceOfForgotten(sequences, context.vector, contentsOf(list));
+    if (provenance === undefined || sequences.length < witnesses.length) continue;
+    nodeAt(root, trail, { steps }).entry = { ...boundOf(OWN, OWN, OWN_STAMP), provenance };
+    hasList = true;
+  }
+  if (latest === undefined && !hasList) return undefined;
   const encoding = { newest, valueBytes: value.length, text: options.text };
-  const writers = writer === undefined ? [] : [{ stamp: latest, writer }];
+  const writers = writer === undefined || latest === undefined ? [] : [{ stamp: latest, writer }];
   return withFront(root, fitted(root, { ...encoding, read: NO_MARKS }), writers, encoding);
 }
 
+/** The version's list at these steps, if its record has identities for it. */
+function sequenceAt(version: MergeVersion, from: Trail, steps: Place["steps"]): Sequence | undefined {
+  const { text } = from.hashing;
+  let [node, trail]: [ChangeNode | undefined, Trail] = [recordOf(version, text), from];
+  for (const step of steps) node = node?.children?.get((trail = trail.below(step)).token);
+  const content = contentOf(version, text);
+  const list = content.kind === "json" ? valueAt(content.value, steps) : undefined;
+  const provenance = node?.children === undefined ? node?.entry?.provenance : undefined;
+  return isJsonList(list) ? sequenceOf(contentsOf(list), provenance) : undefined;
+}
+
 /** Adds the nodes that are missing on the way. */
-function nodeAt(root: ChangeNode, from: Trail, { steps, order }: Place): ChangeNode {
+function nodeAt(root: ChangeNode, from: Trail, { steps, order }: Omit<Place, "path">): ChangeNode {
   let [node, trail] = [root, from];
   const enter = (shape: Shape, token: string): void => {
     const child = node.children?.get(token) ?? { entry: undefined, shape: undefined, children: undefined };

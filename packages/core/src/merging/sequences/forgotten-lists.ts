@@ -1,0 +1,59 @@
+/**
+ * Gives identities to the list of a save whose read is forgotten (I1474). A later version tells which of its elements that
+ * read had. Each doubt becomes a conflict about one element, so the other elements merge.
+ *
+ *     later version   a   B (changed since the read)   c   x (added since)
+ *     saved           a   b                                                  y
+ *
+ * The save has removed `c`, and has not seen `x`. It may have changed `b`, which is a conflict with `B`. It has added `y`,
+ * unless another writer has removed that since the read.
+ */
+import type { VersionVector } from "../../versions/version-vector.js";
+import { coversAll, NO_MARKS, OWN } from "../record/marks.js";
+import { originOf, type Provenance } from "../record/provenance.js";
+import { afterEdit } from "./edits.js";
+import { insertionOf, itemOf, keysOfItems, provenanceOf, type Content, type Item, type Sequence } from "./sequence.js";
+import { isTupleChange } from "./tuples.js";
+
+/** No element has this key. */
+const UNKNOWN = "?";
+
+/** `witnesses`: the list in the versions that have seen all that was `read`. Undefined if a guess could lose a change. */
+export function provenanceOfForgotten(
+  witnesses: readonly Sequence[],
+  read: VersionVector,
+  saved: readonly Content[],
+): Provenance | undefined {
+  const keys = new Set(keysOfItems(saved));
+  // The save would pass for a resolution of a conflict that its read had.
+  const dropsRival = ({ disputed, key }: Item): boolean =>
+    disputed.length > 0 && coversAll(read, disputed) && !keys.has(key);
+  if (witnesses.some(({ items }) => items.some(dropsRival))) return undefined;
+  const bases = witnesses.flatMap((witness) => asRead(witness, read) ?? []);
+  const matches = ({ items }: Sequence): number => items.filter(({ key }) => keys.has(key)).length;
+  const [base] = bases.sort((a, b) => matches(b) - matches(a));
+  if (base === undefined || isTupleChange(base.items, saved)) return undefined;
+  const edited = afterEdit(base, saved, "list");
+  if (witnesses.every(({ gone }) => gone.length === 0)) return provenanceOf(edited);
+  // A record does not say when an element was removed, so any content that seems new may be that of a removed one. It gets
+  // an identity that all versions count as having seen and removed, which makes it a conflict.
+  const items = edited.items.map((item, at) => {
+    const before = base.items[edited.places[at] as number]?.key;
+    if (before === item.key || before === UNKNOWN) return item;
+    return itemOf(item, { ...originOf(OWN, edited.placed + at), firstBorn: NO_MARKS, changed: OWN });
+  });
+  return provenanceOf({ ...edited, items });
+}
+
+/** The elements that the read had, without the contents that were set later. Undefined if their order is not known. */
+function asRead(witness: Sequence, read: VersionVector): Sequence | undefined {
+  const known = witness.items.filter((item) => coversAll(read, insertionOf(item)));
+  const places = [witness.since, witness.reordered, ...known.map(({ born }) => born)];
+  if (witness.revision !== 2 || !places.every((marks) => coversAll(read, marks))) return undefined;
+  const items = known.map((item) => {
+    const changed = item.disputed.length > 0 ? item.disputed : item.changed;
+    const key = coversAll(read, changed) ? item.key : UNKNOWN;
+    return { ...item, key, changed, gap: NO_MARKS, disputed: NO_MARKS };
+  });
+  return { ...witness, items };
+}
