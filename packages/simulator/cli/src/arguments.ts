@@ -68,7 +68,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --long-outages   in each run, outages last up to half a minute (otherwise in one of nine)
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
-  --applications   in each run, four of ten applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
+  --applications   in each run, four or five of eleven applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
   --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
   --slow           in each run, a member is slow, and no request of the real client may be; limited like --links, but takes --nodes
   --check NAME     with --slow, what is checked (default latency): ${Object.keys(slowChecks).join(", ")}

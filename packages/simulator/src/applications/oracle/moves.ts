@@ -1,7 +1,8 @@
 /**
  * Judges the order of a list. Each move leaves a trace beside the list, so a read tells which moves it includes, and a write tells which
  * ones its user had seen. If one move has seen all others that a read includes, it has met none and none came after it. Its element must
- * then stand where its user has put it, among the elements that this user saw and that remain.
+ * then stand where its user has put it, among the elements that this user saw and that remain. So must the element of any other
+ * move, among those that no concurrent or later move has touched.
  */
 import { sightText, without, writeText, type Sight, type Write } from "./evidence.js";
 import { elementOf, movedBy, type Trace } from "./traces.js";
@@ -14,7 +15,7 @@ export interface JudgedMove {
 
 /** Undefined if the read includes no move, or if its last moves have met. */
 export function judgeLastMove(sight: Sight, writes: readonly Write[]): JudgedMove | undefined {
-  const moves = writes.filter((write) => isMove(write) && without(write.adds, sight.shown).length === 0);
+  const moves = movesIn(sight, writes);
   const move = moves.find((each) => moves.every((other) => knows(each, other)));
   if (move === undefined) return undefined;
   const element = move.adds.map(movedBy).find(Boolean);
@@ -29,6 +30,47 @@ export function judgeLastMove(sight: Sight, writes: readonly Write[]): JudgedMov
     move,
     fault: `${writeText(move)} has put ${moved} ${side} ${passed}, and has met no other move, but ${sightText(sight)}`,
   };
+}
+
+/** The moves that have met moves of other elements, or were followed by such. The value itself must show them. */
+export function judgeMergedMoves(sight: Sight, writes: readonly Write[]): JudgedMove[] {
+  const moves = movesIn(sight, writes).map((move) => ({ move, elements: mayHaveMoved(move) }));
+  const disputed = moves.flatMap((one) =>
+    moves.flatMap((other) =>
+      haveMet([one.move, other.move]) ? one.elements.filter((each) => other.elements.includes(each)) : [],
+    ),
+  );
+  return moves.flatMap(({ move }) => {
+    const unseen = moves.filter((other) => !knows(move, other.move));
+    const touched = new Set([...disputed, ...unseen.flatMap(({ elements }) => elements)]);
+    const [wanted, order] = [elementsIn(move.left), elementsIn(sight.shown)];
+    const still = wanted.filter((each) => order.includes(each) && !touched.has(each));
+    const moved = move.adds.map(movedBy).find(Boolean) as string;
+    if (unseen.length === 0 || !still.includes(moved)) return [];
+    const haveSwapped = (one: string, other: string): boolean =>
+      isBefore(one, other, wanted) !== isBefore(one, other, order);
+    // Two sites may have merged elements that landed at one position in different orders, of which only one can stay.
+    const isSteady = (one: string): boolean => still.every((other) => other === moved || !haveSwapped(one, other));
+    const passed = still.find((each) => haveSwapped(moved, each) && isSteady(each));
+    const fault =
+      passed && `${writeText(move)} has put ${moved} on the other side of ${passed}, but ${sightText(sight)}`;
+    return { move, fault };
+  });
+}
+
+function movesIn(sight: Sight, writes: readonly Write[]): Write[] {
+  return writes.filter((write) => isMove(write) && without(write.adds, sight.shown).length === 0);
+}
+
+function elementsIn(traces: readonly Trace[]): string[] {
+  return [...new Set(traces.flatMap((trace) => elementOf(trace) ?? []))];
+}
+
+/** The element of a move. If it has passed only one other, the values cannot tell which of the two was moved. */
+function mayHaveMoved({ adds, saw, left }: Write): string[] {
+  const after = elementsIn(left);
+  const displaced = elementsIn(saw).filter((element, at) => element !== after[at]);
+  return displaced.length === 2 ? displaced : adds.flatMap((trace) => movedBy(trace) ?? []);
 }
 
 export function isMove({ adds }: Write): boolean {

@@ -9,7 +9,7 @@ import { heldIn, latestMs, seconds, sightText, without, writeText } from "./evid
 import type { Cut, Evidence, Sight, Write } from "./evidence.js";
 import { miscountIn } from "./look-alikes.js";
 import { storyOfLoss } from "./loss-story.js";
-import { judgeLastMove } from "./moves.js";
+import { judgeLastMove, judgeMergedMoves } from "./moves.js";
 import { elementOf, type Trace } from "./traces.js";
 
 /** Members agree on the time within this (SPEC, Expiry). */
@@ -104,6 +104,10 @@ class Oracle {
     const { move, fault } = judgeLastMove(sight, this.#writes) ?? {};
     if (move !== undefined) this.#moves.add(move);
     if (fault !== undefined) this.#report("a-lone-move-is-kept", () => fault);
+    for (const merged of judgeMergedMoves(sight, this.#writes)) {
+      this.#moves.add(merged.move);
+      if (merged.fault !== undefined) this.#report("moves-of-different-elements-merge", () => merged.fault as string);
+    }
   }
 
   #judgeCounts(sight: Sight): void {

@@ -1,6 +1,7 @@
-/** The ten applications, and which of them a seed runs. */
+/** The applications, and which of them a seed runs. */
 import type { Rng } from "@kvorum/core";
 import type { Application } from "./application.js";
+import { boards } from "./boards.js";
 import { cart } from "./cart.js";
 import { comments } from "./comments.js";
 import { events } from "./events.js";
@@ -15,12 +16,13 @@ import { typing } from "./typing.js";
 /** The time of a run grows with each application. */
 const APPLICATIONS_A_RUN = 4;
 
-/** Seeds take turns instead of drawing, so that any five in a row run each application twice. */
+/** Seeds take turns instead of drawing, so that any five in a row run each of ten applications twice. Even seeds also run the boards. */
 export function applicationsOf(seed: number, rng: Rng): Application<unknown>[] {
   const all = [
     ...[cart(), stock(), notes(rng.fork("notes")), forms(rng.fork("forms"))],
     ...[todos(), ranking(), comments(), orders(), events(), typing()],
   ] as unknown[] as Application<unknown>[];
   const first = (seed * APPLICATIONS_A_RUN) % all.length;
-  return [...all, ...all].slice(first, first + APPLICATIONS_A_RUN);
+  const chosen = [...all, ...all].slice(first, first + APPLICATIONS_A_RUN);
+  return seed % 2 === 0 ? [...chosen, boards() as unknown as Application<unknown>] : chosen;
 }

@@ -19,8 +19,10 @@ function applicationNamed(name: string): ReturnType<typeof applicationsOf>[numbe
   return [1, 2, 3].flatMap((seed) => applicationsOf(seed, new Rng(1))).find(({ bucket }) => bucket === name)!;
 }
 
-it("five seeds in a row run each of the ten applications twice", () => {
-  const buckets = [7, 8, 9, 10, 11].flatMap((seed) => applicationsOf(seed, new Rng(1)).map(({ bucket }) => bucket));
+it("five seeds in a row run each of the ten applications twice, and the even ones also the boards", () => {
+  const all = [7, 8, 9, 10, 11].flatMap((seed) => applicationsOf(seed, new Rng(1)).map(({ bucket }) => bucket));
+  const buckets = all.filter((bucket) => bucket !== "boards");
+  expect(all.length - buckets.length).toBe(2);
   expect([...new Set(buckets)].map((name) => buckets.filter((each) => each === name).length)).toEqual(
     Array(10).fill(2),
   );
@@ -33,6 +35,9 @@ describe.each([
   ["forms", "permanent"],
   ["todos", "today"],
   ["ranking", "shared"],
+  ["boards", "ids"],
+  ["boards", "names"],
+  ["boards", "plain"],
   ["comments", "blog"],
   ["orders", "office"],
   ["events", "list"],
@@ -80,7 +85,7 @@ describe.each([
     const { violations, checked, moves } = await verdictWith(1);
     expect(violations).toEqual([]);
     expect(checked).toBeGreaterThan(1);
-    expect(moves > 0).toBe(bucket === "ranking");
+    expect(moves > 0).toBe(bucket === "ranking" || bucket === "boards");
   });
 
   it("loses a trace of several users", async () => {
@@ -280,10 +285,16 @@ describe("a move", () => {
     expect(violated([created, first], end, { sights: [sight(5, [a, b, c, ofC])] })).toEqual(DROPPED);
   });
 
-  it("may give way to a concurrent move, but doubles no element", () => {
+  it("is kept beside a concurrent move of another element, and doubles no element", () => {
     const writes = [created, first, rival];
-    expect(violated(writes, [sight(9, [b, a, c, ofB, ofC])])).toEqual([]);
+    expect(violated(writes, [sight(9, [c, b, a, ofB, ofC])])).toEqual([]);
+    expect(violated(writes, [sight(9, [b, a, c, ofB, ofC])])).toEqual(["moves-of-different-elements-merge"]);
     expect(violated(writes, [sight(9, [c, b, a, c, ofB, ofC])])).toEqual(["no-trace-counts-twice"]);
+  });
+
+  it("may give way to a concurrent move of the same element", () => {
+    const other = write(2, ["c-moved#4"], { saw: [a, b, c], left: [a, c, b, "c-moved#4"] });
+    expect(violated([created, first, other], [sight(9, [a, c, b, ofC, "c-moved#4"])])).toEqual([]);
   });
 
   it("gives way to a later move, which is kept in turn", () => {
