@@ -1,5 +1,5 @@
 // tier: more
-/** The guide to Yjs compiles strictly, and runs as printed: two users type in CodeMirror and in Tiptap, in Chromium. Only the ports differ. */
+/** The guide to Yjs compiles strictly, and runs as printed: two users type and format in CodeMirror, Tiptap and Lexical, in Chromium, and a third only reads. Only the ports differ. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,7 +8,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
+import { connect, signGrant } from "kvorum";
+import { KvorumProvider } from "kvorum/yjs";
 import { expect, it, onTestFinished, vi } from "vitest";
+import * as Y from "yjs";
 import { promisedBy, readPage, root, type Program } from "./packages/manual/pages.js";
 import { openPage, useBrowser } from "./support/browser.js";
 import { useCluster } from "./support/cluster.js";
@@ -25,10 +28,21 @@ const cluster = useCluster({
 useBrowser();
 const run = promisify(execFile);
 
+async function appendHeading(peer: string, token: string | undefined): Promise<void> {
+  await using kv = await connect(peer, { token, timeout: DEADLINE_MS });
+  const provider = new KvorumProvider(kv, "texts", "minutes", new Y.Doc());
+  await provider.whenSynced;
+  const heading = new Y.XmlElement<{ level: number }>("heading");
+  heading.setAttribute("level", 2);
+  heading.insert(0, [new Y.XmlText("Agenda")]);
+  provider.doc.getXmlFragment("default").push([heading as never]);
+  await provider.destroy();
+}
+
 it("docs/guide/yjs.md", async () => {
   const { steps, programs } = readPage("docs/guide/yjs.md");
-  const [signer, codeMirror, tiptap, script] = programs as [Program, Program, Program, Program];
-  expect(programs).toHaveLength(4);
+  const [signer, codeMirror, tiptap, lexical, script] = programs as [Program, Program, Program, Program, Program];
+  expect(programs).toHaveLength(5);
   const { http, peer } = cluster().node(0);
   const addressOf = (port: string): string => (port === "7400" ? new URL(http.url).host : peer);
 
@@ -57,7 +71,10 @@ it("docs/guide/yjs.md", async () => {
     grantFor: (user: string) => Promise<string>;
   };
   let bundle: string | undefined;
+  const allow = [{ bucket: "texts", key: "minutes", rights: ["read"] }] as const;
+  const readGrant = await signGrant(process.env["KVORUM_GRANT_KEY"] ?? "", { user: "viewer", ttl: "1h", allow });
   const app = createServer((asked, answer) => {
+    if (asked.url === "/grant" && asked.headers.referer?.endsWith("/viewer")) return void answer.end(readGrant);
     if (asked.url === "/grant") return void grantFor("ada").then((grant) => answer.end(grant));
     answer.setHeader("content-type", asked.url === "/page.js" ? "text/javascript" : "text/html");
     answer.end(asked.url === "/page.js" ? bundle : '<body><script type="module" src="/page.js"></script>');
@@ -65,14 +82,18 @@ it("docs/guide/yjs.md", async () => {
   onTestFinished(() => app.close().closeAllConnections());
   await once(app, "listening");
 
-  for (const [program, caret] of [
-    [codeMirror, ".cm-ySelectionInfo"],
-    [tiptap, ".collaboration-carets__label"],
+  for (const [program, name, caret] of [
+    [codeMirror, "Ada", ".cm-ySelectionInfo"],
+    [tiptap, "Bob", ".collaboration-carets__label"],
+    [lexical, "Eve", "span > span:text-is('Eve')"],
   ] as const) {
     const { outputFiles } = await build({ entryPoints: [fileOf(program)], bundle: true, format: "esm", write: false });
     bundle = outputFiles[0]?.text;
+    // The viewer comes first, so that its editor finds the document empty.
+    const viewer = await openPage(`${ORIGIN}/viewer`, {});
+    const warnings: string[] = [];
+    viewer.page.on("console", (message) => message.text().includes("KVORUM") && warnings.push(message.text()));
     const [one, other] = [await openPage(ORIGIN, {}), await openPage(ORIGIN, {})];
-    const name = program === tiptap ? "Bob" : "Ada";
     const shown = ({ page }: typeof one) =>
       expect.poll(
         async () => (await page.textContent("[contenteditable]"))?.replaceAll(name, "").replaceAll("\u2060", ""),
@@ -89,7 +110,26 @@ it("docs/guide/yjs.md", async () => {
     await one.page.reload();
     await shown(one).toBe("Hello, you");
     if (program === codeMirror) await expect.poll(() => one.page.title(), { timeout: DEADLINE_MS }).toBe("connected");
-    expect([...one.mistakes, ...other.mistakes]).toEqual([]);
+    await shown(viewer).toBe("Hello, you");
+
+    if (program !== codeMirror) {
+      await one.page.locator("[contenteditable=true]").click();
+      await one.page.keyboard.press("Control+a");
+      await one.page.keyboard.press("Control+b");
+      for (const { page } of [other, viewer])
+        await expect.poll(() => page.locator("strong").first().textContent(), { timeout: DEADLINE_MS }).toContain("H");
+    }
+    expect([...one.mistakes, ...other.mistakes, ...viewer.mistakes]).toEqual([]);
     for (const { page } of [one, other]) await page.close();
+
+    // Tiptap appends a paragraph to a document that ends with a heading.
+    if (program === tiptap) await appendHeading(peer, http.token);
+    await viewer.page.locator(program === tiptap ? "h2" : "[contenteditable=true]").click();
+    // Time for a refusal of the editor's tidying to arrive (I1315). Only the edit after it is reported (I1505).
+    await viewer.page.waitForTimeout(300);
+    expect(warnings).toEqual([]);
+    await viewer.page.keyboard.type("!");
+    await expect.poll(() => warnings, { timeout: DEADLINE_MS }).toEqual([expect.stringContaining("write")]);
+    await viewer.page.close();
   }
 });

@@ -1,10 +1,14 @@
 // tier: more
-/** Yjs documents at real members with the default limits, over WebSockets and TCP, with grants for one key (I1305, I1308, I1314, I1315). */
+/** Yjs documents at real members with the default limits, over WebSockets and TCP, with grants for one key (I1305, I1308, I1314, I1315, I1500 to I1502, I1510). */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { bytes, connect, signGrant, type GrantOptions, type Kvorum, type Token } from "@kvorum/client";
+import { build } from "esbuild";
 import { open } from "kvorum";
-import { KvorumProvider, loadDoc } from "kvorum/yjs";
+import { deleteDoc, KvorumProvider, loadDoc } from "kvorum/yjs";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import * as Y from "yjs";
+import { root } from "../packages/manual/pages.js";
 import { useCluster } from "../support/cluster.js";
 import { kvorum } from "../support/program.js";
 import { until } from "../support/until.js";
@@ -39,6 +43,41 @@ async function opened(key: string, token: Token, seed = cluster().node(1).http.u
 
 const itemsOf = (key: string) => admin.bucket(BUCKET, { codec: bytes() }).collection(key).range().toArray();
 const loaded = async (key: string, kv = admin) => (await loadDoc(kv, BUCKET, key, new Y.Doc())).getText().toJSON();
+
+// First, while the backup is small.
+it.each(["restore --replace", "deleteDoc"])(
+  "after %s, idle pages report it and write nothing, and the next edit is readable",
+  async (how) => {
+    const key = how.replaceAll(/\W/g, "");
+    const token = await grant(key, ["read", "write"]);
+    const [ada, bob] = [await opened(key, token), await opened(key, token, cluster().node(2).peer)];
+    const { url, token: adminToken } = cluster().node(0).http;
+    const run = async (...args: string[]) =>
+      expect(await kvorum([...args, "--url", url], { env: { KVORUM_TOKEN: adminToken as string } })).toMatchObject({
+        code: 0,
+      });
+    const place = `${cluster().folder}/backups`;
+    ada.text.insert(0, "old");
+    await ada.provider.flush();
+    if (how !== "deleteDoc") await run("backup", "--to", place);
+    ada.text.insert(3, ", newer");
+    await until("both have it", () => ada.provider.saved && bob.text.length === 10);
+    bob.provider.disconnect();
+
+    if (how === "deleteDoc") await deleteDoc(ada.kv, BUCKET, key);
+    else await run("restore", "--from", place, "--bucket", BUCKET, "--replace", "--yes");
+    bob.provider.connect();
+    await until("both have reported it", () => ada.errors.length > 0 && bob.errors.length > 0);
+    expect([...ada.errors, ...bob.errors]).toMatchObject([{ code: "not-found" }, { code: "not-found" }]);
+    expect([ada.provider.saved, bob.provider.saved]).toEqual([false, false]);
+    expect(await loaded(key)).toBe(how === "deleteDoc" ? "" : "old");
+
+    ada.text.insert(10, ", newest");
+    await ada.provider.flush();
+    expect(await loaded(key)).toBe("old, newer, newest");
+    await until("both are saved", () => ada.provider.saved && bob.provider.saved);
+  },
+);
 
 it("a paste of 5 MB arrives, is compacted, and is loaded", async () => {
   const token = await grant("large", ["read", "write"]);
@@ -92,6 +131,26 @@ it("what is typed while the user is signed out is stored after the next sign-in"
   token = await grant("session", ["read", "write"]);
   await until("it is stored", async () => ada.provider.synced && (await loaded("session")) === "signed out");
   expect(ada.errors.length).toBeLessThan(4);
+});
+
+it("I1510: a Yjs without mergeDeleteSets, as before 13.6.16, is reported, and the text is still stored", async () => {
+  // Inside the checkout, where the bundle finds its packages.
+  const folder = mkdtempSync(join(root, "node_modules/.kvorum-yjs-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [oldYjs, outfile] = [join(folder, "old-yjs.mjs"), join(folder, "provider.mjs")];
+  writeFileSync(oldYjs, 'export * from "../yjs/dist/yjs.mjs"; export const mergeDeleteSets = undefined;');
+  await build({
+    ...{ entryPoints: [join(root, "packages/client/dist/yjs.js")], outfile, bundle: true, format: "esm" },
+    ...{ platform: "node", alias: { yjs: oldYjs }, external: ["@kvorum/client", "y-protocols", "*/yjs.mjs"] },
+  });
+  const old = (await import(outfile)) as { KvorumProvider: typeof KvorumProvider; loadDoc: typeof loadDoc };
+  const [provider, errors] = [new old.KvorumProvider(admin, BUCKET, "old", new Y.Doc()), [] as Error[]];
+  provider.on("error", (error) => errors.push(error));
+  provider.doc.getText().insert(0, "Hello");
+  await provider.destroy();
+  const doc = await old.loadDoc(admin, BUCKET, "old", new Y.Doc(), { onError: (error) => errors.push(error) });
+  const told = { code: "bad-parameter", message: expect.stringContaining("yjs 13.6.16") };
+  expect([doc.getText().toJSON(), errors]).toMatchObject(["Hello", [told, told]]);
 });
 
 it("an embedded node holds a document", async () => {

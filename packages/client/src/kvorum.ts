@@ -54,6 +54,7 @@ import { RuleWarningsTransport } from "./transports/rule-warnings.js";
 import { SessionTransport } from "./transports/session.js";
 import { TracedTransport } from "./transports/trace.js";
 import type { Transport } from "./transports/transport.js";
+import { noteYjsBucket } from "./transports/yjs-buckets.js";
 import { UpdateLines } from "./updating/update-line.js";
 import { Deadline } from "./waits/deadline.js";
 import { keptAlive } from "./waits/keep-alive.js";
@@ -347,6 +348,11 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   /** @internal Lets `close` end a Yjs provider as it ends an editor. An installed `kvorum/yjs` shares no module with its client. */
   noteOpen(editor: Omit<OpenEditor, "client">): () => void {
     return noteOpen({ ...editor, client: this.#transport.closed });
+  }
+
+  /** @internal From now on, deleting a key of this bucket gives a warning that names `deleteDoc`. */
+  noteYjsBucket(bucket: string): void {
+    noteYjsBucket(this.#transport.closed, bucket);
   }
 
   /**

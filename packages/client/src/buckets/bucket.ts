@@ -192,7 +192,8 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
 
   /**
    * Deletes the versions that `context` covers; without a context, those that a quorum read sees now. A value that another client writes
-   * at the same time remains. It also takes the options that a `put` had.
+   * at the same time remains. It also takes the options that a `put` had. In an ordered bucket, it deletes one item and not the key's
+   * collection: delete a Yjs document with `deleteDoc`.
    */
   async delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
     key = copyOfKey(key);

@@ -11,6 +11,7 @@ import { TransportAround } from "./around.js";
 import { LastReads } from "./last-reads.js";
 import { Recent } from "./recent.js";
 import type { Transport } from "./transport.js";
+import { warnIfYjsKey } from "./yjs-buckets.js";
 
 interface OwnWrite {
   readonly context: Uint8Array;
@@ -64,6 +65,7 @@ export class OwnWritesTransport extends TransportAround {
     if (options.consistent === true) return this.inner.delete(bucket, key, options);
     const name = nameOf(bucket, key);
     this.#read?.delete(bucket, key);
+    warnIfYjsKey(this.closed, bucket, key);
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));
   }
 

@@ -1,5 +1,6 @@
 /** The events of a provider. They have the names and arguments of y-websocket's, so that code for that provider keeps working. */
 import { warn } from "#platform";
+import type * as Y from "yjs";
 
 export type ProviderStatus = "connecting" | "connected" | "disconnected";
 
@@ -12,7 +13,7 @@ export interface ProviderEvents {
   synced: (isSynced: boolean) => void;
   /** `saved` has changed. */
   saved: (isSaved: boolean) => void;
-  /** An invalid item, or a failure that waiting does not fix, such as a missing permission. The provider keeps trying. Without a listener, it prints a warning. */
+  /** An invalid item, a document that was deleted or restored, or a failure that waiting does not fix, such as a missing permission. The provider keeps trying. Without a listener, it prints a warning. */
   error: (error: Error) => void;
 }
 
@@ -34,13 +35,28 @@ export class Events {
     if (value instanceof Error && !listeners?.size) warnOf(value);
     for (const [listener, { isOnce }] of Array.from(listeners ?? [])) {
       if (isOnce) listeners?.delete(listener);
-      try {
-        listener(value as never);
-      } catch (error) {
-        // A listener's mistake must not stop the saving.
-        warnOf({ message: `a listener of the event ${name} has thrown ${String(error)}` });
-      }
+      guarded(name, () => listener(value as never));
     }
+  }
+}
+
+/** For each document, its providers that are synced. One that ends may overlap with its successor. */
+const syncedProviders = new WeakMap<Y.Doc, Set<object>>();
+
+/** Emits `sync` on the document, from which Yjs derives its `whenSynced` and `whenLoaded`. */
+export function emitSyncOn(doc: Y.Doc, isSynced: boolean, provider: object): void {
+  const synced = syncedProviders.get(doc) ?? new Set();
+  syncedProviders.set(doc, synced);
+  synced[isSynced ? "add" : "delete"](provider);
+  if (isSynced || synced.size === 0) guarded("sync", () => doc.emit("sync", [isSynced, doc]));
+}
+
+/** A listener's mistake must not stop the saving. */
+function guarded(name: Name, call: () => void): void {
+  try {
+    call();
+  } catch (error) {
+    warnOf({ message: `a listener of the event ${name} has thrown ${String(error)}` });
   }
 }
 

@@ -1,5 +1,6 @@
 /** How updates become the items of a collection, and items become updates again (docs/formats/yjs.md). */
 import { randomUUID } from "#platform";
+import { includes, spansOf, type Spans } from "./spans.js";
 import { deletedBy, merged, summaryOf } from "./updates.js";
 
 /** The digit is the version of the format. */
@@ -27,6 +28,8 @@ export interface Entry {
   readonly items: Map<number, Item>;
   /** Undefined while a piece is missing, and if the items have no valid update. */
   update?: Uint8Array | undefined;
+  /** Those of `update`, once they were needed. */
+  spans?: Spans | undefined;
   /** Compaction leaves such an entry alone. */
   isInvalid?: boolean;
   weightBytes: number;
@@ -94,6 +97,7 @@ export class Entries {
     const deleted = versions.map(deletedBy);
     const valid = versions.filter((_, at) => deleted[at] !== undefined);
     entry.update = valid.length > 0 ? merged(valid) : undefined;
+    entry.spans = undefined;
     entry.isInvalid = valid.length < versions.length;
     // A deletion is small, but leaves dead weight in the update that inserted the text.
     entry.weightBytes = ITEM_WEIGHT_BYTES + (entry.update?.length ?? 0) + 2 * (deleted[0] ?? 0);
@@ -101,12 +105,21 @@ export class Entries {
     return entry.update;
   }
 
-  delete(sort: string): void {
+  /** Returns "unreplaced" if that removes an update which no compacted one includes. */
+  delete(sort: string): "unreplaced" | undefined {
     const { name = "", number = 0 } = placeOf(sort) ?? {};
     const entry = this.#byName.get(name);
-    if (entry?.items.delete(number) !== true) return;
-    if (number > 0) entry.update = undefined;
+    if (entry?.items.delete(number) !== true) return undefined;
     if (entry.items.size === 0) this.#byName.delete(name);
+    const { update, generation } = entry;
+    if (number === 0 || update === undefined) return undefined;
+    entry.update = undefined;
+    const spans = entry.spans ?? spansOf(update);
+    const replaces = (other: Entry): boolean =>
+      other.generation > generation &&
+      other.update !== undefined &&
+      includes((other.spans ??= spansOf(other.update)), spans);
+    return this.all.some(replaces) ? undefined : "unreplaced";
   }
 }
 

@@ -3,13 +3,13 @@ import type { Kvorum } from "@kvorum/client";
 import type * as Y from "yjs";
 import { warnOf } from "./events.js";
 import { startOf } from "./items.js";
-import { checkDoc, StoredDoc } from "./stored-doc.js";
+import { checkDoc, checkYjs, StoredDoc } from "./stored-doc.js";
 import { applyAll } from "./updates.js";
 
 export interface LoadDocOptions {
   /** Aborting ends the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Called for each item that is skipped because it is not a valid update. Default: a warning is printed. */
+  /** Called for each item that is skipped because it is not a valid update, and if Yjs is too old. Default: a warning is printed. */
   readonly onError?: ((error: Error) => void) | undefined;
 }
 
@@ -25,6 +25,7 @@ export async function loadDoc(
   { signal, onError = warnOf }: LoadDocOptions = {},
 ): Promise<Y.Doc> {
   checkDoc(doc);
+  checkYjs(onError);
   const stored = new StoredDoc(kv, bucket, key, onError);
   await stored.check({ mayCreate: true, mayExpire: true, signal });
   const entries = await stored.read(signal);

@@ -5,27 +5,28 @@ import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
 import { markRaw } from "../base/reactivity.js";
 import { Chore, codeOf, isOverShare, isTemporary } from "./chore.js";
-import { Events, type ProviderEvents, type ProviderStatus } from "./events.js";
+import { emitSyncOn, Events, type ProviderEvents, type ProviderStatus } from "./events.js";
 import type { Entries, Item } from "./items.js";
-import { Outbox } from "./outbox.js";
 import { PRESENCE, Presence } from "./presence.js";
-import { checkDoc, StoredDoc } from "./stored-doc.js";
-import { applyAll, missingIn } from "./updates.js";
+import { Saver } from "./saver.js";
+import { checkDoc, checkYjs, StoredDoc } from "./stored-doc.js";
+import { applyAll } from "./updates.js";
+import { Waiters } from "./waiters.js";
 
 export interface ProviderOptions {
   /** An awareness that the program already has. The provider does not destroy it. */
   readonly awareness?: Awareness | undefined;
+  /** With `false`, the provider starts disconnected, and loads the document after `connect()`. */
+  readonly connect?: boolean | undefined;
+  /** The provider writes nothing: neither changes nor the user's cursor. */
+  readonly readOnly?: boolean | undefined;
 }
 
-/** A promise of `whenSynced`, `flush` or `destroy`. It is called after each success and failure, and removes itself. */
-type Waiter = (error?: Error) => void;
-
-type ChoreName = "follow" | "send" | "publish" | "compact";
+type ChoreName = "follow" | "publish" | "compact";
 
 /** For each chore: the least and the most time before it begins, and the longest pause after a failure. */
 const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   follow: [0, 0, 4_000],
-  send: [30, 30, 10_000],
   publish: [100, 100, 60_000],
   // At a random time, so that the typists of one document seldom compact at once.
   compact: [500, 1_500, 300_000],
@@ -44,34 +45,51 @@ export class KvorumProvider implements AsyncDisposable {
   /** The names and cursors of all users who have the document open. Pass it to the editor's binding. */
   readonly awareness: Awareness;
   readonly #ownsAwareness: boolean;
+  readonly #isReadOnly: boolean;
   readonly #stored: StoredDoc;
   readonly #presence: Presence;
-  readonly #outbox: Outbox;
+  readonly #saver: Saver;
   readonly #chores: Record<ChoreName, Chore>;
+  /** Ends all but the saver. */
+  readonly #stopped = new AbortController();
+  /** Ends the saver, which after `destroy` may still wait for the end of an outage. */
   readonly #ended = new AbortController();
   readonly #events = new Events();
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new Waiters();
   readonly #leaveClient: (() => void) | undefined;
+  #connection: AbortController | undefined;
   #status: ProviderStatus = "disconnected";
+  #isSynced = false;
+  #hasLoaded = false;
   /** As in the last event `saved`. */
   #wasSaved = false;
-  /** The stored updates, as far as the watch has reported them. Undefined while the provider is not synced. */
-  #entries: Entries | undefined;
   #destroyed: Promise<void> | undefined;
 
   /** Starts to load the document. An empty bucket is made ordered, if the token may configure it. */
   constructor(kv: Kvorum<boolean>, bucket: string, key: string, doc: Y.Doc, options: ProviderOptions = {}) {
     checkDoc(doc);
     this.doc = doc;
-    this.#stored = new StoredDoc(kv, bucket, key, (error) => this.#events.emit("error", error));
+    this.#isReadOnly = Boolean(options.readOnly);
+    const report = (error: Error): void => this.#events.emit("error", error);
+    this.#stored = new StoredDoc(kv, bucket, key, report);
     this.#ownsAwareness = options.awareness === undefined;
     this.awareness = options.awareness ?? new Awareness(doc);
     this.#presence = new Presence(this.awareness, this.#stored.items, this.#stored.invalid);
-    this.#outbox = new Outbox(doc, this, () => {
-      this.#chores.send.ask();
-      this.#emitSaved();
+    this.#saver = new Saver({
+      doc,
+      stored: this.#stored,
+      origin: this,
+      isReadOnly: this.#isReadOnly,
+      signal: this.#ended.signal,
+      onChange: () => this.#onSaverChange(),
+      onWritten: () => {
+        // Only after a write, so that a reader without the permission never tries.
+        this.#chores.compact.ask();
+        this.#chores.publish.permitted();
+      },
+      onFailure: (error, isNew) => this.#failed("save", error, isNew),
     });
-    const { signal } = this.#ended;
+    const { signal } = this.#stopped;
     const chore = (name: ChoreName, work: () => Promise<void>): Chore =>
       new Chore({
         work,
@@ -81,7 +99,6 @@ export class KvorumProvider implements AsyncDisposable {
       });
     this.#chores = {
       follow: chore("follow", () => this.#follow()),
-      send: chore("send", () => this.#send()),
       publish: chore("publish", () => this.#publish()),
       compact: chore("compact", () => this.#compact()),
     };
@@ -90,11 +107,14 @@ export class KvorumProvider implements AsyncDisposable {
     page.addEventListener?.("pagehide", this.#onPageHide);
     // A program's own wrapper may have only the public methods. Its user then destroys the provider before closing it.
     this.#leaveClient = (kv as Partial<Kvorum<boolean>>).noteOpen?.({
-      isUnsaved: () => this.#isUnsaved,
-      saveNow: () => void this.#chores.send.hurry(),
-      end: () => this.destroy(),
+      isUnsaved: () => this.#saver.isOwing,
+      saveNow: () => this.#saver.saveAtOnce(),
+      end: () => this.#close(),
     });
-    this.#chores.follow.ask();
+    // By then, the program has added its listener.
+    void Promise.resolve().then(() => checkYjs(report));
+    if (options.connect === false) this.#saver.outbox.dueNumber = 0;
+    else this.connect();
   }
 
   /** As in the last `status` event. */
@@ -104,17 +124,17 @@ export class KvorumProvider implements AsyncDisposable {
 
   /** Whether the stored updates are applied, and new ones arrive. It is false during an outage. */
   get synced(): boolean {
-    return this.#entries !== undefined;
+    return this.#isSynced;
   }
 
   /** Resolves once the stored updates have been applied for the first time. It waits through an outage, and rejects with an error that waiting does not fix. */
   get whenSynced(): Promise<void> {
-    return this.#until(() => this.#hasLoaded, true);
+    return this.#waiters.until(() => this.#hasLoaded, true, this.#stopped.signal.reason as Error | undefined);
   }
 
-  /** Whether the cluster has all changes of the document. It is false until the first load. */
+  /** Whether a new reader would get all changes of the document. It is false until the first load, and after the stored document was deleted or restored. */
   get saved(): boolean {
-    return this.#hasLoaded && this.#outbox.unsent.length === 0;
+    return this.#saver.isSaved;
   }
 
   on<Name extends keyof ProviderEvents>(name: Name, listener: ProviderEvents[Name]): void {
@@ -129,17 +149,37 @@ export class KvorumProvider implements AsyncDisposable {
     this.#events.delete(name, listener);
   }
 
-  /**
-   * Resolves when all changes that the document has now are stored. It waits through an outage. It rejects with an error that waiting does not fix,
-   * and the provider still keeps the changes.
-   */
-  flush(): Promise<void> {
-    return this.#destroyed ?? this.#flush(true);
+  /** Undoes `disconnect`: loads the document again, and stores the changes that were made in between. It does nothing after `destroy`. */
+  connect(): void {
+    if (this.#destroyed !== undefined || this.#saver.isFollowed) return;
+    this.#saver.isFollowed = true;
+    this.#chores.follow.ask();
+    this.#saver.resume();
+  }
+
+  /** Stops receiving changes, and removes the user's cursor. The changes so far are still stored. Later ones wait for `connect` or `destroy`. */
+  disconnect(): void {
+    if (this.#destroyed !== undefined || !this.#saver.isFollowed) return;
+    this.#saver.pause();
+    this.#connection?.abort();
+    this.#chores.publish.ask();
+    void this.#chores.publish.hurry();
+    this.#disconnected();
   }
 
   /**
-   * Stores the remaining changes, removes the user's cursor, and stops. It does not wait through an outage: if an attempt fails, it stops
-   * all the same and rejects. The changes are then only in the Y.Doc, and a new provider for it stores them.
+   * Resolves when all changes that the document has now are stored. It waits through an outage, and for `connect`. It rejects with an error that
+   * waiting does not fix, and the provider still keeps the changes.
+   */
+  flush(): Promise<void> {
+    if (this.#destroyed !== undefined) return this.#destroyed;
+    this.#hurryFirstLoad();
+    return this.#saver.flush();
+  }
+
+  /**
+   * Stores the remaining changes, removes the user's cursor, and stops. It does not wait through an outage, but rejects if an attempt fails.
+   * The provider then stores the changes when the outage ends, unless the client is closed before.
    */
   destroy(): Promise<void> {
     if (this.#destroyed === undefined) {
@@ -154,76 +194,60 @@ export class KvorumProvider implements AsyncDisposable {
     return this.destroy();
   }
 
-  get #hasLoaded(): boolean {
-    return !this.#outbox.isWaiting;
-  }
-
-  /** Until the first load, the cluster may lack anything that the document has. */
-  get #isUnsaved(): boolean {
-    return this.#outbox.unsent.length > 0 || (!this.#hasLoaded && this.doc.store.clients.size > 0);
-  }
-
   async #destroy(): Promise<void> {
-    this.#outbox.detach();
+    this.#saver.outbox.detach();
+    this.#saver.resume();
     this.doc.off("destroy", this.#onDocDestroyed);
     this.awareness.off("update", this.#onAwareness);
     const { publish, compact } = this.#chores;
     const leaving = this.synced ? publish.hurry().then(() => this.#presence.withdraw()) : undefined;
+    let isOutage = false;
     try {
-      await this.#flush(false);
+      this.#hurryFirstLoad();
+      await this.#saver.finish(false);
       // Otherwise a document that only short scripts change would never be compacted.
       await compact.hurry();
+    } catch (error) {
+      isOutage = isTemporary(error);
+      throw error;
+    } finally {
+      await leaving;
+      const reason = new KvorumError("closed", "the provider is destroyed");
+      if (isOutage && this.#saver.isOwing) this.#stop(reason);
+      else this.#end(reason);
+    }
+  }
+
+  /** The client is being closed, so this is the last attempt. */
+  async #close(): Promise<void> {
+    try {
+      await (this.#stopped.signal.aborted ? this.#saver.finish(false) : this.destroy());
     } catch (error) {
       if (isTemporary(error)) this.#events.emit("error", error as Error);
       throw error;
     } finally {
-      await leaving;
-      this.#end(new KvorumError("closed", "the provider is destroyed"));
+      this.#end(new KvorumError("closed", "the client is closed"));
     }
   }
 
-  async #flush(isPatient: boolean): Promise<void> {
-    if (!this.#hasLoaded) {
-      if (!this.#isUnsaved) return;
-      void this.#chores.follow.hurry();
-      await this.#until(() => this.#hasLoaded, isPatient);
-    }
-    const count = this.#outbox.sentCount + this.#outbox.unsent.length;
-    void this.#chores.send.hurry();
-    await this.#until(() => this.#outbox.sentCount >= count, isPatient);
+  #hurryFirstLoad(): void {
+    if (!this.#hasLoaded && this.#saver.isOwing) void this.#chores.follow.hurry();
   }
 
-  #until(isDone: () => boolean, isPatient: boolean): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const waiter: Waiter = (error) => {
-        if (isDone()) resolve();
-        else if (error !== undefined && !(isPatient && isTemporary(error))) reject(error);
-        else return;
-        this.#waiters.delete(waiter);
-      };
-      this.#waiters.add(waiter);
-      waiter(this.#ended.signal.reason as Error | undefined);
-    });
-  }
-
-  #settle(error?: Error): void {
-    for (const waiter of this.#waiters) waiter(error);
-  }
-
-  /** One connection, from its start to its failure. */
+  /** One connection, from its start to its failure or to `disconnect`. */
   async #follow(): Promise<void> {
-    this.#setStatus("connecting");
-    const connection = new AbortController();
+    if (!this.#saver.isFollowed) return;
+    const connection = (this.#connection = new AbortController());
     const { signal } = connection;
-    const abort = (): void => connection.abort();
-    this.#ended.signal.addEventListener("abort", abort);
+    this.#setStatus("connecting");
     try {
       // Open pages must not bring back a bucket that was deleted, and their puts do not take a TTL that was set later.
       await this.#stored.check({ mayCreate: !this.#hasLoaded, mayExpire: this.#hasLoaded, signal });
       await Promise.race([this.#watch(signal), this.#noticeOutage(signal)]);
+    } catch (error) {
+      if (!signal.aborted) throw error;
     } finally {
-      this.#ended.signal.removeEventListener("abort", abort);
-      abort();
+      connection.abort();
       if (this.#status === "connected") this.#disconnected();
     }
   }
@@ -234,79 +258,91 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   async #watch(signal: AbortSignal): Promise<void> {
+    let cursor = "";
     for await (const event of this.#stored.items.watch({ signal })) {
+      signal.throwIfAborted();
       if (event.type === "ready" || event.type === "reset") await this.#load(signal);
-      if (event.type !== "change") continue;
-      const { sort = "" } = event;
-      if (sort === this.#stored.unseen) this.#stored.unseen = undefined;
-      const receiver = sort.startsWith(PRESENCE) ? this.#presence : this.#entries;
-      if (event.deleted) receiver?.delete(sort);
-      else this.#apply([receiver?.add({ sort, value: event.value, context: event.context }) ?? []].flat());
+      if (event.type === "change") {
+        const { sort = "" } = event;
+        this.#receive(sort, event.deleted ? undefined : { sort, value: event.value, context: event.context });
+      }
+      // Only the last event of a page has a new cursor.
+      if (event.cursor !== cursor) this.#saver.review();
+      cursor = event.cursor;
     }
   }
 
+  /** `item` is undefined if it was deleted. */
+  #receive(sort: string, item: Item | undefined): void {
+    if (!sort.startsWith(PRESENCE)) this.#apply([this.#saver.noteItem(sort, item) ?? []].flat());
+    else if (item === undefined) this.#presence.delete(sort);
+    else this.#presence.add(item);
+  }
+
   /** The watch has begun, so it reports what this read misses. */
-  async #load(signal: AbortSignal): Promise<void> {
-    const [outbox, present] = [this.#outbox, [] as Item[]];
-    const unsentBefore = [...outbox.unsent];
-    const entries = await this.#stored.read(signal, (item) => present.push(item));
-    signal.throwIfAborted();
-    const { updates } = entries;
-    outbox.isWaiting = false;
-    outbox.add(missingIn([...updates, ...unsentBefore, ...outbox.unsent], this.doc));
-    this.#apply(updates);
+  #load(signal: AbortSignal): Promise<void> {
+    this.#saver.unwatch();
+    return this.#saver.read(signal, (entries, present) => {
+      this.#apply(entries.updates);
+      // An observer may have called `disconnect`.
+      if (!signal.aborted) this.#connected(entries, present);
+    });
+  }
+
+  #connected(entries: Entries, present: readonly Item[]): void {
     for (const item of present) this.#presence.add(item);
 
     const wasSynced = this.synced;
-    this.#entries = entries;
-    const { follow, send, publish } = this.#chores;
+    [this.#saver.entries, this.#isSynced, this.#hasLoaded] = [entries, true, true];
+    const { follow, publish } = this.#chores;
     follow.recovered();
-    void send.hurry();
     // Awareness ignores a state whose number it has seen, and the first one.
     if (this.#destroyed === undefined) this.awareness.setLocalState(this.awareness.getLocalState());
     void publish.hurry();
     this.#setStatus("connected");
     if (!wasSynced) this.#emitSynced();
-    this.#emitSaved();
-    this.#settle();
+    this.#waiters.settle();
   }
 
   #apply(updates: readonly Uint8Array[]): void {
+    const { outbox } = this.#saver;
+    outbox.isApplying = true;
     const failure = applyAll(this.doc, updates, this);
+    outbox.isApplying = false;
     if (failure !== undefined) this.#events.emit("error", failure);
   }
 
-  async #send(): Promise<void> {
-    if (this.#outbox.unsent.length === 0) return;
-    await this.#outbox.send(this.#stored, this.#ended.signal);
-    // Only after a write, so that a reader without the permission never tries.
-    this.#chores.compact.ask();
-    this.#chores.publish.permitted();
-    this.#emitSaved();
-    this.#settle();
-  }
-
   async #publish(): Promise<void> {
-    if (this.synced && this.#destroyed === undefined) await this.#presence.publish(this.#ended.signal);
+    if (!this.#saver.isFollowed) return this.#presence.withdraw();
+    if (this.synced && !this.#isReadOnly && this.#destroyed === undefined)
+      await this.#presence.publish(this.#stopped.signal);
   }
 
   async #compact(): Promise<void> {
-    // At the end, there is no later chance to count the last write.
-    const mayNeed = this.#destroyed !== undefined && this.#stored.unseen !== undefined;
-    if (this.#entries === undefined || !(mayNeed || this.#entries.needCompaction)) return;
+    if (this.#saver.entries?.needCompaction !== true) return;
     // Compactions that have raced leave a copy of the document each.
-    if (await this.#stored.compact(this.doc.gc, this.#ended.signal)) this.#chores.compact.ask();
+    if (await this.#stored.compact(this.doc.gc, this.#stopped.signal)) this.#chores.compact.ask();
   }
 
-  #failed(chore: ChoreName, error: Error, isNew: boolean): void {
+  #failed(work: ChoreName | "save", error: Error, isNew: boolean): void {
     const code = codeOf(error);
     // A user who may only read has no cursor for the others to see. A program may close its client once everything is stored.
-    const isHarmless = code === "closed" ? this.saved : code === "forbidden" && chore === "publish";
+    const isHarmless =
+      code === "closed" ? this.#hasLoaded && !this.#saver.isOwing : code === "forbidden" && work === "publish";
     // Writes that are over a grant's limit only come later.
-    const isSlowed = isOverShare(error) && chore !== "follow";
+    const isSlowed = isOverShare(error) && work !== "follow";
     if (isNew && !isHarmless && !isSlowed) this.#events.emit("error", error);
-    if (code === "closed") this.#end(error);
-    else if (chore === (this.#hasLoaded ? "send" : "follow")) this.#settle(error);
+    if (code === "closed" || (this.#stopped.signal.aborted && !isTemporary(error))) return this.#end(error);
+    if (work !== "follow") return;
+    if (code === "bad-parameter") this.#saver.noteNoBucket();
+    this.#waiters.settle(error);
+    if (this.#saver.outbox.isWaiting) this.#saver.waiters.settle(error);
+  }
+
+  #onSaverChange(): void {
+    if (this.#wasSaved !== this.saved) this.#events.emit("saved", (this.#wasSaved = this.saved));
+    const { aborted, reason } = this.#stopped.signal;
+    if (aborted && !this.#saver.isOwing) this.#end(reason as Error);
   }
 
   readonly #onAwareness = (changes: Record<"added" | "updated" | "removed", number[]>): void => {
@@ -316,24 +352,36 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #onDocDestroyed = (): void => void this.destroy();
 
   readonly #onPageHide = (): void => {
-    void this.#chores.send.hurry();
+    this.#saver.saveAtOnce();
     void this.#presence.withdraw();
   };
 
-  /** After `destroy`, or when the client is closed. No timer is left, so the process can end. */
-  #end(reason: Error): void {
-    if (this.#ended.signal.aborted) return;
-    this.#ended.abort(reason);
-    this.#leaveClient?.();
+  /** Only the saver goes on. */
+  #stop(reason: Error): void {
+    if (this.#stopped.signal.aborted) return;
+    this.#stopped.abort(reason);
+    this.#connection?.abort();
+    this.#saver.isFollowed = false;
     page.removeEventListener?.("pagehide", this.#onPageHide);
     this.#disconnected();
     if (this.#ownsAwareness) this.awareness.destroy();
-    this.#settle(reason);
+    this.#waiters.settle(reason);
+    this.#saver.waiters.settle(reason);
+  }
+
+  /** After `destroy`, or when the client is closed. No timer is left, so the process can end. */
+  #end(reason: Error): void {
+    this.#ended.abort(reason);
+    this.#leaveClient?.();
+    this.#stop(reason);
+    this.#saver.waiters.settle(reason);
   }
 
   #disconnected(): void {
     const wasSynced = this.synced;
-    this.#entries = undefined;
+    this.#isSynced = false;
+    this.#saver.unwatch();
+    this.#saver.confirmByRead();
     this.#presence.forgetOthers();
     if (wasSynced) this.#emitSynced();
     this.#setStatus("disconnected");
@@ -343,12 +391,9 @@ export class KvorumProvider implements AsyncDisposable {
     if (this.#status !== status) this.#events.emit("status", { status: (this.#status = status) });
   }
 
-  #emitSaved(): void {
-    if (this.#wasSaved !== this.saved) this.#events.emit("saved", (this.#wasSaved = this.saved));
-  }
-
   #emitSynced(): void {
     this.#events.emit("synced", this.synced);
     this.#events.emit("sync", this.synced);
+    emitSyncOn(this.doc, this.synced, this);
   }
 }

@@ -1,5 +1,6 @@
 /** What the provider computes from Yjs's updates. Nothing here knows how they are stored. */
 import * as Y from "yjs";
+import { isTidying, type Change } from "./tidying.js";
 
 /** The time of `Y.mergeUpdates` grows with the square of the number of updates. */
 const MERGED_AT_ONCE = 16;
@@ -60,13 +61,15 @@ export function applyAll(doc: Y.Doc, updates: readonly Uint8Array[], origin?: un
 }
 
 /** What `doc` has and `updates` lack, deletions included. */
-export function missingIn(updates: readonly Uint8Array[], doc: Y.Doc): Uint8Array[] {
+export function missingIn(updates: readonly Uint8Array[], doc: Y.Doc): Change[] {
   if (doc.store.clients.size === 0) return [];
-  const known = new Y.Doc();
-  const missing: Uint8Array[] = [];
+  const known = new Y.Doc({ gc: doc.gc });
+  const missing: Change[] = [];
+  let isEdit = true;
   applyAll(known, updates);
+  known.on("afterTransaction", (transaction: Y.Transaction) => (isEdit = !isTidying(transaction, true)));
   // The difference by state vectors always has all deletions. The event has only those that are new.
-  known.on("update", (update: Uint8Array) => missing.push(update));
+  known.on("update", (update: Uint8Array) => missing.push({ update, isEdit }));
   applyAll(known, [Y.encodeStateAsUpdate(doc, Y.encodeStateVector(known))]);
   return missing;
 }
@@ -81,6 +84,11 @@ export function heldBackIn({ store }: Y.Doc): Uint8Array[] {
 /** Names the insertions and deletions of an update, without their content. */
 export function summaryOf(update: Uint8Array): Uint8Array {
   return Y.encodeSnapshot(Y.createSnapshot(Y.decodeUpdate(update).ds, Y.parseUpdateMeta(update).to));
+}
+
+/** `covers` needs a function that Yjs exports since 13.6.16. */
+export function isYjsTooOld(): boolean {
+  return typeof Y.mergeDeleteSets !== "function";
 }
 
 /** Whether `doc` has everything that the summary names. False if the bytes are no summary. */

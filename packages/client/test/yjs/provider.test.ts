@@ -8,25 +8,22 @@ import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import {
   BUCKET,
+  disconnect,
   expectText,
+  hold,
   isUpdate,
   KEY,
   keystrokes,
   OFFLINE,
   openRoom,
   PATIENT,
+  until,
   updateOf,
   type User,
 } from "./room.js";
 
 const names = ({ provider }: User): unknown[] =>
   [...provider.awareness.getStates().values()].flatMap((state) => (state["name"] as string | undefined) ?? []).sort();
-const until = (look: () => unknown) => expect.poll(look, PATIENT).toBeTruthy();
-
-async function disconnect(user: User, error: Error = OFFLINE): Promise<void> {
-  user.fail(error);
-  await until(() => !user.provider.synced);
-}
 
 describe("syncing", () => {
   test("works on the fake, whose empty bucket it makes ordered, and in Vue's reactive", async () => {
@@ -250,6 +247,18 @@ describe("I1314: a provider", () => {
     await vi.advanceTimersByTimeAsync(10_000);
     await until(() => flushed.mock.calls.length > 0 && ada.text.length === 2);
     expect([await room.loaded(), ada.errors]).toEqual([ada.text.toJSON(), []]);
+  });
+
+  test("confirms a put by a read if its watch never reports it", async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const room = await openRoom();
+    const ada = room.user();
+    hold(ada, ({ name }) => name === "watch" && ada.requests.some(({ name }) => name === "range"), "response");
+    await ada.provider.whenSynced;
+    ada.text.insert(0, "a");
+    await expect.poll(() => vi.advanceTimersByTimeAsync(3_000).then(() => ada.provider.saved), PATIENT).toBe(true);
+    expect([await room.loaded(), ada.errors]).toEqual(["a", []]);
   });
 
   test("rejects destroy during an outage, and a new one for the document stores its changes", async () => {

@@ -1,6 +1,6 @@
 /** One node in memory, and clients of it whose requests a test can watch, delay and fail. They do not retry, so a failure reaches the provider at once. */
 import { bytes, UnreachableError } from "@kvorum/client";
-import { KvorumProvider, loadDoc } from "@kvorum/client/yjs";
+import { KvorumProvider, loadDoc, type ProviderOptions } from "@kvorum/client/yjs";
 import { expect, onTestFinished } from "vitest";
 import * as Y from "yjs";
 import { Kvorum } from "../../src/kvorum.js";
@@ -39,6 +39,8 @@ export async function openRoom() {
   onTestFinished(async () => {
     await node.close();
     await Promise.allSettled(providers.map((provider) => provider.destroy()));
+    // A destroyed provider outlasts an outage until its client is closed.
+    await admin.close().catch(() => {});
   });
   const admin = Kvorum.over(node, { timeout: PATIENT.timeout });
   await admin.configure(BUCKET, { ordered: true });
@@ -73,8 +75,8 @@ export async function openRoom() {
     return made;
   }
 
-  function user(doc = new Y.Doc(), own = line(), bucket = BUCKET): User {
-    const [provider, errors] = [new KvorumProvider(own.kv, bucket, KEY, doc), [] as Error[]];
+  function user(doc = new Y.Doc(), own = line(), bucket = BUCKET, options: ProviderOptions = {}): User {
+    const [provider, errors] = [new KvorumProvider(own.kv, bucket, KEY, doc, options), [] as Error[]];
     providers.push(provider);
     provider.on("error", (error) => errors.push(error));
     return Object.assign(own, { provider, errors, text: doc.getText() });
@@ -111,6 +113,27 @@ export function updateOf(doc: Y.Doc, change: (text: Y.Text) => void): Uint8Array
 
 export async function expectText({ text }: User, expected: string): Promise<void> {
   await expect.poll(() => text.length === expected.length && text.toJSON() === expected, PATIENT).toBe(true);
+}
+
+export const until = (look: () => unknown) => expect.poll(look, PATIENT).toBeTruthy();
+
+export async function disconnect(user: User, error: Error = OFFLINE): Promise<void> {
+  user.fail(error);
+  await until(() => !user.provider.synced);
+}
+
+/** Holds back the line's requests of a kind, or their responses, until the returned function is called. */
+export function hold(line: Line, fits: (request: Request) => boolean, what: "request" | "response"): () => void {
+  let release = (): void => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  line.around = async (request, send) => {
+    if (!fits(request)) return send();
+    if (what === "request") await released;
+    const response = await send();
+    await released;
+    return response;
+  };
+  return release;
 }
 
 export const isUpdate = ({ name, sort }: Request): boolean => name === "put" && sort.startsWith("u1/");

@@ -163,7 +163,8 @@ class Run {
       if (page.isDead || site.nowMs >= endMs || !rng.chance(0.01)) return;
       this.count("compaction stopped");
       page.isDead = true;
-      void kv.close();
+      // It rejects during an outage. The next page stores the changes from its copy.
+      kv.close().catch(() => {});
     });
     const page = { kv, provider: new KvorumProvider(kv, BUCKET, KEY, doc), isDead: false };
     page.provider.on("error", (error) => page.isDead || this.problems.push(`${name}: ${error.message}`));

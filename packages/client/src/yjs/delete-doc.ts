@@ -1,0 +1,26 @@
+/** Deletes all items of a Yjs document. */
+import type { Kvorum } from "@kvorum/client";
+import { warnOf } from "./events.js";
+import { StoredDoc } from "./stored-doc.js";
+
+export interface DeleteDocOptions {
+  /** Aborting ends the call, which rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Deletes a document, and resolves also if there is none. It needs the permissions `read` and `write`. It is not atomic: after a failure, call it again.
+ * A provider that has the document open reports the delete, and stores the document again only if its user edits it.
+ * @throws ValidationError if the bucket is not ordered or is strongly consistent, or if the key has only items of another kind; also the errors
+ * of a range query and of a delete.
+ */
+export async function deleteDoc(
+  kv: Kvorum<boolean>,
+  bucket: string,
+  key: string,
+  { signal }: DeleteDocOptions = {},
+): Promise<void> {
+  const stored = new StoredDoc(kv, bucket, key, warnOf);
+  await stored.check({ mayCreate: true, mayExpire: true, signal });
+  await stored.deleteAll(signal);
+}

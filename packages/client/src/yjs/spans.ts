@@ -1,0 +1,30 @@
+/** Which insertions and deletions an update has. Comparing these is much cheaper than building a document from the updates. */
+import * as Y from "yjs";
+
+type Span = [from: number, to: number];
+
+/** Ranges of clocks. The key is Yjs's client ID, after `+` for insertions and `-` for deletions. */
+export type Spans = ReadonlyMap<string, readonly Span[]>;
+
+export function spansOf(update: Uint8Array): Spans {
+  const spans = new Map<string, Span[]>();
+  const add = (name: string, from: number, length: number): void => {
+    const list = spans.get(name) ?? [];
+    const last = list.at(-1);
+    if (last?.[1] === from) last[1] += length;
+    else list.push([from, from + length]);
+    spans.set(name, list);
+  };
+  const { structs, ds } = Y.decodeUpdate(update);
+  // The third kind of struct stands for a gap.
+  for (const struct of structs)
+    if (struct instanceof Y.Item || struct instanceof Y.GC) add(`+${struct.id.client}`, struct.id.clock, struct.length);
+  for (const [client, ranges] of ds.clients) for (const { clock, len } of ranges) add(`-${client}`, clock, len);
+  return spans;
+}
+
+export function includes(whole: Spans, part: Spans): boolean {
+  return [...part].every(([name, list]) =>
+    list.every(([from, to]) => whole.get(name)?.some((span) => span[0] <= from && to <= span[1])),
+  );
+}

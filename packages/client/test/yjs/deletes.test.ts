@@ -1,0 +1,197 @@
+/** A document that is deleted, or loses items in another way, while providers have it open (SPEC, I1500 to I1504). */
+import { bytes } from "@kvorum/client";
+import { deleteDoc } from "@kvorum/client/yjs";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import * as Y from "yjs";
+import { StoredDoc } from "../../src/yjs/stored-doc.js";
+import { BUCKET, disconnect, expectText, hold, isUpdate, KEY, keystrokes, OFFLINE, openRoom, until } from "./room.js";
+import type { Line, User } from "./room.js";
+
+type Room = Awaited<ReturnType<typeof openRoom>>;
+
+/** As single keystrokes, enough for a compaction. */
+const TEXT = "abcdefghij".repeat(8);
+
+async function typed(user: User, characters: string): Promise<void> {
+  user.text.insert(user.text.length, characters);
+  await user.provider.flush();
+}
+
+/** Each removes at least the last keystroke, and returns the text that is left. */
+const removals: Record<string, (room: Room) => Promise<string>> = {
+  deleteDoc: (room) => deleteDoc(room.admin, BUCKET, KEY).then(() => ""),
+  "a delete of each item": async (room) => {
+    for (const { sort } of await room.items.range().toArray()) await room.items.delete(sort);
+    return "";
+  },
+  "a delete of the newest item": async (room) => {
+    const isNewest = (update: Uint8Array): boolean => [...Y.parseUpdateMeta(update).from.values()][0] === 2;
+    for (const { sort, siblings } of await room.stored())
+      if (isNewest(siblings[0]!.value)) await room.items.delete(sort);
+    return "ab";
+  },
+};
+
+async function roomWith(count: number): Promise<[Room, ...User[]]> {
+  const room = await openRoom();
+  await room.store(keystrokes("abc"));
+  return [room, ...(await Promise.all(Array.from({ length: count }, () => room.synced())))];
+}
+
+const compact = ({ kv }: Line) => new StoredDoc(kv, BUCKET, KEY, () => {}).compact(true, new AbortController().signal);
+
+describe.each(Object.entries(removals))("after %s", (_, remove) => {
+  test("I1500: what is typed at once is readable when flush resolves, and the other page is saved again", async () => {
+    const [room, ada, bob] = (await roomWith(2)) as [Room, User, User];
+    await remove(room);
+    await typed(ada, "d");
+    expect([ada.provider.saved, await room.loaded()]).toEqual([true, "abcd"]);
+    await until(() => bob.text.length === 4 && bob.provider.saved);
+    expect(bob.requests.filter(isUpdate)).toEqual([]);
+  });
+
+  test("I1500: an acknowledged put is not saved while the watch has not reported the deletes", async () => {
+    const [room] = await roomWith(0);
+    const ada = room.user();
+    const release = hold(ada, ({ name }) => name === "watch" && ada.provider.synced, "response");
+    await ada.provider.whenSynced;
+    await remove(room);
+    const before = (await room.stored()).length;
+    const readAtSaved: Promise<string>[] = [];
+    ada.text.insert(3, "d");
+    ada.provider.on("saved", (isSaved) => isSaved && readAtSaved.push(room.loaded()));
+    await until(async () => (await room.stored()).length > before);
+    release();
+    await ada.provider.flush();
+    expect(await Promise.all(readAtSaved)).toEqual(["abcd"]);
+  });
+
+  test.each(["open", "in an outage", "disconnected"])(
+    "I1501: a page that is %s stores nothing while it is idle, and everything with the next edit",
+    async (state) => {
+      const [room, ada] = (await roomWith(1)) as [Room, User];
+      if (state === "in an outage") await disconnect(ada);
+      if (state === "disconnected") ada.provider.disconnect();
+      const left = await remove(room);
+      ada.fail(undefined);
+      if (state === "disconnected") ada.provider.connect();
+      await until(() => ada.provider.synced && !ada.provider.saved);
+      expect([await room.loaded(), ada.requests.filter(isUpdate)]).toEqual([left, []]);
+      await typed(ada, "d");
+      expect([await room.loaded(), ada.provider.saved]).toEqual(["abcd", true]);
+    },
+  );
+
+  test("I1500: what was typed during an outage is readable afterwards", async () => {
+    const [room, ada] = (await roomWith(1)) as [Room, User];
+    await disconnect(ada);
+    ada.text.insert(3, "d");
+    await remove(room);
+    ada.fail(undefined);
+    await ada.provider.flush();
+    expect(await room.loaded()).toBe("abcd");
+  });
+});
+
+test("I1501: an idle page reports an expiry once, and neither tidying, flush nor its end brings the document back", async () => {
+  const [room, ada] = (await roomWith(1)) as [Room, User];
+  for (const { sort, siblings, context } of await room.stored())
+    await room.items.put(sort, siblings[0]!.value, { context, ttl: 1 });
+  await until(() => !ada.provider.saved);
+  ada.provider.doc.getXmlFragment("default").push([new Y.XmlElement("paragraph")]);
+  for (const _ of [1, 2]) await expect(ada.provider.flush()).rejects.toMatchObject({ code: "not-found" });
+  await ada.provider.destroy();
+  expect(ada.errors).toMatchObject([{ message: expect.stringContaining("no longer has all of texts/minutes") }]);
+  expect(ada.requests.filter(isUpdate)).toEqual([]);
+});
+
+test("I1501: a page is not saved after its bucket was deleted", async () => {
+  const [room, ada] = (await roomWith(1)) as [Room, User];
+  await room.admin.deleteBucket(BUCKET);
+  await until(() => !ada.provider.saved && ada.errors.length > 0);
+});
+
+test("I1500: an edit in the middle of a delete is readable after the rest", async () => {
+  const [room, ada] = (await roomWith(1)) as [Room, User];
+  const [first, ...rest] = await room.stored();
+  await room.items.delete(first!.sort);
+  await typed(ada, "d");
+  for (const { sort } of rest) await room.items.delete(sort);
+  expect(await room.loaded()).toBe("abcd");
+});
+
+test("I1501: a compaction is no loss, and one whose deletes come first is none once its result has arrived", async () => {
+  const room = await openRoom();
+  await room.store(keystrokes(TEXT));
+  const [ada, events] = [await room.synced(), [] as boolean[]];
+  ada.provider.on("saved", (isSaved) => events.push(isSaved));
+  await compact(room.line());
+  await room.store(keystrokes("!"));
+  await until(() => ada.text.length > TEXT.length);
+  expect(events).toEqual([]);
+
+  const updates = (await room.stored()).map(({ siblings }) => siblings[0]!.value);
+  await removals["a delete of each item"]!(room);
+  await until(() => !ada.provider.saved);
+  await room.store([Y.mergeUpdates(updates)]);
+  await until(() => ada.provider.saved);
+  expect(ada.requests.filter(isUpdate)).toEqual([]);
+});
+
+describe("I1502: deleteDoc", () => {
+  test("deletes all items of one key, can be repeated after a failure, and the key can be used again", async () => {
+    const [room, line] = await openRoom().then((each) => [each, each.line()] as const);
+    const other = room.admin.bucket(BUCKET, { codec: bytes() }).collection(`${KEY}2`);
+    await Promise.all([room.store(keystrokes(TEXT)), room.items.put("z", Uint8Array.of(1))]);
+    await other.put("a", Uint8Array.of(1));
+    let deletes = 0;
+    line.around = ({ name }, send) => (name === "delete" && ++deletes === 40 ? Promise.reject(OFFLINE) : send());
+    await expect(deleteDoc(line.kv, BUCKET, KEY)).rejects.toBe(OFFLINE);
+    for (const _ of [1, 2]) await deleteDoc(line.kv, BUCKET, KEY);
+    expect(await room.items.range().toArray()).toEqual([]);
+
+    await expect(deleteDoc(line.kv, BUCKET, `${KEY}2`)).rejects.toThrow("none of its items is of a Yjs document");
+    expect(await other.range().toArray()).toHaveLength(1);
+    for (const key of ["", undefined as never])
+      await expect(deleteDoc(room.admin, BUCKET, key)).rejects.toMatchObject({ code: "bad-parameter" });
+    const ada = await room.synced();
+    await typed(await room.synced(), "new");
+    await expectText(ada, "new");
+  });
+
+  test("also deletes the result of a compaction that overtakes it", async () => {
+    const [room, line] = await openRoom().then((each) => [each, each.line()] as const);
+    await room.store(keystrokes(TEXT));
+    const release = hold(line, ({ name }) => name === "delete", "request");
+    const deleted = deleteDoc(line.kv, BUCKET, KEY);
+    await until(() => line.requests.some(({ name }) => name === "delete"));
+    await compact(room.line());
+    release();
+    await deleted;
+    expect(await room.stored()).toEqual([]);
+  });
+});
+
+test("I1503: a compaction that a delete overtakes does not bring the document back", async () => {
+  const [room, line] = await openRoom().then((each) => [each, each.line()] as const);
+  await room.store(keystrokes(TEXT));
+  const release = hold(line, isUpdate, "request");
+  const compacted = compact(line);
+  await until(() => line.requests.some(isUpdate));
+  await removals["a delete of each item"]!(room);
+  release();
+  await compacted;
+  expect(await room.stored()).toEqual([]);
+});
+
+test("I1504: deleting a document's key warns once, and names deleteDoc", async () => {
+  const warned = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warned.mockRestore());
+  const [room, ada] = (await roomWith(1)) as [Room, User];
+  await ada.kv.bucket("other", { codec: bytes() }).delete(KEY);
+  await ada.kv.bucket(BUCKET, { codec: bytes() }).collection(KEY).delete("z");
+  expect(warned).not.toHaveBeenCalled();
+  for (const _ of [1, 2]) await ada.kv.bucket(BUCKET, { codec: bytes() }).delete(KEY);
+  expect(warned.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/texts\/minutes .*deleteDoc/)]);
+  expect([await room.loaded(), ada.provider.saved, ada.errors]).toEqual(["abc", true, []]);
+});
