@@ -112,6 +112,11 @@ it("docs/guide/yjs.md", async () => {
     if (program === codeMirror) await expect.poll(() => one.page.title(), { timeout: DEADLINE_MS }).toBe("connected");
     await shown(viewer).toBe("Hello, you");
 
+    // This page has no local copy, so only its provider can save the last keystroke (I1508).
+    if (program === tiptap) {
+      await other.page.evaluate('document.execCommand("insertText", false, "?"); location.reload()');
+      await shown(one).toBe("Hello, you?");
+    }
     if (program !== codeMirror) {
       await one.page.locator("[contenteditable=true]").click();
       await one.page.keyboard.press("Control+a");
