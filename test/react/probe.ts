@@ -17,6 +17,10 @@ export interface Props {
   readonly inDeps?: boolean;
   readonly client?: "first" | "second" | "none";
   readonly hearsOfUnsaved?: boolean;
+  readonly keepPrevious?: boolean;
+  /** `read` also reads the note `a` of this bucket. Only with `follows` is that in the option `also`. */
+  readonly second?: string;
+  readonly follows?: boolean;
 }
 
 const schema = {
@@ -48,18 +52,20 @@ class Probe {
     flushSync(() => this.#root.render(createElement(StrictMode, null, props && createElement(this.#Hooks, props))));
   }
 
-  readonly #Hooks = ({ bucket, id, suffix = "", inDeps, client = "first", hearsOfUnsaved }: Props): ReactNode => {
+  readonly #Hooks = (props: Props): ReactNode => {
+    const { bucket, id, suffix = "", inDeps, client = "first", hearsOfUnsaved, keepPrevious, second, follows } = props;
     const kv = this.#clients[client];
     const notes = kv?.documents(bucket, { schema, ordered: true, initial: { text: "" } });
     const onUnsaved = (error: Error, { text }: Note): void => void this.unsaved.push(`${text}: ${error.message}`);
     this.editor = useEditor(notes, { key: id, sort: "s" }, { delay: "60s", ...(hearsOfUnsaved && { onUnsaved }) });
+    const others = second === undefined ? undefined : kv?.documents<Note>(second).collection("a");
     const lives = [
       useLive(
         notes?.collection(id),
         async (items) => {
-          return `${(await items.get("s"))?.value.text}${suffix}`;
+          return `${(await items.get("s"))?.value.text}${suffix}${(await others?.get("s"))?.value.text ?? ""}`;
         },
-        { deps: inDeps ? [{ suffix }, notes] : [] },
+        { deps: inDeps ? [{ suffix }, notes] : [], also: [follows ? others : undefined], keepPrevious },
       ),
       useLive(
         kv?.consistentBucket(`${bucket}-consistent`, { codec: json<string>() }),
@@ -67,7 +73,9 @@ class Probe {
         { key: id },
       ),
     ];
-    const shown = lives.map(({ value, error, isLoading }) => (isLoading ? "loading" : error ? `${value}!` : value));
+    const shown = lives.map(({ value, error, isLoading }) =>
+      isLoading ? `loading${value ?? ""}` : error ? `${value}!` : value,
+    );
     this.renders.push([id, this.editor.value?.text ?? this.editor.status, ...shown].join(" "));
     return null;
   };

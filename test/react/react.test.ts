@@ -144,6 +144,46 @@ it("I1296: new objects for the same source and key restart nothing, and no rende
   expect(mistakes).toEqual([]);
 });
 
+it("I1493: useLive follows what also names, and warns only of its own other reads", async () => {
+  const { page, mistakes } = await open("probe");
+  const warnings: string[] = [];
+  page.on("console", (message) => message.type() === "warning" && warnings.push(message.text()));
+  await Promise.all([put("joined", "a", "A"), put("second", "a", "0"), put("third", "a", "T")]);
+  // The editor and the other hook read at the same time.
+  await show(page, { bucket: "joined", id: "a", second: "second", follows: true });
+  await shown(page).toBe("a A A0 none");
+  for (const text of "123") {
+    await put("second", "a", text);
+    await shown(page).toBe(`a A A${text} none`);
+  }
+  expect(warnings).toEqual([]);
+  await show(page, { bucket: "joined", id: "a", second: "third" });
+  await shown(page).toBe("a A AT none");
+  await put("joined", "a", "B");
+  await shown(page).toBe("a B BT none");
+  expect(warnings).toEqual([expect.stringMatching(/KVORUM_NOT_FOLLOWED.* reads third/)]);
+  expect(mistakes).toEqual([]);
+});
+
+it("I1495: with keepPrevious, each render has the last result until the next one is there, but never that of another client", async () => {
+  const { page, mistakes } = await open("probe");
+  const listed = () => page.evaluate(() => [...new Set(probe.renders.splice(0).map((each) => each.split(" ")[2]))]);
+  await Promise.all([put("kept", "a", "A"), put("kept", "b", "B")]);
+  const steps: [Partial<Props>, string, string[]][] = [
+    [{}, "a A A none", ["loading", "A"]],
+    [{ suffix: "1" }, "a A A1 none", ["loadingA", "A1"]],
+    [{ id: "b" }, "b B B none", ["loadingA1", "B"]],
+    [{ client: "second" }, "a A A none", ["loading", "A"]],
+    [{ client: "none" }, "a loading loading loading", ["loading"]],
+  ];
+  for (const [props, last, values] of steps) {
+    await show(page, { bucket: "kept", id: "a", inDeps: true, keepPrevious: true, ...props });
+    await shown(page).toBe(last);
+    expect(await listed()).toEqual(values);
+  }
+  expect(mistakes).toEqual([]);
+});
+
 it("I1297: changes are saved under their own key when it changes or the component unmounts, and a failure is reported", async () => {
   const { page, mistakes } = await open("probe");
   const isGuarded = () => page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));

@@ -11,7 +11,7 @@ export type { FindOptions } from "./buckets/find.js";
 export type { Resolved, Siblings, Written } from "./buckets/found.js";
 export type { ItemChanges, OfItem } from "./buckets/items.js";
 export type { Conflict } from "./buckets/lists.js";
-export type { Live, LiveOptions } from "./buckets/live.js";
+export type { Live, LiveOptions, LiveSource } from "./buckets/live.js";
 export type { BatchOperation, BatchOutcomes, Entry, GetOutcome, Outcome, PutOutcome } from "./buckets/many.js";
 export type {
   BatchOptions,

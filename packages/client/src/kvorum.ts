@@ -53,6 +53,7 @@ import { RetryingTransport } from "./transports/retrying.js";
 import { RuleWarningsTransport } from "./transports/rule-warnings.js";
 import { SessionTransport } from "./transports/session.js";
 import { TracedTransport } from "./transports/trace.js";
+import { TrackingTransport } from "./transports/tracking.js";
 import type { Transport } from "./transports/transport.js";
 import { noteYjsBucket } from "./transports/yjs-buckets.js";
 import { UpdateLines } from "./updating/update-line.js";
@@ -371,11 +372,13 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 }
 
-/** Adds to a transport what all clients have: tracing outside, then the memory of their own writes, the check of merge rules, and retries inside. */
+/**
+ * Adds to a transport what all clients have: the tracking of live queries and tracing outside, then the memory of their own writes,
+ * the check of merge rules, and retries inside.
+ */
 export function stackOver(transport: Transport, timeoutMs?: number): Transport {
-  return new TracedTransport(
-    new OwnWritesTransport(new RuleWarningsTransport(new RetryingTransport(transport, timeoutMs))),
-  );
+  const inner = new OwnWritesTransport(new RuleWarningsTransport(new RetryingTransport(transport, timeoutMs)));
+  return new TrackingTransport(new TracedTransport(inner));
 }
 
 /** @internal For each error of `connect`, how to try again. An adapter may have nothing but the rejected promise. */

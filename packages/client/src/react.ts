@@ -3,4 +3,5 @@
  * @packageDocumentation
  */
 export { useEditor, type EditorSource, type EditorState, type UseEditorOptions } from "./react/use-editor.js";
-export { useLive, type LiveSource, type LiveState, type UseLiveOptions } from "./react/use-live.js";
+export type { LiveSource } from "./buckets/live.js";
+export { useLive, type LiveState, type UseLiveOptions } from "./react/use-live.js";

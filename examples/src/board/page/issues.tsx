@@ -27,7 +27,11 @@ export function Issues(props: ProjectProps & { members: string[]; connectError: 
   const issues = kv && issuesOf(kv, project);
   const [{ view, cursors }, show] = useState({ view: "Open", cursors: [] as string[] });
   const cursor = cursors.at(-1);
-  const { value: found, error } = useLive(issues, (issues) => findPage(issues, view, cursor), { deps: [view, cursor] });
+  const {
+    value: found,
+    error,
+    isLoading,
+  } = useLive(issues, (issues) => findPage(issues, view, cursor), { deps: [view, cursor], keepPrevious: true });
 
   const next = found?.[PAGE] && found[PAGE - 1]?.cursor;
   return (
@@ -45,7 +49,7 @@ export function Issues(props: ProjectProps & { members: string[]; connectError: 
       <Problem error={connectError} headline="The board is offline." note="The issues return with the connection." />
       <Problem error={error} note={found && "This list may be outdated. The page keeps trying."} />
       {issues && <NewIssue issues={issues} />}
-      <ul>
+      <ul aria-busy={isLoading}>
         {issues &&
           found
             ?.slice(0, PAGE)
@@ -57,7 +61,7 @@ export function Issues(props: ProjectProps & { members: string[]; connectError: 
           Newer
         </button>
         Page {cursors.length + 1}
-        <button disabled={!next} onClick={() => show({ view, cursors: [...cursors, next as string] })}>
+        <button disabled={!next || isLoading} onClick={() => show({ view, cursors: [...cursors, next as string] })}>
           Older
         </button>
       </div>

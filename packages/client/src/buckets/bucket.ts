@@ -52,6 +52,7 @@ import {
 import { Versions } from "./versions.js";
 import { deleteKey } from "../documents/own-deletes.js";
 import { liveOf, type Live, type LiveOptions } from "./live.js";
+import type { LiveScope } from "./live-scopes.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "./watch.js";
 
 /** Fewer values gain nothing by sharing messages. */
@@ -302,11 +303,16 @@ export class Bucket<T, Found extends Resolved<T> | Siblings<T> = Resolved<T>, In
   }
 
   /**
-   * Yields the result of `read` at once, and again after each change that {@link watch} would report with these options (docs/guide/browsers.md).
+   * Yields the result of `read` at once, and again after each change that {@link watch} would report with these options, or in one of `also` (docs/guide/browsers.md).
    * It skips a result that equals the last one. During an outage it yields the last result with an `error`, and retries. Any other error, also of `read`, ends the loop.
    */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
-    return liveOf({ name: this.name, transport: this.#transport }, read, options);
+    return liveOf(this.liveScope(), read, options);
+  }
+
+  /** @internal What a live query follows for this bucket, or for its collection `key`. */
+  liveScope(key?: string): LiveScope {
+    return { bucket: this.name, transport: this.#transport, key };
   }
 
   /** @internal Stands for the client, so that React's hooks recognize a bucket that is opened anew at each render. */

@@ -3,6 +3,7 @@ import { KvorumError, TimeoutError } from "../errors.js";
 import { isPassing } from "../base/retryable.js";
 import type { Transport } from "../transports/transport.js";
 import type { Deadline } from "../waits/deadline.js";
+import { tracked } from "../waits/read-tracking.js";
 import { now } from "../waits/time.js";
 
 /** A call asks again after a shared question only if it has this much more time than the call that asked. */
@@ -58,7 +59,7 @@ export abstract class BucketKinds {
       this.#asking.set(bucket, asking);
     }
     const { answered, endMs } = asking;
-    await deadline.within("read", answered).catch((error: unknown) => {
+    await tracked(deadline.within("read", answered)).catch((error: unknown) => {
       if (!(error instanceof KvorumError) || error === deadline.ends.signal?.reason) throw error;
       // The short timeout of one call must not end the others.
       if (isPassing(error) && deadline.endMs - Math.max(endMs, now()) > MORE_TIME_MS)

@@ -36,7 +36,7 @@ const names = {
   batch: `${CALL} r w sloppy`,
   watch: "signal key prefix cursor resolve",
   "consistent watch": "signal key prefix cursor",
-  live: "signal key prefix",
+  live: "signal key prefix also",
   conflicts: `${CALL} limit onUnreadable`,
   bucket: `${OPEN} r w sloppy codec resolve merge`,
   documents: `${OPEN} r w sloppy initial merge`,

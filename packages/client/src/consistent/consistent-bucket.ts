@@ -18,6 +18,7 @@ import type { CallOptions, CursorOptions, KeysOptions, UnreadableOptions } from 
 import { afterPatch, patchBody, type MergePatch, type Operations } from "../buckets/patch.js";
 import { entriesOf, listing, rangeOf, type Listed, type Listing, type Sorted } from "../buckets/value-lists.js";
 import { liveOf, type Live, type LiveOptions } from "../buckets/live.js";
+import type { LiveScope } from "../buckets/live-scopes.js";
 import { watchOf, type WatchEvent, type WatchOptions } from "../buckets/watch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { KvorumError } from "../errors.js";
@@ -270,7 +271,15 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
 
   /** As {@link Bucket.live}. */
   live<R>(read: () => R | Promise<R>, options: LiveOptions = {}): AsyncGenerator<Live<R>, void> {
-    return liveOf(this.registers, read, options, () => this.#createToWatch(options, false));
+    return liveOf(this.liveScope(undefined, options), read, options);
+  }
+
+  /** @internal As in `Bucket`. If the watch of a collection creates the bucket, it must make it ordered. */
+  liveScope(key?: string, options?: LiveOptions): LiveScope {
+    const isOfItems = key !== undefined;
+    const prepare = (signal: AbortSignal): Promise<void> =>
+      this.#createToWatch({ key: key ?? options?.key, prefix: options?.prefix, signal }, isOfItems);
+    return { bucket: this.name, transport: this.registers.transport, key, prepare };
   }
 
   /** @internal As in `Bucket`. */
@@ -297,8 +306,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
       find: (index, options = {}) => listing(this.#find(index, scope.key, options)),
       // If one of these creates the bucket, it must make it ordered.
       watch: (options) => this.#watch({ ...options, ...scope }, true),
-      live: (read, options) =>
-        liveOf(registers, read, { ...options, ...scope }, () => this.#createToWatch({ ...options, ...scope }, true)),
+      live: (read, options) => liveOf(this.liveScope(scope.key, options), read, { ...options, ...scope }),
     });
   }
 

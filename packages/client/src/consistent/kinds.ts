@@ -4,6 +4,7 @@ import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../bucke
 import { KvorumError } from "../errors.js";
 import type { CallOptions } from "../connection/request-options.js";
 import type { Deadline } from "../waits/deadline.js";
+import { tracked } from "../waits/read-tracking.js";
 
 /** One for each client. The members refuse registers in other buckets, so no guarantee depends on what it remembers. */
 export class ConsistentKinds extends BucketKinds {
@@ -55,7 +56,7 @@ export class ConsistentKinds extends BucketKinds {
   async confirmUnlessDeleted(bucket: string, isOrdered: boolean, deadline: Deadline): Promise<void> {
     if (!this.used.has(bucket)) return this.ensure(bucket, isOrdered, deadline);
     const each = (): CallOptions => ({ timeoutMs: deadline.left("read"), signal: deadline.ends.signal });
-    const config = await this.transport.bucketConfig(bucket, each()).catch(unlessForbidden);
+    const config = await tracked(this.transport.bucketConfig(bucket, each())).catch(unlessForbidden);
     if (config === undefined || config.consistency === "consistent") return;
     let cursor: string | undefined;
     do {

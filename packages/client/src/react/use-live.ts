@@ -1,15 +1,15 @@
 /** The hook for `live`. */
+import { useInsertionEffect, useMemo, useRef } from "react";
 import { warnOfUnknown } from "../buckets/known-options.js";
-import type { Live, LiveOptions } from "../buckets/live.js";
+import type { LiveOptions, LiveSource } from "../buckets/live.js";
 import type { KvorumError } from "../errors.js";
 import { placeOf, useStore } from "./use-store.js";
 
-/** Any kind of bucket, or a collection. */
-export interface LiveSource {
-  live<R>(read: () => R | Promise<R>, options: LiveOptions): AsyncIterable<Live<R>>;
-}
-
-export interface UseLiveOptions extends Omit<LiveOptions, "signal"> {
+export interface UseLiveOptions extends Omit<LiveOptions, "signal" | "also"> {
+  /** Further buckets or collections that `read` uses. An entry that is null or undefined is left out. */
+  readonly also?: readonly (LiveSource | null | undefined)[] | undefined;
+  /** While the hook loads again, `value` stays the last result, unless the client has changed or `source` is missing. */
+  readonly keepPrevious?: boolean | undefined;
   /** The props and state that `read` uses. When one changes, the hook loads again. Plain data is compared by its content. */
   readonly deps?: readonly unknown[] | undefined;
 }
@@ -18,7 +18,7 @@ export interface LiveState<R> {
   /** The last result of `read`, also while there is an `error`. */
   readonly value: R | undefined;
   readonly error: Error | undefined;
-  /** True until the first result or error. */
+  /** True until the first result or error for the current source, options and `deps`. */
   readonly isLoading: boolean;
 }
 
@@ -33,16 +33,30 @@ export function useLive<Source extends LiveSource, R>(
   options: UseLiveOptions = {},
 ): LiveState<R> {
   if (Array.isArray(options)) throw new TypeError("useLive takes its dependencies as an option: { deps: [...] }");
-  warnOfUnknown("useLive()", options, ["key", "prefix", "deps"]);
-  const { key, prefix, deps = [] } = options;
-  return useStore<LiveState<R>, () => R | Promise<R>>(
-    [...placeOf(source), key, prefix, ...deps],
+  warnOfUnknown("useLive()", options, ["key", "prefix", "also", "deps", "keepPrevious"]);
+  const { key, prefix, also: given = [], deps = [], keepPrevious } = options;
+  if (!Array.isArray(given)) throw new TypeError("useLive takes further sources as a list: { also: [...] }");
+  const also = given.filter((each): each is LiveSource => Boolean(each));
+  const place = placeOf(source);
+  const state = useStore<LiveState<R>, () => R | Promise<R>>(
+    [...place, key, prefix, also.length, ...also.flatMap(placeOf), ...deps],
     () => read(source as Source),
     () => ({
       loading: LOADING,
-      start: (show, latest) => (source ? follow(source, () => latest()(), { key, prefix }, show) : () => {}),
+      start: (show, latest) => (source ? follow(source, () => latest()(), { key, prefix, also }, show) : () => {}),
     }),
   );
+  return usePrevious(state, source && keepPrevious ? (place[0] ?? true) : undefined);
+}
+
+/** Fills a state that has no result yet with the last one that was rendered. Another client may be another user's, so `client` must be the same. */
+function usePrevious<R>(state: LiveState<R>, client: unknown): LiveState<R> {
+  const last = useRef<{ readonly client: unknown; readonly value: R | undefined }>(undefined);
+  const hasResult = state.value !== undefined || !(state.isLoading || state.error);
+  const isKept = !hasResult && client !== undefined && last.current?.client === client;
+  const value = isKept ? last.current?.value : state.value;
+  useInsertionEffect(() => void (last.current = { client, value }));
+  return useMemo(() => (value === state.value ? state : { ...state, value }), [state, value]);
 }
 
 /** A component cannot start the loop again after an error such as `forbidden` has ended it, so this function does. */

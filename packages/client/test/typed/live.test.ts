@@ -2,6 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import {
+  json,
   signGrant,
   text,
   ValidationError,
@@ -131,6 +132,108 @@ describe("live", () => {
     expect((await next(results)).value).toBeUndefined();
     await seats.put(seat, "Ada");
     expect((await next(results)).value).toBe("Ada");
+  });
+});
+
+describe("a live query that reads several buckets", () => {
+  const model = { merge: { "/n": "sum" } } as const;
+  const kinds = {
+    documents: (name: string) => kv.documents<number>(name, model),
+    bucket: (name: string) => kv.bucket(name, { codec: json<number>(), resolve: ([first]) => first!.value }),
+    "consistent bucket": (name: string) => kv.consistentBucket(name, { codec: json<number>() }),
+    collection: (name: string) => kv.documents<number>(name, { ordered: true }).collection("ada"),
+    "consistent collection": (name: string) => kv.consistentBucket(name, { codec: json<number>() }).collection("ada"),
+  };
+  const numbers = () => kv.documents<number>(`numbers-${++keys}`);
+
+  function warnings(): () => string[] {
+    const spy = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    onTestFinished(() => spy.mockRestore());
+    return () => spy.mock.calls.map(([text]) => String(text)).filter((text) => text.includes("live query"));
+  }
+
+  describe.each(Object.entries(kinds))("%s", (_, open) => {
+    function both() {
+      const [own, other] = [numbers(), open(`other-${++keys}`)];
+      return { own, other, read: async () => [(await own.get("k"))?.value, (await other.get("k"))?.value] };
+    }
+
+    test("I1493: it follows what also names", async () => {
+      const [{ own, other, read }, warned] = [both(), warnings()];
+      const results = own.live(read, { key: "k", also: [other] });
+      expect((await next(results)).value).toEqual([undefined, undefined]);
+      for (const n of [1, 2]) {
+        await own.put("k", n);
+        expect((await next(results)).value).toEqual([n, n - 1 || undefined]);
+        await other.put("k", n);
+        expect((await next(results)).value).toEqual([n, n]);
+      }
+      await results.return();
+      expect(warned()).toEqual([]);
+    });
+
+    test("I1493: it warns once of another read", async () => {
+      const [{ own, read }, warned] = [both(), warnings()];
+      const results = own.live(read);
+      await next(results);
+      expect(warned()).toEqual([expect.stringMatching(/of numbers-\d+ reads other-.* option also/)]);
+      await own.put("k", 1);
+      await next(results);
+      await next(own.live(read));
+      expect(warned()).toHaveLength(1);
+    });
+  });
+
+  test("I1493: it warns of lists, of transactions, of other keys, and after a long list", async () => {
+    const [items, warned] = [kv.documents<number>("long", { ordered: true }), warnings()];
+    const ada = items.collection("ada");
+    await ada.putMany(Array.from({ length: 100 }, (_, value) => ({ sort: `${value}`, value })));
+    const reads = [
+      () => numbers().entries().toArray(),
+      () => numbers().keys().next(),
+      () => numbers().getMany(["a", "b"]),
+      () => kv.transaction((tx) => tx.get(kinds["consistent bucket"]("in-transaction"), "k")),
+      () => items.collection("bob").range().toArray(),
+    ];
+    for (const [at, read] of reads.entries()) {
+      await next(ada.live(() => ada.range().toArray().then<unknown>(read)));
+      expect(warned()).toHaveLength(at + 1);
+    }
+  });
+
+  test("I1493: the reads of other code, and of the loop's body, give no warning", async () => {
+    const [own, busy, warned] = [numbers(), numbers(), warnings()];
+    const stop = new AbortController();
+    const others = Array.from({ length: 4 }, async () => {
+      while (!stop.signal.aborted) await busy.get("k").then(() => new Promise(setImmediate));
+    });
+    const second = busy.live(() => busy.get("k"));
+    for await (const { value } of own.live(() => own.get("other").then(() => own.get("k")))) {
+      if (value?.value === 20) break;
+      await busy.get("k");
+      const n = (value?.value ?? 0) + 1;
+      await Promise.all([own.put("k", n), busy.put("k", n), next(second)]);
+    }
+    stop.abort();
+    await Promise.all(others);
+    expect(warned()).toEqual([]);
+  });
+
+  test("a refusal of a further bucket ends it, and so does a mistake in also", async () => {
+    const allow = [{ bucket: "notes", prefix: "", rights: ["read", "list"] as const }];
+    const ada = await kv.connect({ token: await signGrant(kv.grantKey, { user: "ada", ttl: "15m", allow }) });
+    const first = (also: unknown) =>
+      ada
+        .documents("notes")
+        .live(() => 1, { also: also as [] })
+        .next();
+    await expect(first([ada.documents("flags")])).rejects.toMatchObject({
+      code: "forbidden",
+      message: expect.stringContaining("flags"),
+    });
+    for (const also of [ada.documents("flags"), ["flags"], [undefined]])
+      await expect(first(also)).rejects.toThrow("also takes a list of buckets or collections");
+    await expect(first([ada.documents("notes").collection(undefined as never)])).rejects.toThrow(ValidationError);
   });
 });
 

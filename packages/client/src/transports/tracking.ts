@@ -1,0 +1,38 @@
+/** Reports the reads that the function of a live query makes (waits/read-tracking.ts). */
+import { isWrite, type KeyPage, type Operation, type Transacted } from "@kvorum/core/client";
+import { itemKeyOf, type Key } from "../base/key.js";
+import type { CallOptions, GetOptions, TransactOptions } from "../connection/request-options.js";
+import type { ReadResult } from "../results/read-result.js";
+import { isTracking, tracked } from "../waits/read-tracking.js";
+import { TransportAround } from "./around.js";
+import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
+
+export class TrackingTransport extends TransportAround {
+  /** The read of an update may serve the updates of other code too. */
+  override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
+    const reading = this.inner.get(bucket, key, options);
+    return isTracking() && options.lostForMs === undefined ? tracked(reading, { bucket, ...itemKeyOf(key) }) : reading;
+  }
+
+  override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
+    const running = this.inner.transact(operations, options);
+    return isTracking() && !operations.some(isWrite) ? tracked(running, ...operations) : running;
+  }
+
+  override listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage> {
+    return tracked(this.inner.listKeys(bucket, query, options), { bucket });
+  }
+
+  override listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage> {
+    return tracked(this.inner.listEntries(bucket, query, options), { bucket });
+  }
+
+  override range(bucket: string, key: string, query: RangeQuery, options: GetOptions): Promise<RangePage> {
+    return tracked(this.inner.range(bucket, key, query, options), { bucket, key });
+  }
+
+  override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
+    const { key } = query;
+    return tracked(this.inner.find(bucket, query, options), key === undefined ? { bucket } : { bucket, key });
+  }
+}
