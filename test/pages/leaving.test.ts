@@ -43,6 +43,9 @@ beforeAll(async () => {
   cluster = await startCluster(3, { flags: ["--auth", "--cors-origin", origin] });
   script = String((await bundling).outputFiles[0]?.text);
   kv = await cluster.connect();
+  // A node wants the first write of a connection confirmed if its bucket was ever deleted.
+  await kv.documents("notes").put("earlier", {});
+  await kv.deleteBucket("notes");
   await kv.configure("notes", { merge: { "/n": "sum" } });
   await kv.configure("texts", { ordered: true });
   const args = `token create app --grants --right read,list,write --bucket notes,texts --json --url ${cluster.urls[0]}`;

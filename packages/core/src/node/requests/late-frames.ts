@@ -62,7 +62,10 @@ export class LateFrames {
       : undefined;
   }
 
-  /** The answer to a write that its client may have sent before its bucket was deleted (I1144). */
+  /**
+   * The answer to a write that its client may have sent before its bucket was deleted (I1144). A watch gets it too, so that an
+   * editor's connection is confirmed before its last save, which the page could not send again (I1490).
+   */
   answerAfterDeletion(message: Message, link: Link): Message | undefined {
     const { buckets } = this.options;
     if (buckets.deletionsHeard === 0 || !sendsAgain(link)) return undefined;
@@ -72,7 +75,8 @@ export class LateFrames {
         ? buckets.isDeletedSince(message.id, heard)
         : message.kind === "transact"
           ? message.operations.some(({ bucket }) => buckets.isBucketDeletedSince(bucket, heard))
-          : message.kind === "client-puts" && buckets.isBucketDeletedSince(message.bucket, heard);
+          : (message.kind === "client-puts" || message.kind === "client-watch") &&
+            buckets.isBucketDeletedSince(message.bucket, heard);
     return isStale ? this.#sendAgain(0) : undefined;
   }
 
