@@ -175,7 +175,8 @@ export class Walk {
       const plainly = withoutCarrying(path, branches[0]);
       return this.#mergeParts(plainly.path, plainly.sides, plainly.path.shapeOf(plainly.sides) as Shape);
     }
-    const merged = this.#mergeAlike(path, sides);
+    const kind = carriesUnknown(sides) ? "unknown" : "conflict";
+    const merged = kind === "conflict" ? this.#mergeAlike(path, sides) : [];
     const others = branches.filter(([first]) => !merged.some(({ group }) => group?.includes(first as Side)));
     for (const group of others) {
       for (let choice = 0, hasMore = true; hasMore && choice < group.length; choice++) {
@@ -184,7 +185,7 @@ export class Walk {
         hasMore = group === others.at(-1) && open.some(({ candidates }) => candidates.length > choice + 1);
       }
     }
-    return this.#ask(path, withMerged(sides, merged), carriesUnknown(sides) ? "unknown" : "conflict", sides);
+    return this.#ask(path, withMerged(sides, merged), kind, sides);
   }
 
   /** Merges sides of one shape into one candidate, which has this `choice` at each of the conflicts `open`. */
@@ -253,9 +254,7 @@ export class Walk {
     const { ancestors, mergeText } = this.options;
     const [{ at, group }] = left as [Side];
     if (left.length === 1) return this.#made(at.value, sides, { provenance: at.entry.provenance });
-    const ask = (kind: OpenPath["kind"]): Outcome =>
-      this.#ask(path, withMerged(left, this.#mergeAlike(path, left)), kind, sides);
-    if (carriesUnknown(sides)) return ask("unknown");
+    if (carriesUnknown(sides)) return this.#ask(path, left, "unknown", sides);
     const isConflict = group?.length === sides.length || judge.isConflict(sides);
     if (path.way?.shape === "[]") {
       // An addition wins, so it does not matter whether the others have removed the element or never had it.
@@ -270,7 +269,8 @@ export class Walk {
     const isRuled = isConflict && !(rule === "text" && sides.some(isCarrier));
     const result = isRuled ? combined(rule, path, sides, { ancestors, mergeText }) : undefined;
     if (result !== undefined) return this.#made(result.value, sides);
-    return ask(isConflict ? "conflict" : "unknown");
+    if (!isConflict) return this.#ask(path, left, "unknown", sides);
+    return this.#ask(path, withMerged(left, this.#mergeAlike(path, left)), "conflict", sides);
   }
 
   /** `all`: the sides of which those were made. */
