@@ -75,6 +75,11 @@ export const MODELS: Record<string, Model> = {
   },
   "the same under a rule": { first: undefined, rules: { "/v": { by: "sku" } }, edit: sale() },
   "a text": { first: `${FIRST.join("\n")}\n`, rules: TEXT, edit: textEdit(["insert", "change", "change", "remove"]) },
+  "a text whose lines are moved": {
+    first: `${FIRST.join("\n")}\n`,
+    rules: TEXT,
+    edit: textEdit(["insert", "change", "remove", "move", "move"]),
+  },
   "a text that is made at its first use": { first: undefined, rules: TEXT, edit: textEdit(["insert", "change"]) },
   "two lines that everybody types in": { first: "e9001\ne9002", rules: TEXT, edit: textEdit(["change"]) },
   "two to-dos that everybody changes": {

@@ -291,3 +291,16 @@ describe("a move in a list with ids", () => {
     expect(meet(a.save(list("abc")), b.save(list("abc")).save(list("cab"))).value).toEqual(list("cab"));
   });
 });
+
+it.each([
+  ["another move of it", ["bcade", "bcdea"], "bcade"],
+  ["an edit of it", ["bcade", "Abcde"], "bcAde"],
+  ["a move of another line", ["cabde", "acdeb"], "cadeb"],
+])("I1475: a moved line of a text merges with %s", (_, saves, result) => {
+  const site = merged(
+    lines("abcde"),
+    saves.map((each) => [lines(each)]),
+    { "/v": "text" },
+  );
+  expectResult(site, lines(result));
+});

@@ -128,7 +128,7 @@ function compared(
   const [before, after] = [keysOfItems(old), kind === "list" ? keysByNames(old, next) : keysOfItems(next)];
   const staying = matched(before, after);
   const slots = matchedByPlaces(before, after, staying);
-  return slots || kind === "text" ? { staying: slots ?? staying } : { staying, moved: movesIn(old, after, staying) };
+  return slots ? { staying: slots } : { staying, moved: movesIn(old, after, staying) };
 }
 
 function withContent(item: Item, content: Content): Item {
@@ -141,7 +141,7 @@ function shifted(length: number, shift: number): Int32Array {
   return Int32Array.from({ length }, (_, at) => (at === end ? end : at + shift < end ? Math.max(-1, at + shift) : -1));
 }
 
-/** The old places of the moved elements, by their new ones. One that has an equal in the list may as well be a new element. */
+/** The old places of the moved items, by their new ones. One that has an equal in the sequence may as well be a new item. */
 function movesIn(old: readonly Item[], next: readonly string[], staying: Int32Array): Map<number, number> {
   const moves = new Map<number, number>();
   const kept = new Set(staying);
