@@ -61,7 +61,7 @@ export interface DocumentWrite {
   readonly isRemembered?: boolean | undefined;
   /** The initial value, as JSON. The owner records an update against it, or patches it, if the key has no value. */
   readonly initial?: Uint8Array | undefined;
-  /** Of a put or an update without `initial`: what a schema has made of the value that was read, as the JSON of a `Start`. */
+  /** Of a put or an update: what a schema has made of the value that was read, or of `initial`, as the JSON of a `Start`. */
   readonly start?: Uint8Array | undefined;
   /** The writer is a client of this release, and has merged its read as that does (I927). Only decoding sets it. */
   readonly olderRelease?: OlderRelease | undefined;
@@ -344,18 +344,28 @@ function declinedIn(bits: number): Declined | undefined {
 
 function writeDocument(writer: Writer, document: DocumentWrite, context: Uint8Array): void {
   const { action, r, read, hasLost, only, isRemembered } = document;
+  const start = isUpdateOfInitial(action, document.initial) ? document.start : undefined;
   writer.u8(documentActions.indexOf(action));
   writeFlags(
     writer,
     read !== undefined,
     hasLost === true,
-    only !== undefined,
+    (only ?? start) !== undefined,
     isRemembered === true || isPatchOfInitial(document),
   );
   writeQuorum(writer, r);
   if (read !== undefined) writer.blob(read);
-  if (only !== undefined) writer.string(only);
+  if (start !== undefined) writer.blob(start);
+  else if (only !== undefined) writer.string(only);
   writer.blob(context);
+}
+
+/**
+ * Such an update has read no version, so its `start` stands in the place of `only`. Earlier releases ignore a text there that is
+ * no dot, and would refuse a further field.
+ */
+function isUpdateOfInitial(action: DocumentAction, initial: Uint8Array | undefined): boolean {
+  return action === "update" && initial !== undefined;
 }
 
 /** Release 0.3 would start it from `{}`. So it has the flag of a remembered value, for which that release refuses a patch. */
@@ -422,7 +432,9 @@ function readDocument(
   const bits = readBits(reader, 4);
   const r = readQuorum(reader);
   const read = hasFlag(bits, 0) ? reader.blob() : undefined;
-  const only = hasFlag(bits, 2) ? reader.string() : undefined;
+  const hasStart = hasFlag(bits, 2) && isUpdateOfInitial(action, later?.initial);
+  const start = hasStart ? reader.blob() : later?.start;
+  const only = hasFlag(bits, 2) && !hasStart ? reader.string() : undefined;
   return {
     action,
     r,
@@ -431,7 +443,7 @@ function readDocument(
     only,
     isRemembered: hasFlag(bits, 3) && !isPatchOfInitial({ action, ...later }),
     initial: later?.initial,
-    start: later?.start,
+    start,
     isImmediate: later?.isImmediate,
     olderRelease: followsMerge(action) ? release : undefined,
   };

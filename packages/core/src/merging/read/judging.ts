@@ -10,6 +10,7 @@
  *     /a   Neither is superseded, but Bob's value equals the ancestor, so he is unchanged. The result is 2.
  */
 import type { Ancestors } from "./ancestors.js";
+import { yieldsTo } from "./derived-values.js";
 import { isJsonList, type Json } from "../values/json.js";
 import { unseenAssignment } from "../record/assignments.js";
 import { birthOf, derivedSince } from "../record/births.js";
@@ -145,7 +146,8 @@ export class Judge {
 
   /** Whether `side` has changed the path since its common ancestor with `other`. Undefined if that is not known. */
   #verdict(side: Side, other: Side): "changed" | "unchanged" | undefined {
-    if (hasUnseenEntry(side, other.version.clock)) return "changed";
+    if (yieldsTo(side, other)) return "unchanged";
+    if (hasUnseenEntry(side, other.version.clock) || yieldsTo(other, side)) return "changed";
     // A put that overwrites a counter is a change even if it writes the old number, because it resets the counter.
     if (this.path.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
     // No write has touched this path. It comes from the other side's `initial` value, so this side has not removed it.

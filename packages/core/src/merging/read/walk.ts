@@ -16,6 +16,7 @@ import { alikeAmong, branchesAmong, withoutCarrying } from "./branches.js";
 import { candidatesOf, markedCandidates } from "./candidates.js";
 import { withCarriedSums } from "./carried-sums.js";
 import { combined, summed } from "./combining.js";
+import { haveOtherIds } from "./derived-values.js";
 import { carriedAncestor } from "./earlier.js";
 import { isJsonNumber, sameJson, type Json } from "../values/json.js";
 import { Judge, withoutReplaced, withoutSuperseded } from "./judging.js";
@@ -123,7 +124,7 @@ export class Walk {
     const { rule } = path.trail.rules;
     const mayPart = !sides.some(isCarrier) || (!isSifted && (rule === "set" || typeof rule === "object"));
     const shape = sides[0]?.at.isWhole === true || !mayPart ? undefined : path.shapeOf(sides);
-    return shape && this.#mergeParts(path, sides, shape);
+    return shape === undefined || haveOtherIds(path, sides, shape) ? undefined : this.#mergeParts(path, sides, shape);
   }
 
   /** Step 3. Where a conflict was open before, a resolution replaces the values that it has seen, and the edits of one value merge. */

@@ -60,7 +60,7 @@ function provenanceAt(trail: Trail, at: Cursor, list: readonly Json[]): Provenan
   return { ...first, runs: [{ ...originOf(NO_MARKS, 0), count }] };
 }
 
-function sequenceAt(trail: Trail, at: Cursor): Sequence {
+export function sequenceAt(trail: Trail, at: Cursor): Sequence {
   const { entry, node } = at;
   const contents = contentsOf(at.value);
   const isLeaf = node?.children === undefined;

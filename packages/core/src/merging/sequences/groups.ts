@@ -2,6 +2,8 @@
 import type { VersionVector } from "../../versions/version-vector.js";
 import { carriedBy, carriesAny } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
+import { isDerivation } from "../record/derivations.js";
+import { coversAll } from "../record/marks.js";
 import { itemCount, type Provenance } from "../record/provenance.js";
 import { boundOf, leafOf } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
@@ -54,13 +56,19 @@ function withDatedInOne<S extends Sided>(
   const members = sorted.flatMap((side) => {
     const group = groups.find((each) => each.has(side));
     if (group !== undefined) return dated.includes(group) ? { side, sequence: group.get(side) as VersionSequence } : [];
-    const keyed = carriedBy(side.at.node?.entry) ? undefined : sequenceOfElements(trail, side.at);
+    const keyed =
+      carriedBy(side.at.node?.entry) || hasNewIds(side, sorted) ? undefined : sequenceOfElements(trail, side.at);
     return keyed ? { side, sequence: ofVersion(keyed, side) } : [];
   });
   const sequences = members.map(({ sequence }) => sequence);
   if (members.length === dated[0]?.size || lacksRestoredItem(sequences)) return groups;
   const aligned = withOneStart(sequences, trail.rules.rule).map((each, at) => [members[at]?.side as S, each] as const);
   return [...groups.filter((group) => !dated.includes(group)), new Map(aligned)];
+}
+
+/** Whether a schema has given the elements ids that another side has not seen. Its elements could then not be matched with these. */
+function hasNewIds({ at }: Sided, all: readonly Sided[]): boolean {
+  return isDerivation(at.node?.entry) && all.some(({ version }) => !coversAll(version.clock, at.entry.marks));
 }
 
 function recordedSequenceOf(side: Sided, contents: () => readonly Content[]): VersionSequence | undefined {

@@ -9,6 +9,8 @@
  * Bob has seen `c` and lacks it, so he has removed it. Ada and Cy lack `x` because they have not seen it.
  */
 import { coversAll, sameMarks, type Marks } from "../record/marks.js";
+import { isJsonObject } from "../values/json.js";
+import { hasAllFields } from "../values/extension.js";
 import { itemsByPlace } from "./moves.js";
 import { orderOf } from "./order.js";
 import { insertionOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
@@ -24,6 +26,13 @@ export interface Slot {
   standing: readonly number[];
   /** Whether those versions differ. */
   isDisputed: boolean;
+}
+
+/** An item, with its version and that version's place. */
+interface Held {
+  readonly version: VersionSequence;
+  readonly place: number;
+  readonly item: Item;
 }
 
 /** Whether the identities of both mean the same, because they began with the same value. */
@@ -64,7 +73,6 @@ export function knows({ clock }: VersionSequence, item: Item, owner: VersionSequ
 
 function slotOf(id: string, items: readonly (Item | undefined)[], versions: readonly VersionSequence[]): Slot {
   const all = versions.map((version, place) => ({ version, place, item: items[place] }));
-  type Held = { readonly version: VersionSequence; readonly place: number; readonly item: Item };
   const having = all.filter((each): each is Held => each.item !== undefined);
 
   const replaces = (other: (typeof all)[number], { version, item }: Held): boolean => {
@@ -80,7 +88,7 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
     );
   };
   const left = having.filter((one) => !all.some((other) => other !== one && replaces(other, one)));
-  const standing = left.length === 0 && having.length === all.length ? having : left;
+  const standing = withOneDerivation(left.length === 0 && having.length === all.length ? having : left);
   const lacking = all.filter(({ item }) => item === undefined);
   const removing = lacking.filter(({ version }) => standing.some((each) => knows(version, each.item, each.version)));
   const item = standing.at(-1)?.item;
@@ -93,4 +101,19 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
     standing: [...standing, ...removing].map(({ place }) => place),
     isDisputed,
   };
+}
+
+/**
+ * Versions that have seen each other's changes of an item differ only in what a schema has added to it (write/derived.ts). The oldest
+ * that has the fields of all stays.
+ */
+function withOneDerivation(standing: readonly Held[]): readonly Held[] {
+  const key = standing[0]?.item.key;
+  if (standing.every(({ item }) => item.key === key)) return standing;
+  const isSeenByAll = ({ item, version }: Held): boolean =>
+    item.disputed.length === 0 && standing.every((other) => coversAll(other.version.clock, marksOf(item, version)));
+  const isComplete = ({ item: { value } }: Held): boolean =>
+    isJsonObject(value) && standing.every((other) => hasAllFields(value, other.item.value));
+  const kept = standing.every(isSeenByAll) ? standing.find(isComplete) : undefined;
+  return kept === undefined ? standing : standing.filter(({ item }) => item.key === kept.item.key);
 }

@@ -79,8 +79,8 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     const { argument, versions, seen, attempt } = input;
     if (attempt === "done" || hasLost(input)) return 0;
     const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
-    const before = argument.initial ?? argument.start;
-    const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + (before?.length ?? 0);
+    const before = (argument.initial?.length ?? 0) + (argument.start?.length ?? 0);
+    const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + before;
     return own + weightOfVersions([...versions, ...read]);
   },
   run(input, primitives) {

@@ -148,7 +148,11 @@ export const clientMessages = {
               isRemembered: each.isRemembered && each.action !== "patch",
               isImmediate: each.action === "update" && each.olderRelease !== "0.3" ? each.isImmediate : undefined,
               initial: each.olderRelease === "0.3" ? undefined : each.initial,
-              start: each.olderRelease === "0.3" || each.initial !== undefined ? undefined : each.start,
+              start:
+                each.olderRelease === "0.3" || (each.initial !== undefined && each.action !== "update")
+                  ? undefined
+                  : each.start,
+              only: each.initial !== undefined && each.action === "update" ? undefined : each.only,
               olderRelease: each.action === "patch" || each.action === "touch" ? undefined : each.olderRelease,
             })),
         ),

@@ -1,0 +1,43 @@
+/**
+ * Merges what schemas have derived. A default such as a random code differs between two writers, although neither has changed it:
+ *
+ *     stored   { "title": "milk" }
+ *     Ada      { "title": "tea",  "code": "x7" }                at 10:00
+ *     Bob      { "title": "milk", "code": "k2", "done": true }  at 10:01
+ *
+ *     /code    "x7", which was stored first, and which Ada may have used since
+ */
+import { compareDots } from "../../versions/actor.js";
+import { isDerivation, isOnlyDerived } from "../record/derivations.js";
+import { coversAll } from "../record/marks.js";
+import { isKeyed, type Shape } from "../values/shapes.js";
+import { hasSeen, hasUnseenEntry, type MergePath, type Side } from "./merge-path.js";
+
+/** Whether `side` has only derived its value, and `other` has changed the path, or has stored a derived value earlier. */
+export function yieldsTo(side: Side, other: Side): boolean {
+  if (!isOnlyDerived(side.at, other.version.clock) || hasSeen(other, side)) return false;
+  if (isOnlyDerived(other.at, side.version.clock))
+    return (other.at.stamp - side.at.stamp || compareDots(other.version.dot, side.version.dot)) < 0;
+  // A derived value may stem from a change that this side has not seen.
+  return hasUnseenEntry(other, side.version.clock) || isOnlyDerived(other.at, other.version.clock);
+}
+
+/**
+ * Whether the schemas of concurrent writers have given the elements of a list different ids. Such lists must be compared as wholes,
+ * or the merge would show each element once under each id.
+ */
+export function haveOtherIds(path: MergePath, sides: readonly Side[], shape: Shape): boolean {
+  const deriving = isKeyed(shape) ? sides.filter(({ at }) => isDerivation(at.node?.entry)) : [];
+  const hasOwnIds = (side: Side, other: Side): boolean => {
+    if (coversAll(other.version.clock, side.at.entry.marks)) return false;
+    const [here, there] = [path.sides.indexOf(side), path.sides.indexOf(other)];
+    const levels = path.levels(shape);
+    return [...(levels[here]?.parts?.keys() ?? [])].some((key) => {
+      if (levels[there]?.parts?.has(key) === true) return false;
+      // No write has inserted the element on this side, and none has removed it on the other.
+      const elements = path.below(shape, key).sides;
+      return isDerivation(elements[here]?.at.entry) && elements[there]?.at.node === undefined;
+    });
+  };
+  return deriving.some((side) => deriving.some((other) => hasOwnIds(side, other)));
+}
