@@ -40,7 +40,7 @@ export type { WatchEvent, WatchOptions } from "./buckets/watch.js";
 export type { Codec, InputOf, StoredForm } from "./codecs/codec.js";
 export { bytes, json, msgpack, text } from "./codecs/codecs.js";
 export type * from "./codecs/options.js";
-export { SchemaIssues } from "./codecs/schema.js";
+export { SchemaIssues } from "./codecs/schema-issues.js";
 export type { ConsistentCollection, ConsistentItems, ConsistentItemCalls } from "./consistent/collection.js";
 export { ConsistentBucket } from "./consistent/consistent-bucket.js";
 export type * from "./consistent/options.js";

@@ -7,6 +7,7 @@ import {
   MERGE_PATCH_TYPE,
   parsePatch,
   PATCH_VALUE,
+  printJson,
   replacementProblem,
   sharedLimits,
   type Json,
@@ -14,12 +15,13 @@ import {
   type PatchType,
   type Primitives,
 } from "@kvorum/core/client";
-import { utf8 } from "#platform";
+import { base64url, sha256, utf8 } from "#platform";
 import type { Pointer } from "../codecs/edits/defaults.js";
-import { patchStoringNull, type Patchable, type PatchPaths } from "../codecs/edits/start.js";
+import { patchStoringNull, type ParsedPatch, type Patchable } from "../codecs/edits/patch-start.js";
+import type { Path } from "../codecs/edits/trees.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { schemaOf } from "../codecs/merge-aids.js";
-import { SchemaIssues } from "../codecs/schema.js";
+import { SchemaIssues } from "../codecs/schema-issues.js";
 import { errorOf, ValidationError } from "../errors.js";
 import { clusterKeyOf, type Key } from "../base/key.js";
 import { nodeText, textOf } from "../base/primitives.js";
@@ -46,30 +48,62 @@ interface SentPatch {
   readonly patch: PatchBody;
   readonly old: Typed | undefined;
   readonly idempotencyKey: string | undefined;
-  /** Called if the patch must start from another value than `old`. A read shows the same for both. */
+  /** Called if the patch must start from another value than `old`. */
   readonly storeStart: (start: Typed) => Promise<unknown>;
 }
 
 const NO_FIELDS: Typed = { bytes: /* @__PURE__ */ utf8("{}"), contentType: JSON_TYPE };
 
-/** The calls with an idempotency key that have passed. A retry would be checked against its own result. */
-const passed = new Recent<true>(sharedLimits.clientOwnWritesMax);
+/** The calls with an idempotency key that have passed, with the patch if it has got defaults. A retry would be checked against its own result. */
+const passed = new Recent<Uint8Array | true>(sharedLimits.clientOwnWritesMax);
 
-/** For a patch that is then sent as it is, so that another write can come between. Other faults are left to the cluster to name. */
+/**
+ * For a patch that its owner applies, so that another write can come between. Other faults are left to the cluster to name.
+ * Returns the patch to send.
+ */
 export async function preparePatch<T>(
   place: Place<T>,
   key: Key,
   { patch, old, idempotencyKey, storeStart }: SentPatch,
   deadline: Deadline,
-): Promise<void> {
-  const call = idempotencyKey && `${JSON.stringify(idempotencyKey)} ${clusterKeyOf(place, key)}`;
-  if (call && passed.get(call)) return;
+): Promise<Uint8Array> {
+  const call =
+    idempotencyKey &&
+    `${JSON.stringify(idempotencyKey)} ${clusterKeyOf(place, key)} ${base64url(sha256(patch.bytes, 8))}`;
+  const known = call && passed.get(call);
+  if (known) return known === true ? patch.bytes : known;
   const start = await patchStart(place, patch, old, deadline);
-  const result = applied(patch, start ?? old);
-  if (!result.ok) return;
+  const sent = { ...patch, bytes: start?.patch ?? patch.bytes };
+  const result = applied(sent, startOr(start, old));
+  if (!result.ok) return patch.bytes;
   await checked(place, patch, start, result.value, deadline);
-  if (start !== undefined && start.bytes !== old?.bytes) await storeStart(start);
-  if (call) passed.set(call, true);
+  if (start !== undefined && start.bytes !== (old ?? NO_FIELDS).bytes)
+    await storeStart(await readableStart(place, sent, start, deadline));
+  if (call) passed.set(call, sent.bytes === patch.bytes || sent.bytes);
+  return sent.bytes;
+}
+
+/** A start may lack required fields that only the patch sets. It is then stored with those, which the patch sets once more. */
+async function readableStart<T>(place: Place<T>, patch: PatchBody, start: Typed, deadline: Deadline): Promise<Typed> {
+  try {
+    await accepted(place.codec, start, deadline);
+    return start;
+  } catch (error) {
+    const result = error instanceof ValidationError ? applied(withoutCounting(patch), start) : undefined;
+    if (result?.ok !== true) throw error;
+    await accepted(place.codec, result.value, deadline);
+    return result.value;
+  }
+}
+
+/** The patch with increments of 0, and with no elements to add or remove. */
+function withoutCounting(patch: PatchBody): PatchBody {
+  const parsed = parsePatch(patch.type, textOf(patch.bytes));
+  if (!parsed.ok || parsed.patch.type === MERGE_PATCH_TYPE) return patch;
+  const body: Record<string, Record<string, Json>> = {};
+  for (const each of parsed.patch.operations)
+    (body[each.verb] ??= {})[each.path] = each.verb === "set" ? each.value : each.verb === "increment" ? 0 : [];
+  return { ...patch, bytes: utf8(printJson(body)) };
 }
 
 /** An update has neither of these options. */
@@ -88,7 +122,7 @@ export function patchAsUpdate<T, Result>(
   let bytes: Uint8Array;
   const change = (old: unknown): unknown =>
     after(patchStart(place, patch, old as Held | undefined, deadline), (start) => {
-      const result = applied(patch, start ?? (old as Held | undefined));
+      const result = applied({ ...patch, bytes: start?.patch ?? patch.bytes }, startOr(start, old as Held | undefined));
       if (!result.ok) throw errorOf(result.failure);
       ({ bytes } = result.value);
       return checked(place, patch, start, result.value, deadline);
@@ -114,7 +148,7 @@ export function patchAsUpdate<T, Result>(
 
 type Start = Typed & Patchable;
 
-/** Undefined without a schema, if that rejects `old`, or if it has no defaults for a missing value. */
+/** Undefined without a schema, and for a value that is not JSON. */
 export function patchStart<T>(
   place: Place<T>,
   patch: PatchBody,
@@ -122,10 +156,15 @@ export function patchStart<T>(
   deadline: Deadline,
 ): Start | undefined | Promise<Start | undefined> {
   const { bytes, contentType } = old ?? NO_FIELDS;
-  const given = schemaOf(place.codec)?.patchable(bytes, pathsOf(patch), pointersOf(place, deadline));
-  return after(inTime(given, deadline), (start) =>
-    start === undefined || start.bytes === NO_FIELDS.bytes ? undefined : { ...start, contentType },
-  );
+  const given = schemaOf(place.codec)?.patchable(bytes, partsOf(patch), pointersOf(place, deadline));
+  return after(inTime(given, deadline), (start) => start && { ...start, contentType });
+}
+
+/** What stands in for a missing document: the schema's defaults, if the patch needs any. */
+export function startOr(start: Start | undefined, old: Typed | undefined): Typed | undefined {
+  return start === undefined || start.bytes === NO_FIELDS.bytes
+    ? old
+    : { bytes: start.bytes, contentType: start.contentType };
 }
 
 function checked<T>(
@@ -146,23 +185,34 @@ function checked<T>(
 
 /** A schema reports only that the field is missing, which puzzles a caller who has just given it the value `null`. */
 function adviceOnNull(patch: PatchBody, cause: unknown): string {
-  const names = cause instanceof SchemaIssues ? pathsOf(patch).nulls.find((path) => cause.isAbout(path)) : undefined;
+  const names = cause instanceof SchemaIssues ? partsOf(patch).nulls.find((path) => cause.isAbout(path)) : undefined;
   if (names === undefined) return "";
   return `; in a patch, null removes ${names.join(".")}: to store null, patch with ${patchStoringNull(names)}`;
 }
 
-function pathsOf({ type, bytes, isExplicit }: PatchBody): PatchPaths {
-  const parsed = parsePatch(type, textOf(bytes));
-  if (!parsed.ok) return { changed: [], nulls: [] };
-  if (parsed.patch.type !== MERGE_PATCH_TYPE)
-    return { changed: parsed.patch.operations.map(({ names }) => names), nulls: [] };
-  const [changed, nulls]: [Pointer[], Pointer[]] = [[], []];
+function partsOf(patch: PatchBody): ParsedPatch {
+  const { type, bytes, isExplicit } = patch;
+  const assigned: [Pointer, Path][] = [];
+  const counted: Pointer[] = [];
+  const nulls: Pointer[] = [];
   const visit = (part: Json | undefined, names: Pointer): void => {
     if (isJsonObject(part)) for (const name of Object.keys(part)) visit(part[name], [...names, name]);
-    else (part !== null ? changed : isExplicit ? [] : nulls).push(names);
+    else if (part !== null) assigned.push([names, names]);
+    else if (!isExplicit) nulls.push(names);
   };
-  visit(parsed.patch.value, []);
-  return { changed, nulls };
+  const parsed = parsePatch(type, textOf(bytes));
+  if (parsed.ok && parsed.patch.type === MERGE_PATCH_TYPE) visit(parsed.patch.value, []);
+  for (const { verb, path, names } of parsed.ok && parsed.patch.type !== MERGE_PATCH_TYPE
+    ? parsed.patch.operations
+    : []) {
+    if (verb === "set") assigned.push([names, [verb, path]]);
+    else counted.push(names);
+  }
+  const apply = (body: Uint8Array, value: Uint8Array): Uint8Array | undefined => {
+    const result = applied({ ...patch, bytes: body, isSuspect: false }, { bytes: value, contentType: JSON_TYPE });
+    return result.ok ? result.value.bytes : undefined;
+  };
+  return { bytes, assigned, counted, nulls, apply };
 }
 
 function applied(patch: PatchBody, old: Typed | undefined): Outcome<Typed> {

@@ -50,7 +50,8 @@ export async function patched<T>(
 ): Promise<Resolved<T>> {
   const { codec, name, transport } = versions;
   const body = patchBody(codec, patch, options.mergePatch);
-  const { bytes, type } = body;
+  const { type } = body;
+  let { bytes } = body;
   const {
     r = versions.options.r,
     w,
@@ -80,7 +81,7 @@ export async function patched<T>(
     };
     // The owner refuses siblings that do not merge, and with `ifExists` a missing key.
     if (merge === undefined ? !ifExists : old !== undefined)
-      await preparePatch(versions, key, { patch: body, old, idempotencyKey, storeStart }, deadline);
+      bytes = await preparePatch(versions, key, { patch: body, old, idempotencyKey, storeStart }, deadline);
     each.timeout = deadline.left("codec");
   }
   const writing = { ...writingOf(each, versions.options, type), patch: { r }, ifVersion: ifExists ? "*" : undefined };

@@ -4,7 +4,7 @@ import { utf8 } from "#platform";
 import type { Codec } from "../codecs/codec.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
 import type { Part } from "../codecs/edits/rebuild.js";
-import type { Source } from "../codecs/edits/source.js";
+import { earlierThan, type Source } from "../codecs/edits/source.js";
 import { run, tried } from "../codecs/edits/steps.js";
 import { isList, namesIn, printOf } from "../codecs/edits/trees.js";
 import { schemaOf } from "../codecs/merge-aids.js";
@@ -26,8 +26,9 @@ function remember(name: string, source: () => Source, bytes: number): void {
 /** `name`: a context, or a version, a space and its {@link EarlierRead.key}. Only codecs with a schema pay for this. */
 export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Array, value: T): void {
   if (schemaOf(codec) === undefined) return;
-  const source = { bytes: new Uint8Array(bytes), value };
-  remember(name, () => source, bytes.length);
+  const earlier = earlierThan(value, recall(name, "source")?.());
+  const source = { bytes: new Uint8Array(bytes), value, earlier };
+  remember(name, () => source, bytes.length * (1 + (earlier?.length ?? 0)));
 }
 
 /** The same for a read whose siblings the program or its resolver gets. */

@@ -54,8 +54,8 @@ export function encodedEdit<T>(
 ): Uint8Array | Promise<Uint8Array> {
   const schema = source && schemaOf(place.codec);
   if (source === undefined || schema === undefined) return inTime(encoded(place.codec, value, context), deadline);
-  const { bytes, value: given, siblings, isLater = false } = source;
-  const known = { bytes, value: given, siblings, isLater, pointers: pointersOf(place, deadline, context) };
+  const { bytes, value: given, earlier, siblings, isLater = false } = source;
+  const known = { bytes, value: given, earlier, siblings, isLater, pointers: pointersOf(place, deadline, context) };
   return inTime(
     refusing(() => schema.edit(value, known, readWith(context))),
     deadline,

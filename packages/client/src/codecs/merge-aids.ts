@@ -1,8 +1,8 @@
 /** What merges and edits need from the codecs of this client. It is no part of {@link Codec}, where a program's own methods may have the same names. */
 import type { Codec } from "./codec.js";
+import type { ParsedPatch, Patchable } from "./edits/patch-start.js";
 import type { Part } from "./edits/rebuild.js";
 import type { Source } from "./edits/source.js";
-import type { Patchable, PatchPaths } from "./edits/start.js";
 import { givesOwnBytes } from "./own-bytes.js";
 import type { ReadNumbers } from "./rounded.js";
 
@@ -15,12 +15,14 @@ export interface ExactFormat {
 interface SchemaAids {
   /** Encodes a value that the program has made from `source`. */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
-  /** What a patch of these bytes starts from. Undefined if the schema rejects them. */
+  /** What a patch of these bytes starts from. Undefined if they are not JSON. */
   patchable(
     bytes: Uint8Array,
-    paths: PatchPaths,
+    patch: ParsedPatch,
     pointers: Source["pointers"],
   ): Patchable | undefined | Promise<Patchable | undefined>;
+  /** `bytes`, which were encoded of `value`, without the defaults that vary. */
+  withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
   /** Whether the schema had nothing to add or convert when it encoded `value` to these bytes. */
   isOutput(value: unknown, bytes: Uint8Array): boolean;

@@ -6,30 +6,22 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { copyOf, warn } from "#platform";
 import { after } from "../waits/after.js";
 import type { Codec, StoredForm } from "./codec.js";
+import { defaultsIn, withValues } from "./edits/defaults.js";
 import { edited } from "./edits/edit.js";
 import { normalForm, type Form } from "./edits/normal-form.js";
 import { noteOrigins } from "./edits/origins.js";
+import { PatchStart, type ParsedPatch, type Patchable } from "./edits/patch-start.js";
 import { Part } from "./edits/rebuild.js";
 import { basisOf, type Source } from "./edits/source.js";
-import { Starts, type Patchable, type PatchPaths, type Shown } from "./edits/start.js";
+import { Starts, type Shown } from "./edits/start.js";
 import { run, tried, waited, type Steps } from "./edits/steps.js";
-import { isObject, same, valueAt, withoutDigits, type Path } from "./edits/trees.js";
+import { isObject, same, valueAt, withoutDigits } from "./edits/trees.js";
+import { varyingAmong } from "./edits/varying.js";
+import { JSON_TYPE } from "./json-codec.js";
 import { aidsOf, withAids, type ExactFormat } from "./merge-aids.js";
 import type { SchemaOptions } from "./options.js";
+import { DATE_REMEDY, pathOf, refusedDates, SchemaIssues } from "./schema-issues.js";
 import { encodeWith, type ReadNumbers } from "./rounded.js";
-
-/** The issues that a schema found, in one readable line. */
-export class SchemaIssues extends Error {
-  override readonly name = "SchemaIssues";
-
-  constructor(readonly issues: readonly StandardSchemaV1.Issue[]) {
-    super(issues.map(issueText).join("; "));
-  }
-
-  isAbout(path: Path): boolean {
-    return this.issues.some((issue) => same(pathOf(issue), path));
-  }
-}
 
 type Options = SchemaOptions & { readonly bigint?: boolean | undefined };
 type Result<T> = StandardSchemaV1.Result<T>;
@@ -49,6 +41,7 @@ export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<un
 
 /** The schemas about whose transforms the program has been warned. */
 const warned = new WeakSet<object>();
+const warnedOfDates = new WeakSet<object>();
 
 class CheckedFormat<T> {
   readonly #exact: ExactFormat;
@@ -64,9 +57,9 @@ class CheckedFormat<T> {
     private readonly options: Options,
   ) {
     this.#exact = aidsOf(inner).exact as ExactFormat;
-    this.#starts = new Starts(this.#exact, (stored) =>
-      tried(() => after(this.#checkStored(inner.decode(this.#exact.encode(stored, undefined), inner)), valueOf)),
-    );
+    const show = (stored: unknown): Steps<unknown> =>
+      tried(() => after(this.#checkStored(inner.decode(this.#exact.encode(stored, undefined), inner)), valueOf));
+    this.#starts = new Starts(this.#exact, show, schema);
   }
 
   decode(bytes: Uint8Array, form: StoredForm): T | Promise<T> {
@@ -78,6 +71,14 @@ class CheckedFormat<T> {
     const form = this.#formFor(next, read);
     const output = yield* waited(form.check(next));
     return this.#noted(form.encode(yield* normalForm(form, { next, input: next, output })), output);
+  }
+
+  withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    const stored = this.#exact.decode(bytes);
+    return after(run(varyingAmong(defaultsIn(new Part(value, stored)), value, this.#starts)), (varying) => {
+      const removed = varying.map(({ shownAt }) => [shownAt, undefined] as const);
+      return removed.length === 0 ? bytes : this.#exact.encode(withValues(stored, removed), undefined);
+    });
   }
 
   isOutput(value: unknown, bytes: Uint8Array): boolean {
@@ -104,12 +105,18 @@ class CheckedFormat<T> {
 
   patchable(
     bytes: Uint8Array,
-    paths: PatchPaths,
+    patch: ParsedPatch,
     pointers: Source["pointers"],
   ): Patchable | undefined | Promise<Patchable | undefined> {
-    return after(run(tried(() => this.partOf(bytes))), (part) =>
-      part === undefined ? undefined : run(this.#starts.patchable(this.#shown(bytes, part), paths, pointers)),
-    );
+    return run(this.#patchable(bytes, patch, pointers));
+  }
+
+  *#patchable(bytes: Uint8Array, patch: ParsedPatch, pointers: Source["pointers"]): Steps<Patchable | undefined> {
+    const part = yield* tried(() => this.partOf(bytes));
+    const stored = part ? part.stored : yield* tried(() => this.#exact.decode(bytes));
+    if (stored === undefined) return undefined;
+    const old = { ...this.#shown(bytes, part ?? new Part(stored, stored)), isRefused: part === undefined };
+    return yield* new PatchStart(this.#starts, old, patch).prepared(pointers);
   }
 
   #shown(bytes: Uint8Array, part: Part): Shown {
@@ -117,7 +124,7 @@ class CheckedFormat<T> {
   }
 
   *#edit(next: unknown, source: Source, read: ReadNumbers | undefined): Steps<Uint8Array> {
-    const basis = yield* basisOf(source, this.schema, (bytes) => this.partOf(bytes));
+    const basis = yield* basisOf(source, next, this.schema, (bytes) => this.partOf(bytes));
     if (basis === undefined) return yield* this.encode(next, read);
     // Refuses a rounded number that the program has seen: `n + 1` would look as if it were left alone.
     if (read !== undefined) void encodeWith(this.inner, next, read);
@@ -141,7 +148,7 @@ class CheckedFormat<T> {
     // The program may go on modifying its value while the bucket's settings are asked for.
     const bytes = form.encode(stored);
     const own = same(stored, edit.output) ? stored : this.#exact.decode(bytes);
-    const result = yield* this.#starts.completed(new Part(own, edit.output), source.pointers);
+    const result = yield* this.#starts.completed(new Part(own, edit.output), source.pointers, { seen: next });
     const written = result === own ? bytes : form.encode(result);
     if (source.bytes !== undefined && !basis.isUnmerged)
       yield* this.#starts.note(this.#shown(source.bytes, basis.roots[0] as Part), result, written);
@@ -153,7 +160,7 @@ class CheckedFormat<T> {
       isExact ? this.#exact.encode(value, read) : (encodeWith(this.inner, value, read) as Uint8Array);
     return {
       encode,
-      reread: (stored) => after(this.#read(encode(stored)), ({ value }) => value),
+      reread: (stored) => run(this.#reread(encode(stored), next)),
       check: (input) =>
         after(this.#check(isExact ? withoutDigits(input, Number) : input), (result) =>
           result.issues === undefined
@@ -189,11 +196,37 @@ class CheckedFormat<T> {
     const { migrate } = this.options;
     const stored = this.inner.decode(bytes, form);
     return after(this.#checkStored(stored), (result): Read<T> | Promise<Read<T>> => {
-      if (result.issues === undefined || migrate === undefined) return { value: valueOf(result) };
+      if (result.issues === undefined) return { value: result.value };
+      if (migrate === undefined) return this.#refuse(stored, result.issues);
       return after(migrate(stored, result.issues), (migrated) =>
-        after(this.#check(migrated), (second) => ({ value: valueOf(second), migrated })),
+        after(this.#check(migrated), (second) =>
+          second.issues === undefined ? { value: second.value, migrated } : this.#refuse(migrated, second.issues),
+        ),
       );
     });
+  }
+
+  #refuse(stored: unknown, issues: readonly StandardSchemaV1.Issue[]): Promise<never> {
+    const dates = this.inner.contentType === JSON_TYPE ? run(refusedDates(this.schema, stored, issues)) : [];
+    return after(dates, (paths) => {
+      throw new SchemaIssues(issues, paths);
+    });
+  }
+
+  /** What a read gives for these bytes, which were made of `next`. */
+  *#reread(bytes: Uint8Array, next: unknown): Steps<T> {
+    try {
+      return (yield* waited(this.#read(bytes))).value;
+    } catch (error) {
+      // The write goes on without such a default, so no error would tell the program.
+      const path = error instanceof SchemaIssues && error.dates.find((each) => valueAt(next, each) === undefined);
+      if (path && !warnedOfDates.has(this.schema)) {
+        warnedOfDates.add(this.schema);
+        const what = `the default of ${path.join(".")} is not stored, and so is computed again at each read`;
+        warn("KVORUM_DATE", `${what}, because JSON has no dates and would store it as text: ${DATE_REMEDY}`);
+      }
+      throw error;
+    }
   }
 }
 
@@ -221,13 +254,4 @@ export function isSchema(value: unknown): value is StandardSchemaV1 {
 function valueOf<T>(result: StandardSchemaV1.Result<T>): T {
   if (result.issues === undefined) return result.value;
   throw new SchemaIssues(result.issues);
-}
-
-function pathOf({ path = [] }: StandardSchemaV1.Issue): Path {
-  return Array.from(path, (step) => String(typeof step === "object" ? step.key : step));
-}
-
-function issueText(issue: StandardSchemaV1.Issue): string {
-  const [{ message }, place] = [issue, pathOf(issue).join(".")];
-  return place === "" ? message : `${place}: ${message}`;
 }

@@ -183,7 +183,7 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
     const { registers } = this;
     return this.#call("patch", key, options, async (key, each, deadline) => {
       const body = patchBody(registers.codec, patch, each.mergePatch);
-      const { bytes, type } = body;
+      let { bytes } = body;
       if (registers.hasSchema || body.isSuspect) {
         each = copyOfOptions("consistent patch", each);
         const call = { key, patch: body, options: each };
@@ -191,9 +191,9 @@ export class ConsistentBucket<T, In = never, Index extends string = string> {
           return this.#lines.update(
             patchAsUpdate<T, Versioned<T>>(registers, new RegisterRequests(registers), call, deadline),
           );
-        each = await preparedPatch(registers, key, body, each, deadline);
+        ({ bytes, options: each } = await preparedPatch(registers, key, body, each, deadline));
       }
-      const written = await registers.write(key, bytes, type, { ...each, patch: { r: undefined } }, deadline);
+      const written = await registers.write(key, bytes, body.type, { ...each, patch: { r: undefined } }, deadline);
       const { version, trace } = versionWritten(each, written);
       const held = { bytes: written.value as Uint8Array, contentType: JSON_TYPE, version, expires: written.expires };
       return versioned(await afterPatch(() => registers.decoded(held, deadline)), held, trace);

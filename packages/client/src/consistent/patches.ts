@@ -8,14 +8,14 @@ import type { Deadline } from "../waits/deadline.js";
 import type { ConsistentPatchOptions } from "./options.js";
 import { heldIn, type Registers } from "./registers.js";
 
-/** Returns the options to send it with. If its start had to be stored first, their `ifVersion` names that. */
+/** Returns the patch to send, and its options. If its start had to be stored first, their `ifVersion` names that. */
 export async function preparedPatch<T>(
   registers: Registers<T>,
   key: Key,
   patch: PatchBody,
   options: ConsistentPatchOptions,
   deadline: Deadline,
-): Promise<ConsistentPatchOptions> {
+): Promise<{ readonly bytes: Uint8Array; readonly options: ConsistentPatchOptions }> {
   const { ifVersion, ifExists, idempotencyKey, signal, ttl, expires } = options;
   const isConditional = ifVersion !== undefined && ifVersion !== "*";
   let prepared = options;
@@ -25,15 +25,15 @@ export async function preparedPatch<T>(
     if (
       old === undefined ? ifVersion !== undefined || ifExists : isConditional && versionOfTag(ifVersion) !== old.version
     )
-      return options;
+      return { bytes: patch.bytes, options };
     const storeStart = async ({ bytes, contentType }: Typed): Promise<void> => {
       const condition = old ? { ifVersion: old.version, ...keeping(old.expires) } : { ifAbsent: true, ttl, expires };
       const { version } = await registers.write(key, bytes, contentType, { signal, ...condition }, deadline);
       if (isConditional) prepared = { ...options, ifVersion: version };
     };
     try {
-      await preparePatch(registers, key, { patch, old, idempotencyKey, storeStart }, deadline);
-      return prepared;
+      const bytes = await preparePatch(registers, key, { patch, old, idempotencyKey, storeStart }, deadline);
+      return { bytes, options: prepared };
     } catch (error) {
       if (!(error instanceof ConditionFailedError)) throw error;
     }

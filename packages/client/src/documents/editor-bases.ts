@@ -3,12 +3,12 @@ import { applyAnswers, equalBytes, parseJson, printJson, sameJson, valueAt, type
 import type { MergeOptions } from "@kvorum/core/client";
 import { utf8 } from "#platform";
 import { JSON_TYPE } from "../codecs/json-codec.js";
-import { schemaOf } from "../codecs/merge-aids.js";
 import { strictText } from "../codecs/utf8.js";
 import { ConditionFailedError } from "../errors.js";
 import { NO_RULES } from "../merging/rules.js";
 import type { ReadResult } from "../results/read-result.js";
 import { rebased, refuseDraft } from "./drafts.js";
+import { EditorValues } from "./editor-values.js";
 import type { Document } from "./options.js";
 import { EnteredFields, ownValue, type Conflict } from "./own-sides.js";
 import { editedAlone } from "./refused-merge.js";
@@ -64,8 +64,11 @@ export interface Save {
 
 export class EditorBases<T> {
   readonly #entered = new EnteredFields();
+  readonly #values: EditorValues<T>;
 
-  constructor(readonly steps: DocumentSteps<T>) {}
+  constructor(readonly steps: DocumentSteps<T>) {
+    this.#values = new EditorValues(steps);
+  }
 
   /** `before`: the editor's base, if it has one. @throws ValidationError if the value cannot be read. */
   async latest(read: ReadResult, before: Base | undefined): Promise<Latest<T>> {
@@ -79,9 +82,16 @@ export class EditorBases<T> {
     );
     const isNew = (path: string): boolean => before?.conflicts.get(path) !== conflicts.get(path);
     const own = before && view?.questions.length ? this.#sidesIn(conflictsOf(read, view), before, isNew) : [];
-    const shown = own.length > 0 ? changed(view?.bytes as Uint8Array, own) : (view ?? (await steps.initial?.()))?.bytes;
+    const bytes = own.length > 0 ? changed(view?.bytes as Uint8Array, own) : (view ?? (await steps.initial?.()))?.bytes;
+    // The same array gives the same value.
+    const shown = bytes && before?.shown && equalBytes(bytes, before.shown) ? before.shown : bytes;
     const base = { branch, shown, sides: own, conflicts };
-    return { base, value: shown && (await this.#decoded(shown, branch)), stored };
+    return { base, value: shown && (await this.#values.decoded(shown, branch)), stored };
+  }
+
+  /** What to show of `latest` to a user whose `input` is saved in `base`. */
+  afterSave({ shown, branch }: Base, input: T | undefined, latest: T | undefined): Promise<T | undefined> {
+    return this.#values.withInput(input, shown && { bytes: shown, branch }, latest);
   }
 
   #sidesIn(all: readonly Conflict[], before: Base, isNew: (path: string) => boolean): (Side & Answered)[] {
@@ -106,18 +116,19 @@ export class EditorBases<T> {
    * It rejects if a conflict cannot be a side, or the schema refuses a value.
    */
   async merged(base: Base, value: T, onto: Base): Promise<{ readonly base: Base; readonly value: T }> {
-    const edited = await this.steps.encoded(value, base.branch.context, this.steps.deadline({}));
+    const edited = await this.#values.completed(base.shown, base.branch, value);
     const sides: Side[] = [];
     const bytes = await this.#rebased(base, edited, onto, ({ path, steps, order }) => {
       if (order !== undefined || base.branch.bytes === undefined) return undefined;
       sides.push({ path, steps, branch: branchAt(base, path) });
       return { value: valueAt(jsonOf(edited), steps) };
     });
-    const merged = await this.#decoded(bytes, onto.branch);
+    const latest = await this.#values.decoded(bytes, onto.branch);
+    const merged = (await this.#values.withInput(value, { bytes: edited, branch: base.branch }, latest)) as T;
     if (sides.length === 0) return { base: onto, value: merged };
-    // The paths are those of the value that the program sees.
+    // The paths are those of the completed value.
     for (const { shown, branch } of [base, onto])
-      if (!sameJson(jsonOf(shown), jsonOf(await this.#asSeen(shown as Uint8Array, branch)))) refuseDraft();
+      if (!sameJson(jsonOf(shown), jsonOf(await this.#values.completed(shown as Uint8Array, branch)))) refuseDraft();
     const old = jsonOf(base.shown);
     const shown = changed(onto.shown as Uint8Array, sides.map(partOf.bind(null, old)));
     const others = onto.sides.filter(({ path }) => sides.every((each) => each.path !== path));
@@ -128,8 +139,8 @@ export class EditorBases<T> {
   async contains(onto: Base, base: Base, { shown }: Save): Promise<boolean> {
     if (onto.branch.bytes === undefined) return false;
     try {
-      const merged = await this.#rebased(base, await this.#asSeen(shown, base.branch), onto);
-      return sameJson(jsonOf(merged), jsonOf(await this.#asSeen(onto.shown as Uint8Array, onto.branch)));
+      const merged = await this.#rebased(base, await this.#values.completed(shown, base.branch), onto);
+      return sameJson(jsonOf(merged), jsonOf(await this.#values.completed(onto.shown as Uint8Array, onto.branch)));
     } catch (error) {
       if (error instanceof ConditionFailedError) return false;
       throw error;
@@ -138,7 +149,7 @@ export class EditorBases<T> {
 
   /** The next write on the way from `base` to `value`. @throws ValidationError if the schema refuses the value. */
   async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
-    const source = before && { bytes: before };
+    const source = before && (await this.#values.sourceOf(before, branch));
     const edited = await this.steps.encoded(value, branch.context, this.steps.deadline({}), source);
     const [old, json] = [jsonOf(before), jsonOf(edited) as Json];
     this.#entered.add(old, json);
@@ -162,20 +173,11 @@ export class EditorBases<T> {
     return { edit: { action, bytes, contentType: JSON_TYPE, initial, only, read: from.read.body }, from, side, shown };
   }
 
-  /** All three values are in the form that the program sees, or a default or a migration would pass for a change. */
+  /** All three values are completed, or a default or a migration would pass for a change. */
   async #rebased(base: Base, edited: Uint8Array, onto: Base, decide?: MergeOptions["decide"]): Promise<Uint8Array> {
-    const seen = base.shown === undefined ? utf8("{}") : await this.#asSeen(base.shown, base.branch);
-    const written = await this.#asSeen(onto.shown as Uint8Array, onto.branch);
+    const seen = base.shown === undefined ? utf8("{}") : await this.#values.completed(base.shown, base.branch);
+    const written = await this.#values.completed(onto.shown as Uint8Array, onto.branch);
     return rebased({ seen, written, rules: onto.branch.read.merging.merge ?? NO_RULES }, edited, decide);
-  }
-
-  async #asSeen(bytes: Uint8Array, branch: Branch): Promise<Uint8Array> {
-    if (schemaOf(this.steps.codec) === undefined) return bytes;
-    return this.steps.encoded(await this.#decoded(bytes, branch), branch.context, this.steps.deadline({}));
-  }
-
-  #decoded(bytes: Uint8Array, { context }: Branch): T | Promise<T> {
-    return this.steps.decoded({ bytes, contentType: JSON_TYPE, version: context }, this.steps.deadline({}));
   }
 }
 

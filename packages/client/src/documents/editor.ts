@@ -253,7 +253,8 @@ export class Editor<T> {
   /** Undefined if the unsaved changes must keep their base. Their save then makes the conflict, or reports the invalid value. */
   async #valueAt({ base: next, value }: Latest<T>): Promise<Omit<Latest<T>, "stored"> | undefined> {
     const base = this.#base;
-    if (base === undefined || !this.#isUnsaved) return { base: next, value: copyWithOrigins(value) };
+    if (base === undefined) return { base: next, value: copyWithOrigins(value) };
+    if (!this.#isUnsaved) return { base: next, value: await this.#bases.afterSave(base, this.#value, value) };
     const own = { base: next, value: this.#value };
     if (next.branch.bytes === undefined)
       return this.#mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;

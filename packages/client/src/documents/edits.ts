@@ -1,7 +1,7 @@
 /** The writes of a document that need no turn, because its owner merges them. */
 import { parsePatch, patchRulesProblem } from "@kvorum/core/client";
 import { writingOf } from "../buckets/asked.js";
-import { fitsUpdate, patchAsUpdate, patchStart, preparePatch, type Typed } from "../buckets/checked-patch.js";
+import { fitsUpdate, patchAsUpdate, patchStart, preparePatch, startOr, type Typed } from "../buckets/checked-patch.js";
 import { tell, writtenOf, type Written } from "../buckets/found.js";
 import { keeping } from "../buckets/kept.js";
 import type { PatchOptions, PutOptions } from "../buckets/options.js";
@@ -80,10 +80,12 @@ export class Editing<T> {
       ? patchRulesProblem(parsed.patch, read.merging.merge ?? NO_RULES, steps.name)
       : parsed.reason;
     const old = await steps.viewOf(read, deadline);
-    // The schema's defaults stand in for a missing document, as `initial` does.
-    const defaults = (old ?? initial) === undefined ? await patchStart(steps, patch, undefined, deadline) : undefined;
+    // A missing document starts from `initial` and the schema's defaults.
+    const firstValue = async (): Promise<Typed | undefined> =>
+      old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
     // Only the patch itself tells the owner whether it assigns a value that is in question.
     if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
+      const defaults = initial === undefined ? await firstValue() : undefined;
       const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
       return lines.update(patchAsUpdate<T, Document<T>>(steps, requests, { key, patch, options }, deadline));
     }
@@ -93,10 +95,13 @@ export class Editing<T> {
       const writing = { r, w, sloppy, context: old.version, ...keeping(old.expires) };
       return steps.write(key, { ...start, action: "put", only: old.only, read: read.body }, writing, deadline);
     };
-    const first = initial ?? defaults;
-    if (old !== undefined || !options.ifExists)
-      await preparePatch(steps, key, { patch, old: old ?? first, idempotencyKey, storeStart }, deadline);
-    return standing(await this.#write({ ...edit, initial: first?.bytes, only: old?.only }, options).catch(refusePatch));
+    const first = await firstValue();
+    const bytes =
+      old === undefined && options.ifExists
+        ? patch.bytes
+        : await preparePatch(steps, key, { patch, old: old ?? first, idempotencyKey, storeStart }, deadline);
+    const sent = { ...edit, bytes, initial: first?.bytes, only: old?.only };
+    return standing(await this.#write(sent, options).catch(refusePatch));
   }
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {

@@ -3,12 +3,13 @@ import { encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
+import { schemaOf } from "../codecs/merge-aids.js";
 import { failureReasonOf, reasonOf, ValidationError } from "../errors.js";
 import type { Held, Initial } from "../updating/target.js";
 import { after } from "../waits/after.js";
 
 /**
- * Undefined without a value. Each use encodes it anew, so that documents do not share what a schema draws for a default.
+ * Undefined without a value. It lacks the defaults that vary, so that each document draws its own, and concurrent creations agree on it.
  * @throws ValidationError if the codec refuses it at once: otherwise the mistake would stay hidden until a key is missing.
  */
 export function initialOf<T>(codec: Codec<T>, value: T | undefined): Initial | undefined {
@@ -16,7 +17,10 @@ export function initialOf<T>(codec: Codec<T>, value: T | undefined): Initial | u
   let copy: T | undefined;
   const initial: Initial = () => {
     try {
-      const held = after(encoded(codec, (copy ??= copyWithOrigins(value)), undefined), heldOf);
+      const own = (copy ??= copyWithOrigins(value));
+      const stable = (bytes: Uint8Array): Uint8Array | Promise<Uint8Array> =>
+        schemaOf(codec)?.withoutVarying(own, bytes) ?? bytes;
+      const held = after(after(encoded(codec, own, undefined), stable), heldOf);
       return held instanceof Promise ? held.catch(refuse) : held;
     } catch (error) {
       return refuse(error);

@@ -95,10 +95,10 @@ export class DocumentSteps<T> implements Target<T> {
     deadline: Deadline,
   ): Promise<Edited> {
     const { bytes, contentType, action, hasLost, only, isImmediate, initial } = edit;
-    const start = initial === undefined ? startOf(bytes)?.bytes : undefined;
-    const before = initial ?? start;
-    const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - (before?.length ?? 0);
-    if (before !== undefined && room < 0) {
+    const start = startOf(bytes)?.bytes;
+    const before = (initial?.length ?? 0) + (start?.length ?? 0);
+    const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - before;
+    if (before > 0 && room < 0) {
       const what = initial ? "initial" : "the fields that the schema has migrated";
       throw new ValidationError("too-large", `the value and ${what} are together too large for one request`);
     }

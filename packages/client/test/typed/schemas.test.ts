@@ -86,7 +86,7 @@ describe.each(Object.keys(kinds) as Kind[])("%s keeps what the program has left 
     for (const schema of [random, random.refine(async () => true)]) {
       const { old, key, stored } = await holding(kind, schema, full);
       await write(old, key);
-      expect(await stored()).toEqual({ ...full, title: "b" });
+      expect(await stored()).toEqual({ ...full, title: "b", seed: (await old.get(key)).value.seed });
     }
   });
 

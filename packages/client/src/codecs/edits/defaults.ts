@@ -1,8 +1,21 @@
 /** Finds the fields that a schema shows although they are not stored, and stores those that are true defaults (SPEC, I1191). */
+import { sharedLimits } from "@kvorum/core/client";
 import { placesBeforeEdit } from "./elements.js";
 import type { Part } from "./rebuild.js";
 import type { Steps } from "./steps.js";
-import { fieldsFrom, Frozen, hasFields, isList, isObject, member, namesIn, same, valueAt, type Path } from "./trees.js";
+import {
+  fieldsFrom,
+  Frozen,
+  hasFields,
+  isList,
+  isObject,
+  member,
+  namesIn,
+  printOf,
+  same,
+  valueAt,
+  type Path,
+} from "./trees.js";
 
 export interface Default {
   /** A schema may sort a list, so the stored path and the shown one can differ. */
@@ -13,6 +26,9 @@ export interface Default {
 
 /** The names of a JSON Pointer of a rule, an index or a patch. */
 export type Pointer = readonly string[];
+
+/** Leads into every path below the one that it follows. */
+export const ALL_BELOW: Pointer = /* @__PURE__ */ Array<string>(sharedLimits.jsonDepthMax).fill("*");
 
 /** What a read gives if this is stored; undefined if the schema refuses it. */
 export type Show = (stored: unknown) => Steps<unknown>;
@@ -34,19 +50,37 @@ function isData(value: unknown): boolean {
   return !(value instanceof Frozen) && (!isObject(value) || Object.values(value).every(isData));
 }
 
-/** Whether a pointer leads to this path of `stored`, or into it. An element is named by `*`, its index, or as in `sku=pen`. */
+/** Whether a pointer leads to this path of `stored`, or into it. */
 export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[]): boolean {
   const fits = (name: string | undefined, depth: number): boolean => {
     const step = at[depth];
     if (name === "*" || name === String(step)) return true;
-    const [, field = "", id] = (typeof step === "number" && /^([^=]*)=(.*)$/s.exec(name ?? "")) || [];
-    const own = member(valueAt(stored, at.slice(0, depth + 1)), field);
-    return own !== undefined && (own === id || JSON.stringify(own) === id);
+    return typeof step === "number" && hasId(valueAt(stored, at.slice(0, depth + 1)), name ?? "");
   };
   return pointers.some((names) => at.every((_, depth) => fits(names[depth], depth)));
 }
 
-/** Those defaults of `stored` for which `result`, which was made from it, has a value. */
+/** The path in `whole` to which the pointer of a patch leads. */
+export function placeOf(whole: unknown, names: Pointer): Path {
+  let part = whole;
+  return names.map((name) => {
+    const step = !isList(part) ? name : /^\d+$/.test(name) ? Number(name) : part.findIndex((each) => hasId(each, name));
+    part = member(part, step);
+    return step;
+  });
+}
+
+/** `name`: such as `sku=pen`. */
+function hasId(element: unknown, name: string): boolean {
+  const [, field = "", id] = /^([^=]*)=(.*)$/s.exec(name) ?? [];
+  const own = id === undefined ? undefined : member(element, field);
+  return own !== undefined && (own === id || JSON.stringify(own) === id);
+}
+
+/**
+ * Those defaults of `stored` for which `result`, which was made from it, has a value. An element that the writer has removed keeps
+ * the defaults that any element is stored with. Otherwise its removal would look like that of another element than its rivals have.
+ */
 export function keptIn(result: unknown, stored: unknown, defaults: readonly Default[]): Default[] {
   const known = new Map<unknown, Map<number | undefined, unknown>>();
   const has = (was: unknown, is: unknown, [step, ...rest]: Path): boolean => {
@@ -58,27 +92,34 @@ export function keptIn(result: unknown, stored: unknown, defaults: readonly Defa
     }
     return has(was[step as number], known.get(was)?.get(step as number), rest);
   };
-  return defaults.filter(({ at }) => has(stored, result, at));
+  const patternOf = ({ at }: Default): string => printOf(at.map((step) => (typeof step === "number" ? 0 : step)));
+  const kept = new Set(defaults.filter(({ at }) => has(stored, result, at)));
+  const patterns = new Set([...kept].map(patternOf));
+  const isOfRemoved = (each: Default): boolean =>
+    patterns.has(patternOf(each)) && !has(stored, result, each.at.slice(0, -1));
+  return defaults.filter((each) => kept.has(each) || isOfRemoved(each));
 }
 
 /**
  * A schema cannot be asked what its defaults are, so each field is tried twice. It must read the same when it is stored, which
  * a transform prevents. And another value there must make a difference, which it does not if the schema computes the field.
  */
-export function* withDefaults(show: Show, stored: unknown, defaults: readonly Default[]): Steps<unknown> {
-  let result = stored;
+export function* storable(show: Show, stored: unknown, defaults: readonly Default[]): Steps<Default[]> {
+  let found: Default[] = [];
   for (const name of new Set(defaults.map(({ at }) => at.at(-1)))) {
     const all = defaults.filter(({ at }) => at.at(-1) === name);
-    const filled = (valueOf: (value: unknown) => unknown): unknown =>
-      withValues(
-        result,
-        all.map(({ at, value }) => [at, valueOf(value)]),
-      );
+    const others = all.map((each) => ({ ...each, value: another(each.value) }));
     const isShown = (read: unknown): boolean => all.every(({ shownAt, value }) => same(valueAt(read, shownAt), value));
-    const candidate = filled((value) => value);
-    if (isShown(yield* show(candidate)) && !isShown(yield* show(filled(another)))) result = candidate;
+    const showWith = (more: readonly Default[]): Steps<unknown> => show(withDefaults(stored, [...found, ...more]));
+    if (isShown(yield* showWith(all)) && !isShown(yield* showWith(others))) found = [...found, ...all];
   }
-  return result;
+  return found;
+}
+
+/** `stored` itself if there are none. */
+export function withDefaults(stored: unknown, defaults: readonly Default[]): unknown {
+  const values = defaults.map(({ at, value }) => [at, value] as const);
+  return values.length === 0 ? stored : withValues(stored, values);
 }
 
 function another(value: unknown): unknown {

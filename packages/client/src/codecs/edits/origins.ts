@@ -33,6 +33,8 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
     const origin = { reading, parent, step };
     origins.set(part, origin);
     if (isList(part)) return part.map((each, at) => noted(each, origin, at));
+    // A date stays one, because an edit stores it if it is a default.
+    if (part instanceof Date) return new Date(part);
     if (!hasFields(part)) return new Frozen(printOf(part));
     const copy = { ...part };
     for (const name of Object.keys(copy)) if (isObject(copy[name])) copy[name] = noted(copy[name], origin, name);
@@ -49,7 +51,12 @@ export function copyWithOrigins<T>(value: T): T {
   else if (isBytes(value)) copy = Uint8Array.prototype.slice.call(value);
   else if (!hasFields(value) || Object.getPrototypeOf(value) !== Object.prototype) return value;
   else copy = fieldsFrom(Object.keys(value), (name) => copyWithOrigins(value[name]));
+  return withOriginOf(value, copy) as T;
+}
+
+/** Notes that `copy` stands for `value`. */
+export function withOriginOf<T extends object>(value: unknown, copy: T): T {
   const origin = originOf(value);
   if (origin !== undefined) origins.set(copy, origin);
-  return copy as T;
+  return copy;
 }

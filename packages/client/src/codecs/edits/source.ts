@@ -4,12 +4,15 @@ import type { Pointer } from "./defaults.js";
 import { originOf, type Decoding } from "./origins.js";
 import { Part, type Basis } from "./rebuild.js";
 import { tried, type Steps } from "./steps.js";
+import { hasFields, isList, printOf, same } from "./trees.js";
 
 export interface Source {
   /** The stored value that the program has edited. Undefined for siblings that have no merge. */
   readonly bytes: Uint8Array | undefined;
   /** What `decode` gave for it, even if the program has modified that since. A second call would draw random defaults anew. */
   readonly value?: unknown;
+  /** Earlier reads of these bytes that have shown other random defaults. The program may have edited any of them. */
+  readonly earlier?: readonly Decoding[] | undefined;
   /** The versions from which a resolver or a person may have taken parts, the newest first. */
   readonly siblings?: readonly Uint8Array[] | undefined;
   /** This is a later value than the one that the program has read. */
@@ -18,9 +21,20 @@ export interface Source {
   readonly pointers?: (() => Promise<readonly Pointer[]>) | undefined;
 }
 
+/** For each version. A form that stems from a still earlier read stores its defaults as if its user had entered them. */
+const EARLIER_MAX = 16;
+
+/** The {@link Source.earlier} for a further read of the source's bytes, which has given `value`. */
+export function earlierThan(value: unknown, source: Source | undefined): Source["earlier"] {
+  const last = originOf(source?.value)?.reading;
+  if (last === undefined || same(last.shown, originOf(value)?.reading.shown)) return source?.earlier;
+  return [last, ...(source?.earlier ?? [])].slice(0, EARLIER_MAX);
+}
+
 /** Undefined if the schema can read nothing of the source. The program has then not seen it, and replaces it. */
 export function* basisOf(
-  { bytes, value, siblings = [] }: Source,
+  { bytes, value, earlier = [], siblings = [] }: Source,
+  next: unknown,
   schema: object,
   partOf: (bytes: Uint8Array) => Part | Promise<Part>,
 ): Steps<Basis | undefined> {
@@ -40,7 +54,18 @@ export function* basisOf(
     }
     return known.get(reading);
   };
-  const given = originOf(value)?.reading;
+  const last = originOf(value)?.reading;
+  const others = earlier.filter((reading) => isOf(reading, bytes));
+  const given = last && others.length > 0 ? likeliest([last, ...others], next) : last;
   const roots = [...parts].map(([stored, part]) => (given && isOf(given, stored) && rootOf(given)) || part);
   return { roots, isUnmerged: !parts.has(bytes), rootOf };
+}
+
+/** The reading of which `next` has kept the most. */
+function likeliest(readings: readonly Decoding[], next: unknown): Decoding {
+  const leavesOf = (value: unknown): string[] =>
+    isList(value) || hasFields(value) ? Object.values(value).flatMap(leavesOf) : [printOf(value)];
+  const kept = new Set(leavesOf(next));
+  const scores = readings.map(({ shown }) => leavesOf(shown).filter((leaf) => kept.has(leaf)).length);
+  return readings[scores.indexOf(Math.max(...scores))] as Decoding;
 }

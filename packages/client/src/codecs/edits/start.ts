@@ -2,12 +2,13 @@
  * Every edit starts from the value that a read shows: migrated, and with its defaults (SPEC, I1190). The change record must know
  * that start, or it would take the schema's work for the writer's own. So it is noted beside the bytes that are written.
  */
-import { defaultsIn, isNamed, keptIn, withDefaults, withValues } from "./defaults.js";
+import { defaultsIn, isNamed, keptIn, storable, withDefaults } from "./defaults.js";
 import type { Default, Pointer, Show } from "./defaults.js";
 import { Part } from "./rebuild.js";
 import type { Source } from "./source.js";
-import { run, waited, type Steps } from "./steps.js";
-import { fieldsFrom, hasFields, member, namesIn, same, valueAt } from "./trees.js";
+import { waited, type Steps } from "./steps.js";
+import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.js";
+import { varyingAmong } from "./varying.js";
 
 /** The stored value and the shown one, without the members that are equal. */
 type Difference = readonly [stored: unknown, shown: unknown];
@@ -25,24 +26,15 @@ export interface Shown {
   readonly bytes: Uint8Array;
   readonly part: Part;
   readonly isMigrated: boolean;
+  /** The schema refuses it, as it may refuse the `{}` that stands for a missing key. Only a patch goes on from such a value. */
+  readonly isRefused?: boolean;
 }
 
-/** What a patch applies to. `check` throws if a read would not show the patch. */
-export interface Patchable {
-  readonly bytes: Uint8Array;
-  check(patched: Uint8Array, shown: unknown): void | Promise<void>;
-}
-
-export interface PatchPaths {
-  readonly changed: readonly Pointer[];
-  /** Those that it removes by a `null` which may have been meant as a value. */
-  readonly nulls: readonly Pointer[];
-}
-
-/** The patch that stores a `null`, as a program would write it. */
-export function patchStoringNull(names: Pointer): string {
-  const pointer = names.map((name) => `/${name.replace(/~/g, "~0").replace(/\//g, "~1")}`).join("");
-  return `{ set: { ${JSON.stringify(pointer)}: null } }`;
+interface Completing {
+  /** Further paths that need their defaults. */
+  readonly more?: readonly Pointer[];
+  /** The value as the program has it. Its defaults are those that the program has seen, and may have used. */
+  readonly seen?: unknown;
 }
 
 const starts = new WeakMap<Uint8Array, Start>();
@@ -54,59 +46,44 @@ export function startOf(bytes: Uint8Array): Start | undefined {
 
 export class Starts {
   constructor(
-    private readonly exact: { decode(bytes: Uint8Array): unknown; encode(value: unknown, read: undefined): Uint8Array },
-    private readonly show: Show,
+    readonly exact: { decode(bytes: Uint8Array): unknown; encode(value: unknown, read: undefined): Uint8Array },
+    readonly show: Show,
+    readonly schema: object,
   ) {}
 
-  /** Adds the defaults that a rule or an index names, because the cluster knows no schema. `more`: further paths that need theirs. */
-  *completed(part: Part, pointers: Source["pointers"], more: readonly Pointer[] = []): Steps<unknown> {
+  /** The stored value with the defaults of {@link toStore}. */
+  *completed(part: Part, pointers: Source["pointers"], how?: Completing): Steps<unknown> {
+    return withDefaults(part.stored, yield* this.toStore(part, pointers, how));
+  }
+
+  /** The defaults that vary, and those that a rule or an index names, because the cluster knows no schema. */
+  *toStore(part: Part, pointers: Source["pointers"], { more = [], seen }: Completing = {}): Steps<Default[]> {
+    const { stored } = part;
     const missing = defaultsIn(part);
-    if (missing.length === 0) return part.stored;
+    if (missing.length === 0) return [];
+    const ofProgram = new Map(defaultsIn(new Part(stored, seen)).map(({ at, value }) => [printOf(at), value]));
     const named = [...more, ...((yield* waited(pointers?.())) ?? [])];
-    const wanted = missing.filter(({ at }) => isNamed(part.stored, at, named));
-    return yield* withDefaults(this.show, part.stored, wanted);
+    const varying = new Set(yield* varyingAmong(missing, stored, this));
+    const wanted = missing.flatMap((each) => {
+      if (varying.has(each)) return { ...each, value: ofProgram.get(printOf(each.at)) ?? each.value };
+      return isNamed(stored, each.at, named) ? each : [];
+    });
+    return yield* storable(this.show, stored, wanted);
   }
 
-  /** `written`: the bytes of `result`, which was made from `old`. */
-  *note(old: Shown, result: unknown, written: Uint8Array): Steps<void> {
-    const { stored } = old.part;
-    this.#note(old, yield* withDefaults(this.show, stored, keptIn(result, stored, defaultsIn(old.part))), written);
+  /** Whether a write that follows this value has a start. */
+  isDerived({ bytes, part, isMigrated }: Shown): boolean {
+    return isMigrated || !same(part.stored, part.shown) || starts.has(bytes);
   }
 
-  *patchable(old: Shown, paths: PatchPaths, pointers: Source["pointers"]): Steps<Patchable> {
-    const { exact } = this;
-    const start = yield* this.completed(old.part, pointers, paths.changed);
-    const bytes = start === old.part.stored && !old.isMigrated ? old.bytes : exact.encode(start, undefined);
-    this.#note(old, start, bytes);
-    const computed = defaultsIn(new Part(start, old.part.shown)).filter(({ at }) => isNamed(start, at, paths.changed));
-    return { bytes, check: (patched, shown) => run(this.#checkPatched({ old, computed, ...paths }, patched, shown)) };
+  /** `written`: the bytes of `result`, which was made from `old`. `from`: the stored value, if some defaults were added to it already. */
+  *note(old: Shown, result: unknown, written: Uint8Array, from: unknown = old.part.stored): Steps<void> {
+    const part = from === old.part.stored ? old.part : new Part(from, old.part.shown);
+    const defaults = yield* storable(this.show, from, keptIn(result, from, defaultsIn(part)));
+    this.noteExactly(old, withDefaults(from, defaults), written);
   }
 
-  *#checkPatched(
-    { old, computed, nulls }: PatchPaths & { readonly old: Shown; readonly computed: readonly Default[] },
-    patched: Uint8Array,
-    shown: unknown,
-  ): Steps<void> {
-    const refilled = nulls.filter((names) => (valueAt(shown, names) ?? null) !== null);
-    const isDerived = old.isMigrated || !same(old.part.stored, old.part.shown) || starts.has(old.bytes);
-    if (!isDerived && refilled.length === 0) return;
-    const stored = this.exact.decode(patched);
-    for (const { at, shownAt, value } of computed) {
-      const set = valueAt(stored, at);
-      if (set !== undefined && !same(set, value) && same(valueAt(shown, shownAt), value))
-        throw new TypeError(`the schema computes ${shownAt.join(".")}, so it would not show the patch: use update`);
-    }
-    for (const names of refilled) {
-      if (valueAt(yield* this.show(withValues(stored, [[names, null]])), names) !== null) continue;
-      throw new TypeError(
-        `null removes ${names.join(".")}, which then has its default: to store null, patch with ${patchStoringNull(names)}; ` +
-          "to return to the default, pass the option { mergePatch: true }",
-      );
-    }
-    yield* this.note(old, stored, patched);
-  }
-
-  #note({ bytes, part, isMigrated }: Shown, start: unknown, written: Uint8Array): void {
+  noteExactly({ bytes, part, isMigrated }: Shown, start: unknown, written: Uint8Array): void {
     // Updates that share a write are made from each other, so that write has the start of them all.
     const earlier = starts.get(bytes);
     if (start === part.stored && !isMigrated) return void (earlier && starts.set(written, earlier));
