@@ -40,9 +40,11 @@ export function judgeMergedMoves(sight: Sight, writes: readonly Write[]): Judged
       haveMet([one.move, other.move]) ? one.elements.filter((each) => other.elements.includes(each)) : [],
     ),
   );
+  // Such an element is shown only because its removal conflicts with an edit, and the versions that lack it cannot tell its place.
+  const removed = writes.flatMap(({ saw, left }) => without(elementsIn(saw), elementsIn(left)));
   return moves.flatMap(({ move }) => {
     const unseen = moves.filter((other) => !knows(move, other.move));
-    const touched = new Set([...disputed, ...unseen.flatMap(({ elements }) => elements)]);
+    const touched = new Set([...disputed, ...removed, ...unseen.flatMap(({ elements }) => elements)]);
     const [wanted, order] = [elementsIn(move.left), elementsIn(sight.shown)];
     const still = wanted.filter((each) => order.includes(each) && !touched.has(each));
     const moved = move.adds.map(movedBy).find(Boolean) as string;
