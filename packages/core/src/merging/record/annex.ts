@@ -22,6 +22,9 @@ const HEAD_BYTES = 2;
 /** The checksum, the size and the format. */
 const TAIL_BYTES = 9;
 
+/** A generous size for a run. Growing a buffer costs more than writing ten runs. */
+const RUN_BYTES = 20;
+
 /** The flags of a run, for its fields that are not the default. */
 const MARKED = ["born", "changed", "gap", "disputed"] as const;
 const INDEX = 16;
@@ -57,7 +60,10 @@ export function encodeAnnex(
   // A record with a reordered list gets an annex even if that is empty, because its presence shows that release 0.4 or
   // a later one has recorded the move (`moversFirst` in read/orders.ts).
   if (found.length + writers.length === 0 && !hasMove(root)) return NO_RECEIPTS;
-  const writer = new Writer(text, 64);
+  const writer = new Writer(
+    text,
+    found.reduce((bytes, { provenance }) => bytes + RUN_BYTES * provenance.runs.length, 64),
+  );
   writer.u16(0);
   writeSpans(writer, writers);
   if (writer.length + TAIL_BYTES > room) return NO_RECEIPTS;
