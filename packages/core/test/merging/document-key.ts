@@ -14,6 +14,8 @@ export interface Editing {
   readonly read?: Read | undefined;
   /** Whether the owner cannot find the versions of that read. */
   readonly isForgotten?: boolean;
+  /** The versions in the response that gave the context. */
+  readonly sent?: Read["versions"];
   readonly contentType?: string;
   readonly node?: number;
   readonly writer?: string;
@@ -55,7 +57,7 @@ export class DocumentKey extends Key {
         olderRelease: how.olderRelease,
         start: how.start === undefined ? undefined : bytesOf(JSON.stringify(how.start)),
       },
-      seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions },
+      seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions, sent: how.sent },
       ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },
       ...{ attempt, isFromQuorum: true, isPrepared: false, nowMs: 0 },
       ...{ operation: undefined, receipt: how.receipt, settled: undefined, valueBytesMax: 2 ** 20 },

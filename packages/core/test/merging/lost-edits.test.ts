@@ -72,6 +72,20 @@ it("a save after a retry beside a conflict keeps the elements that others have a
   expect(questions.map(({ path }) => path)).toEqual(["/title"]);
 });
 
+it("such a save keeps its change record when other writes have carried the conflict on since the retry", () => {
+  const key = new DocumentKey({ "/n": "sum" });
+  const first = key.edit("put", { title: "a", n: 0 }) as Read;
+  for (const title of ["b", "c"]) key.edit("put", { title, n: 0 }, { read: first });
+  const { versions: sent, context } = key.edit("put", { title: "c", n: 1 }, { read: key.read() }) as Read;
+  const own = sent.find(({ value }) => JSON.parse(textOf(value)).n === 1)!;
+  for (const [node, n] of [11, 21, 31].entries()) key.edit("put", { title: "c", n }, { read: key.read(), node });
+  const read = { versions: [own], context: { vector: own.clock, stamp: context.stamp } };
+  key.edit("put", { title: "c", n: 2 }, { read, sent });
+  expect(key.state.siblings.filter(({ changes }) => changes === undefined)).toEqual([]);
+  const { value, questions } = key.show();
+  expect([value, questions.map(({ path }) => path)]).toEqual([{ title: "c", n: 32 }, ["/title"]]);
+});
+
 it("I902: counters that two writers have created under release 0.2 add up, also after writes without a record", () => {
   const [a, b] = sites(undefined, { "/n": "sum" }, "off");
   const { state, rules } = meet(a.replace({ n: 1 }).save({ n: 2 }), b.replace({ n: 1 }).save({ n: 3 }));

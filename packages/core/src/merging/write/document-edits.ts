@@ -13,7 +13,7 @@ import { editBytesMax } from "../../base/document-size.js";
 import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.js";
 import { syntaxErrorSuffix } from "../../base/json-syntax.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
-import { compareDots, parseDot } from "../../versions/actor.js";
+import { compareDots, formatDot, parseDot } from "../../versions/actor.js";
 import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
 import { newestStamp } from "../../versions/key-state.js";
 import type { Operation } from "../../versions/operation.js";
@@ -325,7 +325,11 @@ class Editor {
     if (seen?.versions === undefined || own === undefined) return undefined;
     const isOfSameRead = ({ dot, clock }: Sibling): boolean =>
       !seen.context.vector.covers(dot) && own.clock.with(dot).dominates(clock);
-    const rivals = valuesOf(versions).filter((each) => isOfSameRead(each) && areCarried([each], this.#options.text));
+    // Other writes may have replaced the rivals since that response.
+    const known = new Map([...(seen.sent ?? []), ...versions].map((each) => [formatDot(each.dot), each]));
+    const rivals = valuesOf([...known.values()]).filter(
+      (each) => isOfSameRead(each) && areCarried([each], this.#options.text),
+    );
     const all = [...seen.versions, ...rivals].sort((a, b) => compareDots(a.dot, b.dot));
     if (rivals.length === 0 || !sameJson(this.#show(all)?.value, this.#show([own])?.value)) return undefined;
     const vector = rivals.reduce((sum, { dot }) => sum.with(dot), seen.context.vector);

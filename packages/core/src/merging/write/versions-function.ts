@@ -23,8 +23,7 @@ export interface FunctionInput<Argument> {
   readonly isFromQuorum: boolean;
   /** `done`: an earlier attempt has taken effect, so only the result is wanted. `retry`: one may still arrive. */
   readonly attempt: "first" | "retry" | "done";
-  /** The context of a call that follows a read, and the versions of that read if they are still known. */
-  readonly seen?: { readonly context: CausalContext; readonly versions: readonly Sibling[] | undefined } | undefined;
+  readonly seen?: Seen | undefined;
   /**
    * The values that the caller had read, and has sent along. It is set only if the key has no value now and the bucket
    * has no TTL (kept-expiry.ts).
@@ -45,6 +44,15 @@ export interface FunctionInput<Argument> {
   readonly rules: MergeRules;
   readonly changes: ChangesSetting | undefined;
   readonly valueBytesMax: number;
+}
+
+/** The read that a call follows. */
+export interface Seen {
+  readonly context: CausalContext;
+  /** Undefined if they are no longer known. */
+  readonly versions: readonly Sibling[] | undefined;
+  /** The versions that the caller has sent along, if they are not exactly those. The response to a write has the whole key. */
+  readonly sent?: readonly Sibling[] | undefined;
 }
 
 export interface NewVersion {

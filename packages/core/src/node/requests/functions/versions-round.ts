@@ -11,7 +11,7 @@ import { limits } from "../../../base/limits.js";
 import { lastExpiry } from "../../../resolution/write-back.js";
 import { hasReceipt } from "../../../merging/record/codec.js";
 import { withReleases } from "../../../merging/record/release-0.2.js";
-import type { FunctionInput, Made } from "../../../merging/write/versions-function.js";
+import type { FunctionInput, Made, Seen } from "../../../merging/write/versions-function.js";
 import { isFinalRefusal, refusedBefore, type EarlierAttempt } from "../../../receipts/earlier-attempt.js";
 import { compareDots, type Dot } from "../../../versions/actor.js";
 import { contextOf, contextOfAdopted, EMPTY_CONTEXT, type CausalContext } from "../../../versions/context.js";
@@ -128,7 +128,7 @@ export class VersionsRound {
     const versions = withReleases(versionsOf(this.node.states.withoutExpired(state, nowMs)), releases.timeOfRelease02);
     const own = call.follows && earlier.kind !== "done" ? this.#followed(call, call.follows) : ok(call.seen);
     if (!own.ok) return own;
-    const seen = own.value && { context: own.value.context, versions: this.#versionsSeen(own.value, versions) };
+    const seen = own.value && this.#seen(own.value, versions);
     const hasValue = versions.some(({ deleted }) => !deleted);
     const lacksRead = seen?.versions === undefined || !hasValue;
     if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
@@ -257,21 +257,18 @@ export class VersionsRound {
     if (discarding !== undefined) (this.#discardings ??= []).push(discarding);
   }
 
-  #versionsSeen(
-    { context, body }: NonNullable<Call["seen"]>,
-    standing: readonly Sibling[],
-  ): readonly Sibling[] | undefined {
+  #seen({ context, body }: NonNullable<Call["seen"]>, standing: readonly Sibling[]): Seen {
     const { vector } = context;
-    if (this.#state.vector.dominates(vector) && standing.every(({ dot }) => vector.covers(dot))) return standing;
-    if (vector.isEmpty) return [];
-    const sent = body && this.node.states.receive(body)?.state;
-    if (sent?.vector.equals(vector) === true) return withReleases(versionsOf(sent), this.node.releases.timeOfRelease02);
-    return versionsRead(
-      this.writes.node,
-      this.key.hash,
-      context,
-      [this.#state, this.#firstState, ...(sent ? [sent] : [])],
-      () => this.#stored,
+    const known = (versions: Seen["versions"], sent?: Seen["sent"]): Seen => ({ context, versions, sent });
+    if (this.#state.vector.dominates(vector) && standing.every(({ dot }) => vector.covers(dot))) return known(standing);
+    if (vector.isEmpty) return known([]);
+    const state = body && this.node.states.receive(body)?.state;
+    const sent = state && withReleases(versionsOf(state), this.node.releases.timeOfRelease02);
+    if (state?.vector.equals(vector) === true) return known(sent);
+    const held = [this.#state, this.#firstState, ...(state ? [state] : [])];
+    return known(
+      versionsRead(this.writes.node, this.key.hash, context, held, () => this.#stored),
+      sent,
     );
   }
 
