@@ -160,21 +160,21 @@ test("a document is edited beside its questions, gets a rule, and is decided whi
 test("the order of a list is picked, and new lists of numbers are joined", async () => {
   const { page } = opened;
   const key = kv("orders", "8");
-  const [a, b, c] = ["a", "b", "c"].map((id) => ({ id }));
+  const [a, b, c, d, e] = ["a", "b", "c", "d", "e"].map((id) => ({ id }));
   await race(
     writer(),
     key,
-    { stops: [a, b, c] },
+    { stops: [a, b, c, d, e] },
     {
-      till: { stops: [c, a, b], parcels: [17] },
-      desk: { stops: [b, a, c], parcels: [23] },
+      till: { stops: [c, a, b, d, e], parcels: [17] },
+      desk: { stops: [a, b, d, e, c], parcels: [23] },
     },
   );
   await visit("/conflicts/orders/8");
   await page.getByRole("radio", { name: /order of version A.*"c", "a", "b"/ }).check();
   await page.getByRole("button", { name: "Join the lists" }).click();
   await press(/Save result/, "Saved orders/8");
-  expect(await jsonOf(key)).toEqual([{ stops: [c, a, b], parcels: [17, 23] }]);
+  expect(await jsonOf(key)).toEqual([{ stops: [c, a, b, d, e], parcels: [17, 23] }]);
 });
 
 test("passages of a text are picked, and an edited result is kept, but not saved over a version that it has not seen", async () => {

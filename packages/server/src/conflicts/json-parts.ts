@@ -21,7 +21,7 @@ import {
   type OpenPath,
   type PathStep,
 } from "@kvorum/core";
-import { labelsOf, timestampPath, type Group, type Part, type PartValue } from "@kvorum/core/checks";
+import { identityOf, labelsOf, timestampPath, type Group, type Part, type PartValue } from "@kvorum/core/checks";
 import { isWoven, wovenOffers } from "./offers.js";
 import { joinedLists } from "./rules.js";
 
@@ -165,8 +165,14 @@ export class JsonParts {
     const listed = (ids: readonly string[]): string => `[${ids.join(",")}]`;
     const placed = { id: `${id}/~order`, name: "order", isOrder: true } as const;
     const open = this.#openOrders.get(id);
-    if (open !== undefined)
-      return { ...placed, ...question(open, orders.map(listed), open.ancestor), joined: undefined };
+    if (open !== undefined) {
+      const own = values.map((list) =>
+        [...childrenOf(list, like).values()].map((each) => identityOf(each, like.by) ?? null),
+      );
+      const offers = isWoven(open, own) ? wovenOffers(open, own) : own;
+      this.isWoven ||= offers !== own;
+      return { ...placed, ...question(open, offers.map(textOf), open.ancestor), joined: undefined };
+    }
     const merged = idsOf(result);
     if (orders.every((order) => inSameOrder(order, merged))) return undefined;
     const old = ancestor && idsOf(ancestor.value);

@@ -82,9 +82,10 @@ test("elements are named by title, name or text, and timestamps offer a rule", a
     { id: "1a", title: "Milk\n\u202e<b>", updatedAt: n },
     { id: "2b", title: " ", name: "Tea", seats: n },
     { id: "3c", text: "Tea", format: `v${n}` },
+    { id: "4d", text: "Jam" },
   ];
-  const turned = (n: number) => ({ todos: [...list(n).slice(n), ...list(n).slice(0, n)] });
-  await race("named", turned(0), turned(1), turned(2));
+  const ordered = (n: number, places: number[]) => ({ todos: places.map((at) => list(n)[at]) });
+  await race("named", ordered(0, [0, 2, 1, 3]), ordered(1, [2, 1, 0, 3]), ordered(2, [2, 1, 3, 0]));
   const rows = await questionsOf("named");
   expect(Object.fromEntries(rows.map((row) => [nameOfRow(row), row.part.rulePath]))).toStrictEqual({
     "todos › Milk <b> › updatedAt": "/todos/*/updatedAt",
@@ -93,5 +94,23 @@ test("elements are named by title, name or text, and timestamps offer a rule", a
     "todos › order": undefined,
   });
   const { part } = rows.at(-1)!;
-  expect(labelled(part, part.values[1])).toBe('["Tea","Milk <b>","Tea (2)"]');
+  expect(labelled(part, part.values[1])).toBe('["Tea","Tea (2)","Jam","Milk <b>"]');
+});
+
+test("each order that is offered has the moves of the other elements", async () => {
+  const cards = (ids: string) => ({ cards: Array.from(ids, (id) => ({ id })) });
+  await race("dragged", cards("abcdefgh"), cards("cabdefgh"), cards("abcdeghf"), cards("abdecfgh"));
+  const [{ part }] = await questionsOf("dragged");
+  expect(part.values.map((ids) => JSON.parse(ids).join(""))).toEqual(["cabdeghf", "abdecghf", "abdecghf"]);
+});
+
+test("both editors of a removed card are offered the card with both edits", async () => {
+  const cards = (x: number, y: number) => ({ cards: [{ id: "a", x, y }] });
+  await race("removed", cards(0, 0), cards(1, 0), cards(0, 1), { cards: [] });
+  const [{ part }] = await questionsOf("removed");
+  expect(part.values.map((value) => value && JSON.parse(value))).toEqual([
+    ...cards(1, 1).cards,
+    ...cards(1, 1).cards,
+    null,
+  ]);
 });
