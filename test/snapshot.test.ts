@@ -27,7 +27,7 @@ async function expectRefusal(node: KvorumNode): Promise<void> {
   const { code, stderr } = await kvorum(node.args);
   expect(code).toBe(5);
   expect(stderr).toMatch(
-    /is an old copy, such as a restored snapshot.*start with an empty directory.*kvorum reinstate/,
+    /is an old copy, such as a restored snapshot.*keep this directory.*kvorum reinstate.*an empty directory/,
   );
 }
 

@@ -13,6 +13,7 @@ export * from "./resolution/merge-draft.js";
 export * from "./resolution/merge-view.js";
 export * from "./resolution/part-names.js";
 export * from "./resolution/write-back.js";
+export { advice } from "./base/advice.js";
 export * from "./base/closest.js";
 export * from "./base/duration.js";
 export { durationText } from "./base/duration-text.js";

@@ -1,4 +1,5 @@
 /** What a site knows of one of its links. Each part is a fact of its own, of which the newest counts. */
+import { advice } from "../base/advice.js";
 import { bucketProblem, isTableBucket, memberProblem, quote, SYSTEM_BUCKET } from "../base/names.js";
 import { linkLimits } from "./limits.js";
 import { isWithin, narrowingText, WIDE, type Narrowing } from "./narrowing.js";
@@ -57,8 +58,7 @@ export interface SiteLink extends Partial<LinkParts> {
 export const FIRST_MERGE = 1;
 
 /** A read-only link can't merge, because the inviting site would never get what only the caller has. */
-export const COPY_ANEW =
-  "remove the link on both sides, delete its buckets at the calling site, and make the link again";
+export const COPY_ANEW = advice.copySiteAnew("calling");
 
 export const ANY_SIDE: LinkSide = { cluster: "", link: "", mergeAt: 0 };
 

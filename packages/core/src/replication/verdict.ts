@@ -2,6 +2,7 @@
  * The risk report in one sentence: whether reads and writes go on, and what to do (I301). It speaks of requests with
  * the default quorums, which fallbacks may serve (Dynamo §4.6), except in consistent buckets.
  */
+import { advice } from "../base/advice.js";
 
 /** `degraded`: something is at risk, and requests go on. `failing`: some requests fail. */
 export const verdictLevels = ["fine", "degraded", "failing"] as const;
@@ -69,20 +70,20 @@ function failureOf(facts: VerdictFacts): string | undefined {
 }
 
 function adviceOf({ replicas, quorum, up, down, full, fewest, isLinkBehind }: VerdictFacts): string[] {
-  const advice: string[] = [];
+  const steps: string[] = [];
   if (fewest > 0 && fewest < quorum && up.length >= quorum)
-    advice.push("A read of these keys may miss recent writes, and strict requests and lists of keys fail.");
+    steps.push("A read of these keys may miss recent writes, and strict requests and lists of keys fail.");
   if (down.length === 1) {
-    advice.push(`Start ${listed(down)} again, and it catches up automatically.`);
-    advice.push("If its disk is lost, start it with an empty data directory; if it does not come back, remove it.");
+    steps.push(`Start ${listed(down)} again, and it catches up automatically.`);
+    steps.push(advice.whileDown(1));
   } else if (down.length > 1) {
-    advice.push(`Start ${listed(down)} again, and they catch up automatically.`);
-    advice.push("If they are running, fix the network connection to them. Remove one only if it does not come back.");
+    steps.push(`Start ${listed(down)} again, and they catch up automatically.`);
+    steps.push(advice.whileDown(down.length));
   }
-  if (full.length > 0) advice.push(`Make room on the ${full.length === 1 ? "disk" : "disks"} of ${listed(full)}.`);
-  if (up.length + down.length < replicas) advice.push(`Add members until there are ${replicas}.`);
-  if (isLinkBehind) advice.push("While a link is behind, recent writes may be at one site only.");
-  return advice;
+  if (full.length > 0) steps.push(`Make room on the ${full.length === 1 ? "disk" : "disks"} of ${listed(full)}.`);
+  if (up.length + down.length < replicas) steps.push(`Add members until there are ${replicas}.`);
+  if (isLinkBehind) steps.push("While a link is behind, recent writes may be at one site only.");
+  return steps;
 }
 
 function listed(names: readonly string[]): string {

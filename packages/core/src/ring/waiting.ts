@@ -1,4 +1,5 @@
 /** Tells an operator whom a change of the ring waits for, and what to do. Every entrance shows these words (I336). */
+import { advice } from "../base/advice.js";
 import { operands } from "../base/shell.js";
 import type { Member } from "./members.js";
 
@@ -17,14 +18,11 @@ export function waitingText(
   members: readonly Member[] = [],
   areDown = true,
 ): string | undefined {
-  const [first] = awaited;
-  if (first === undefined) return undefined;
+  if (awaited.length === 0) return undefined;
   const who = awaited.map(({ name, partitions }) => `${name} (${partitions} partition${partitions === 1 ? "" : "s"})`);
   const cause = !areDown
     ? "which did not respond"
-    : awaited.length === 1
-      ? `which is down. Start it again, or if it is lost: kvorum remove ${operands(first.name)}`
-      : "which are down. Start them again, or for one that is lost: kvorum remove NAME";
+    : `which ${awaited.length === 1 ? "is" : "are"} down. ${advice.awaited(awaited.map(({ name }) => name))}`;
   const leaver = members.find(({ leaving }) => leaving);
   const back = leaver === undefined ? "" : `; to take the leave back: kvorum leave --cancel ${operands(leaver.name)}`;
   return `rebalancing waits for ${who.join(" and ")}, ${cause}${back}`;

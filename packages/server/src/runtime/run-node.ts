@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { createPrimitives, mergeText, systemClock, wakeAfter } from "@kvorum/client/internal";
 import {
+  adviceForCopy,
   Faults,
   limits,
   noNetwork,
@@ -61,7 +62,6 @@ import { tableHooks } from "../dynamodb/catalog/hooks.js";
 import { activateIndexes } from "../dynamodb/catalog/index-activation.js";
 import { Registry } from "../dynamodb/catalog/registry.js";
 import { logUnprovided } from "../dynamodb/catalog/unprovided.js";
-import { reinstateCommand } from "../storage/offline/reinstate-folder.js";
 import { FolderSnapshots } from "../backups/node/snapshots.js";
 import { Certificates } from "../network/tls/certificates.js";
 import { Obstacles } from "../network/tcp/obstacles.js";
@@ -405,10 +405,7 @@ function errorOf(kind: Parameters<StartOptions["onFatal"]>[0], reason: string, d
     case "identity":
       return new DataFolderError(reason);
     case "copy":
-      return new DataFolderError(
-        `${reason}; start with an empty directory and --seeds, so that the other members fill it, or to keep this ` +
-          `one, which may bring deleted keys back: stop any other process of this member, then ${reinstateCommand(data)}`,
-      );
+      return new DataFolderError(`${reason}; ${adviceForCopy(reason, data)}`);
     case "storage":
       return new StorageError(reason);
   }

@@ -161,7 +161,7 @@ export class AdminQuorum {
     // The facts of a member that has just joined or was just upgraded may not have arrived.
     if (earlier().length > 0) yield* this.reachAll();
     if (earlier().length === 0) return undefined;
-    const detail = `${novelty} need every member to run release 0.4 or later; upgrade or remove ${earlier().join(", ")}`;
+    const detail = `${novelty} need every member to run release 0.4 or later; upgrade ${earlier().join(", ")}`;
     return fail("bad-parameter", detail);
   }
 

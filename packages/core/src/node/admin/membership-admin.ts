@@ -2,6 +2,7 @@
  * The operator's functions for the membership (Dynamo §4.8.1): shows what a change would move, asks a member to leave
  * or to stay after all, and removes a dead one.
  */
+import { advice } from "../../base/advice.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { memberProblem } from "../../base/names.js";
@@ -125,13 +126,11 @@ export class MembershipAdmin {
     if (problem !== undefined) return problem;
     const status = membership.seemsOf(name);
     if (!force && status !== "down") {
-      const detail = `${name} is ${status}: ask it to leave, so that what it holds is moved first; or stop it and wait until it is seen to be down; or force its removal, and what it alone holds is lost`;
-      return fail("member-alive", detail);
+      return fail("member-alive", `${name} is ${status}: ${advice.removeAlive}`);
     }
     const view = this.#removal(name, yield* this.#survey(change));
     if (view.losesWrites === true && !loseWrites) {
-      const advice = `Start ${name} again, or accept that with --lose-writes (loseWrites=true).`;
-      return fail("majority-lost", `${this.#lossText(name)} ${advice}`);
+      return fail("majority-lost", `${this.#lossText(name)} ${advice.removeMajority(name)}`);
     }
     const instance = membership.memberTable.instanceOf(name) ?? 0;
     return yield* this.#record({ kind: "removed", name, instance }, view, requester);
@@ -294,10 +293,7 @@ export class MembershipAdmin {
 }
 
 function hasLeft(name: string): Outcome<never> {
-  return fail(
-    "not-found",
-    `${name} is not a member. If it has left already, start it with an empty data directory to join again`,
-  );
+  return fail("not-found", `${name} is not a member. ${advice.hasLeft}`);
 }
 
 function eventOf(

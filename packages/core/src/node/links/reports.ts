@@ -1,4 +1,5 @@
 /** What each member has seen of a link. The members gossip it, so that any of them can tell a link's status, and whether another holds its connection. */
+import { advice } from "../../base/advice.js";
 import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
@@ -93,8 +94,8 @@ export class LinkReports {
     const lagMs = Math.max(0, wallOf(clock) - (times.syncedAtMs || stampMs(tokenAt as Stamp)));
     const restored = restoredHalt(link, clusterIdText(identity.clusterId));
     const { state, reason } = restored ?? holder ?? haltOf(link, current[0]);
-    const advice = state === "diverged" ? `. ${adviceFor(link, restored)}` : "";
-    return { name, to, buckets, prefix, readOnly, ...shown, ...times, lagMs, state, reason: reason + advice };
+    const remedy = state === "diverged" ? `. ${adviceFor(link, restored)}` : "";
+    return { name, to, buckets, prefix, readOnly, ...shown, ...times, lagMs, state, reason: reason + remedy };
   }
 
   /** Until all members have counted, the last report knows better. */
@@ -179,5 +180,5 @@ function adviceFor(link: SiteLink, restored: Halt | undefined): string {
   const needsToken = restored !== undefined && isCalling(link);
   const command = needsToken ? `add --merge --to ${to} --link-token TOKEN${flags} ${name}` : `resync --merge ${name}`;
   const token = needsToken ? ". No backup has the token; if it is lost, repeat the invitation at the other site" : "";
-  return `\`kvorum link ${command}\` keeps the data of both sites, but brings back keys whose tombstones are gone at one of them. To avoid that, remove the link on both sides, delete its buckets at the outdated site, and let that site call a new link${token}`;
+  return `\`kvorum link ${command}\` keeps the data of both sites, but brings back keys whose tombstones are gone at one of them. To avoid that, ${advice.copySiteAnew("outdated")}${token}`;
 }

@@ -3,6 +3,7 @@
  * member has usually lost its disk, was started without seeds, and has bootstrapped a cluster of its own. While that
  * cluster is empty, the node serves nothing: it would report keys as missing, and take writes that the others never see.
  */
+import { advice } from "../../base/advice.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import type { Hello } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
@@ -12,9 +13,8 @@ const SILENT_ROUNDS = 20;
 const ROUND_MIN_MS = 1_000;
 const TELL_AGAIN_MS = 60_000;
 
-const REJOIN = "stop it, and start it with --seeds and an empty data directory";
-const STAY =
-  "If the new cluster is intended, give it another address, or stop the other cluster or remove the member there";
+const REJOIN = advice.rejoin(false);
+const STAY = advice.stayApart;
 
 export interface NamesakeOptions {
   readonly environment: Environment;
@@ -60,8 +60,7 @@ export class Namesake {
       this.#aside = { refusal: fail("stopping", text), untilMs };
       this.#tell(text, from);
     } else if (keys !== undefined) {
-      const save = "save its keys with `kvorum export`, since the other cluster lacks them; then";
-      this.#tell(`${cause}, and goes on serving it. If it has lost its disk, ${save} ${REJOIN}. ${STAY}`, from);
+      this.#tell(`${cause}, and goes on serving it. If it has lost its disk, ${advice.rejoin(true)}. ${STAY}`, from);
     }
     return isAlone ? `${self} has bootstrapped a new cluster at this address; its log says what to do` : undefined;
   }

@@ -2,6 +2,7 @@
  * The reasons for which a member refuses a connection from another (I25). Their first words tell the refused node
  * the kind (wire/refusal.ts), and after each of these it must end.
  */
+import { advice } from "../../base/advice.js";
 import { fail } from "../../base/failure.js";
 import { refusalWords } from "../../wire/refusal.js";
 
@@ -10,20 +11,24 @@ export const HAS_LEFT = fail("stopping", "this node has left the cluster; ask an
 
 const { replaced: REPLACED, removed: REMOVED, copied: COPIED, "name-taken": SECOND } = refusalWords;
 
+const WENT_BACK = "is an old copy, such as a restored snapshot";
+
 export const refusals = {
   replaced: (name: string): string =>
-    `${REPLACED}${name} was replaced by a new instance; this data directory belongs to the old one`,
+    `${REPLACED}${name} was replaced by a new instance; this data directory belongs to the old one; ${advice.formerMember}`,
   /** Two members have each admitted a node under this name, before one knew of the other's. */
-  second: (name: string): string =>
-    `${SECOND} as ${name}, through another member; start this one with an empty data directory, and under ` +
-    "another name if that node still runs",
-  removed: (name: string): string =>
-    `${REMOVED}${name} was removed from the cluster; start it with an empty data directory to join as a new member`,
+  second: (name: string): string => `${SECOND} as ${name}, through another member; ${advice.nameTaken}`,
+  removed: (name: string): string => `${REMOVED}${name} was removed from the cluster; ${advice.formerMember}`,
   /** `proof`: what only a holder of the same data folder can say (start-proof.ts); empty where this node itself has found it out. */
   copied: (name: string, proof = ""): string =>
     `${COPIED}another process is running, or was started later, as the same member ${name}; the data directory ` +
     `was copied or restored${proof && ` (${proof})`}`,
   /** The node finds this out itself, so it is never sent. */
   wentBack: (name: string, witness: string): string =>
-    `the data directory of ${name} is an old copy, such as a restored snapshot: ${witness} knows of later writes to it`,
+    `the data directory of ${name} ${WENT_BACK}: ${witness} knows of later writes to it`,
 } as const;
+
+/** What to do with the folder `data`, which is refused as a copy. A folder stores only the text of its refusal, so that decides. */
+export function adviceForCopy(reason: string, data: string): string {
+  return reason.includes(WENT_BACK) ? advice.oldCopy(data) : advice.secondCopy(data);
+}

@@ -1,5 +1,6 @@
 /** Finds the backup that `kvorum restore --from` shall restore, and restores it. */
 import type { KeyObject } from "node:crypto";
+import { advice } from "@kvorum/core/checks";
 import { ConfigError } from "../../config/config-error.js";
 import { bytesOf, type Backup } from "../../backups/cluster/catalog.js";
 import { findBackup, verdictOf, type Found, type Wish } from "../../backups/cluster/choose.js";
@@ -75,10 +76,7 @@ export async function restoreFrom(cli: Cli, options: RestoreFromOptions): Promis
   const restored = isJoining ? await restoreBackup({ ...choice, ...target }) : await fetched(cli, choice, target);
   if (member === undefined) {
     for (const each of missing) {
-      cli.say(
-        `${printable(each.name)} is not in this backup: start it with an empty data directory and --seeds, and ` +
-          "it will copy its data from the other nodes",
-      );
+      cli.say(`${printable(each.name)} is not in this backup: ${advice.notInBackup}`);
     }
     // The caller may have seen this backup when it was better.
     if (isDamaged && options.at !== undefined) cli.exit = exitCodes.partial;

@@ -1,5 +1,6 @@
 /** `check`, `reinstate`: commands that work on the files of a data folder. */
 import { resolve } from "node:path";
+import { advice } from "@kvorum/core/checks";
 import type { Log } from "@kvorum/core";
 import type { CheckReport } from "@kvorum/store";
 import type { Command } from "commander";
@@ -36,15 +37,9 @@ export function addFolderCommands(program: Command, cli: Cli): void {
   )
     .requiredOption("--data <dir>", "the data directory; no node may be running on it")
     .option("--json", "print the result as one JSON document")
-    .addHelpText("after", reinstateHelp)
+    .addHelpText("after", `\n${advice.reinstateHelp}`)
     .action((options: FolderOptions) => reinstate(cli, options));
 }
-
-const reinstateHelp =
-  "\nA node rejects its data directory with exit code 5 if another process is running,\nor was started later, as " +
-  "the same member. Stop that process permanently first:\nthe cluster accepts the copy that was reinstated last, " +
-  "and rejects the other.\nAll data is kept. If this directory is an old copy, keys that were deleted since\nmay " +
-  "come back. If the other nodes have the data, start with an empty directory\ninstead. The same holds for a directory that has lost a part of its log.";
 
 async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void> {
   const { reinstateFolder } = await import("../../storage/offline/reinstate-folder.js");

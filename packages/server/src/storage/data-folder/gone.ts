@@ -1,6 +1,7 @@
 /** Notices that a node's data folder was deleted, moved or swapped for another while the node runs. */
 import { access } from "node:fs/promises";
 import { join } from "node:path";
+import { advice } from "@kvorum/core/checks";
 import { FORMAT_FILE } from "./format-file.js";
 import { hasMoved, NO_SUCH_PATH, pin } from "./pinned.js";
 
@@ -41,9 +42,5 @@ export function watchFolder(
 }
 
 export function goneText(folder: string): string {
-  return (
-    `the data directory ${folder} was deleted or moved while the node ran, so the node is stopping; start it ` +
-    "again on that directory, on a restored one, or on an empty one under the same name and with --seeds, so " +
-    "that it copies its data from the other members"
-  );
+  return `the data directory ${folder} was deleted or moved while the node ran, so the node is stopping; ${advice.directoryGone}`;
 }

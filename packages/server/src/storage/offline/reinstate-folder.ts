@@ -1,27 +1,22 @@
 /** `kvorum reinstate`: allows a node to start again on a data folder that was refused as a copy. All data is kept. */
 import { resolve } from "node:path";
 import { systemClock } from "@kvorum/client/internal";
-import { adviceForDamage, reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
+import { reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
 import { engines } from "../../config/engine.js";
 import { openDataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import { readFormat } from "../data-folder/format-file.js";
 import { openMigrated } from "../migration/migrate-folder.js";
-import { quoted } from "@kvorum/core/checks";
+import { advice } from "@kvorum/core/checks";
 import { loadEngine } from "../open-storage.js";
 import { version } from "../../base/version.js";
 import { createPrimitives } from "./log-folder.js";
 
 const problems = {
-  unreadable: `its identity or boot record is damaged; ${adviceForDamage()}`,
+  unreadable: `its identity or boot record is damaged; ${advice.damaged()}`,
   full: "its disk has no space",
   failed: "its disk failed; see the system's log",
 } as const satisfies Record<StorageError | "unreadable", string>;
-
-/** The command to reinstate a folder, for the message with which the folder is refused. */
-export function reinstateCommand(data: string): string {
-  return `kvorum reinstate --data ${quoted(resolve(data))}`;
-}
 
 /**
  * Returns `fine` if the folder was not refused. Rejects with a {@link DataFolderError} if a node uses the folder, or if

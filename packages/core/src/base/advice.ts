@@ -1,0 +1,99 @@
+/**
+ * All advice that mentions a step which can lose data: an empty data directory, the removal of a member, the deletion of
+ * a linked bucket, or `reinstate` (I1530). Each text says what may exist nowhere else, and names the safe step first.
+ * `test/advice.test.ts` fails if another file of the source gives such advice.
+ */
+import { operands, quoted } from "./shell.js";
+
+const KEEP = "keep this directory: it may hold acknowledged writes that exist nowhere else";
+const REFILL = "move it aside, and start with --seeds and an empty directory under the same name";
+const AS_NEW_MEMBER = "move it aside, and start with an empty data directory";
+
+/** `data` is the directory's path, where the caller knows it. */
+const reinstate = (data?: string): string => `\`kvorum reinstate --data ${data === undefined ? "DIR" : quoted(data)}\``;
+
+export const advice = {
+  // ── To a node that does not start, or ends ──
+
+  /** The directory is older than what another member knows of it, and nothing suggests a second process. */
+  oldCopy: (data: string): string =>
+    `${KEEP}. To go on with its data, run ${reinstate(data)} and start it again; keys that were deleted since the ` +
+    "copy was made may come back. Only if this node alone was put back, and the others have kept running with all " +
+    `the data, you can instead ${REFILL}`,
+
+  /** Another process runs, or has run, on a copy of the directory. Only the operator knows which is the member. */
+  secondCopy: (data: string): string =>
+    `${KEEP}, and so may the other copy. If this one is meant for a separate cluster, such as staging, run ` +
+    `\`kvorum restore ${quoted(data)} --data NEW --new-cluster LABEL\` for each node's copy. If the other process is ` +
+    "the real member, leave it running and this one stopped. If this directory is the real member, or the whole " +
+    `cluster was put back from snapshots, stop any other process of this member, run ${reinstate(data)} and start ` +
+    "it again; keys that were deleted since the copy was made may come back",
+
+  /** A damaged directory cannot tell whether other copies exist, so the advice covers both cases (I1162). */
+  damaged: (canBeReinstated = false): string =>
+    `${KEEP}. If this is the only copy, restore a backup into another directory` +
+    (canBeReinstated ? `, or run ${reinstate()} to go on with what is left` : "") +
+    `. If all other members are up and have the data, ${REFILL}`,
+
+  /** The cluster no longer counts the directory's instance as a member. */
+  formerMember: `${KEEP}. To join as a new member, ${AS_NEW_MEMBER}`,
+  nameTaken: `${KEEP}. To join again, ${AS_NEW_MEMBER}, under another name if that node still runs`,
+  hasLeft: `If it has left already, the others have its data: to join again, ${AS_NEW_MEMBER}`,
+
+  directoryGone:
+    "if the directory still exists, put it back and start the node again, because it may hold acknowledged writes " +
+    "that exist nowhere else. Only if it is lost, start with --seeds and an empty directory under the same name, or " +
+    "restore a backup if there are no other members",
+
+  notInBackup:
+    "if its own data directory still exists, keep it, because it may hold writes that the backup lacks. Start the " +
+    "node with --seeds and another, empty data directory, and it will copy its data from the other nodes",
+
+  /** A node has bootstrapped a cluster at the address of another cluster's member. */
+  rejoin: (hasKeys: boolean): string =>
+    (hasKeys ? "save its keys with `kvorum export`, since the other cluster lacks them; then " : "") +
+    "stop it, move its directory aside, and start it with --seeds and an empty data directory",
+  stayApart:
+    "If the new cluster is intended, give it another address. The disk of the other cluster's member may hold writes " +
+    "that exist nowhere else, so remove the member there only if that disk is lost",
+
+  // ── About members that are down ──
+
+  /** For the risk report, after the advice to start them. */
+  whileDown: (count: number): string =>
+    count === 1
+      ? "If it is running, fix the network connection to it. Its disk may hold writes that exist nowhere else. Only if " +
+        "that disk is lost, start it with an empty data directory, or remove it."
+      : "If they are running, fix the network connection to them. Their disks may hold writes that exist nowhere " +
+        "else, so remove one only if its disk is lost.",
+
+  /** For a change of the ring that waits for these members. A command ends the text, so it has no full stop. */
+  awaited: (names: readonly string[]): string =>
+    names.length === 1
+      ? `Start it again: its disk may hold writes that exist nowhere else. Only if it is lost: kvorum remove ${operands(...names)}`
+      : "Start them again: their disks may hold writes that exist nowhere else. Only for one that is lost: kvorum remove NAME",
+
+  removeAlive:
+    "ask it to leave, so that what it holds is moved first. If you stop it and remove it once it is seen to be down, " +
+    "or force its removal, what it alone holds is lost",
+  removeMajority: (name: string): string =>
+    `Start ${name} again: its disk may hold writes that exist nowhere else. Only if it is lost, accept that with --lose-writes (loseWrites=true).`,
+
+  // ── About linked sites ──
+
+  /** `site` is the one that copies the other again. */
+  copySiteAnew: (site: "calling" | "outdated"): string =>
+    `export the buckets of the ${site} site, which may hold writes that the other site lacks; then remove the link on ` +
+    `both sides, delete its buckets at the ${site} site, and let that site call a new link`,
+
+  // ── The command `reinstate` ──
+
+  reinstateHelp:
+    "To recover a cluster from snapshots of all its disks, run this on every node's\n" +
+    "directory before you start the nodes. It also lifts the rejection (exit code 5)\n" +
+    "of an old copy, or of a directory that has lost a part of its log.\n\n" +
+    "All data is kept, but keys that were deleted after a copy was made may come back.\n" +
+    "First stop any other process of the same member, and keep its directory: it may\n" +
+    "hold writes that exist nowhere else. Do not reinstate a copy for staging. Use\n" +
+    "`kvorum restore DIR --data NEW --new-cluster LABEL` for that.",
+} as const;
