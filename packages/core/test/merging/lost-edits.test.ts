@@ -40,6 +40,15 @@ it("an edit of one element keeps a concurrent append, although an id repeats amo
   ]);
 });
 
+it("two writers that each remove another line with one sku are in conflict, also beside a list whose ids repeat", () => {
+  const order = (...notes: string[]) => ({ lines: notes.map((note) => ({ sku: note[0], note })) });
+  const [a, b, c] = sites(order("f0"));
+  a.save(order("f0", "z1", "z2"));
+  c.learn(b.save(order("f0", "p1")).save(order("f0", "p1", "p2")));
+  meet(a, b.save(order("f0", "p1")), c.save(order("f0", "p2")));
+  expect(a.questions).toEqual({ "/lines": ["p1", "p2"].map((note) => order("f0", "z1", "z2", note).lines) });
+});
+
 it("a text has the changes of a rival that has only removed a word if it lacks that word too", () => {
   const hasChanges = (written: string) => hasChangesOfRival(["do not ship", "do ship", written], RulesAt.root({}));
   expect(["do not ship today", "do ship today"].map(hasChanges)).toEqual([false, true]);

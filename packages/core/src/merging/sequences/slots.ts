@@ -8,7 +8,7 @@
  *
  * Bob has seen `c` and lacks it, so he has removed it. Ada and Cy lack `x` because they have not seen it.
  */
-import { coversAll, sameMarks, type Marks } from "../record/marks.js";
+import { coversAll, OWN, sameMarks, type Marks } from "../record/marks.js";
 import { isJsonObject } from "../values/json.js";
 import { hasAllFields } from "../values/extension.js";
 import { itemsByPlace } from "./moves.js";
@@ -110,6 +110,8 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
 function withOneDerivation(standing: readonly Held[]): readonly Held[] {
   const key = standing[0]?.item.key;
   if (standing.every(({ item }) => item.key === key)) return standing;
+  // Lists without a common start were matched by their ids (aligning.ts), so these may be two elements whose id repeats.
+  if (standing[0]?.version.since === OWN) return standing;
   const isSeenByAll = ({ item, version }: Held): boolean =>
     item.disputed.length === 0 && standing.every((other) => coversAll(other.version.clock, marksOf(item, version)));
   const isComplete = ({ item: { value } }: Held): boolean =>
