@@ -99,7 +99,8 @@ describe("over HTTP", () => {
           path,
         );
         expect([method, path, statuses.slice(0, 2)]).toEqual([method, path, [401, 401]]);
-        if (!isList) expect([method, path, statuses[2]]).toEqual([method, path, path === "/v1/link" ? 401 : 403]);
+        if (path === "/v1/nodes" || path === "/v1/openapi.json") expect([path, statuses[2]]).toEqual([path, 200]);
+        else if (!isList) expect([method, path, statuses[2]]).toEqual([method, path, path === "/v1/link" ? 401 : 403]);
         tried.push(path);
       }
     }

@@ -111,6 +111,7 @@ export { operationsOf } from "./versions/retries.js";
 export { isEmptied } from "./versions/emptied.js";
 export { withSharedExpiry } from "./versions/shared-expiry.js";
 export { allMessages, conflictOrders } from "./wire/messages.js";
+export { encodeHttpEdit, httpEditIn, type HttpEdit } from "./wire/http-edit.js";
 export { NO_CHANGES, rightsFor, writeKindOf } from "./wire/put-messages.js";
 export { keysToFind, rightsToFind } from "./wire/range-messages.js";
 export { conflictsIfKnown, unknownList } from "./quorum/partial-lists.js";

@@ -166,7 +166,7 @@ export const refusalTexts: Readonly<Record<Refusal, string>> = {
 export function refusalText(refusal: Refusal, needs: Needs, caller?: Caller): string {
   const isGrant = caller?.isGrant === true;
   if (refusal === "unauthorized") return isGrant ? invalidGrantText(GRANT_ENDED) : refusalTexts.unauthorized;
-  if (needs === "token") return "this needs a token: grants reach no tables, traces or progress of members";
+  if (needs === "token") return "this needs a token: grants reach no tables, traces or descriptions of the cluster";
   const all = typeof needs === "string" ? [needs] : needs;
   const needed = `it needs the ${all.length === 1 ? "permission" : "permissions"} ${all.join(" and ")}`;
   return isGrant

@@ -224,7 +224,7 @@ export class Dispatcher {
         return this.#options.replicaService.handle(message, fencingStrays(buckets, message, noting), link.hello.name);
       }
       case "find-receipts":
-        return this.#options.receiptService.find(message, answer);
+        return this.#options.receiptService.findFor(link.hello.name, message, answer);
       case "recall":
       case "archive":
         return answer(messageOf(NO_OLD_RECEIPTS));

@@ -12,7 +12,16 @@ import { bucketCommand } from "../../base/names.js";
 import { quoted } from "../../base/shell.js";
 import { valueAt } from "./answers.js";
 import { addDecimals, isAddable, type Decimal } from "./decimal.js";
-import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, parseJson, type Json } from "./json.js";
+import {
+  canonicalJson,
+  isJsonList,
+  isJsonNumber,
+  isJsonObject,
+  memberOf,
+  parseJson,
+  type Json,
+  type JsonObject,
+} from "./json.js";
 import { ListIndex } from "./list-index.js";
 import { namesOfPointer, pointerOf, type PathStep } from "./paths.js";
 import { isWholeRule, RulesAt, type MergeRules } from "./rules.js";
@@ -31,7 +40,11 @@ type Operation = { readonly path: string; readonly names: readonly string[] } & 
 /** A patch that was checked. */
 export type Patch =
   | { readonly type: typeof MERGE_PATCH_TYPE; readonly value: Json }
-  | { readonly type: typeof KVORUM_PATCH_TYPE; readonly operations: readonly Operation[] };
+  | {
+      readonly type: typeof KVORUM_PATCH_TYPE;
+      readonly operations: readonly Operation[];
+      readonly initial?: Json | undefined;
+    };
 
 /** `reason` is a sentence for the user. */
 type Refused = { readonly ok: false; readonly reason: string };
@@ -47,7 +60,10 @@ export function parsePatch(type: PatchType, text: string): { readonly ok: true; 
   const { value } = parsed;
   return refusing(() => ({
     ok: true,
-    patch: type === MERGE_PATCH_TYPE ? { type, value } : { type, operations: operationsOf(value) },
+    patch:
+      type === MERGE_PATCH_TYPE
+        ? { type, value }
+        : { type, operations: operationsOf(value), initial: memberOf(value as JsonObject, "initial") },
   }));
 }
 
@@ -104,7 +120,7 @@ export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: strin
 }
 
 /**
- * The patched value. A missing value counts as `{}`, a missing number as 0, and a missing set as empty. An element of a
+ * The patched value. A missing value counts as the patch's `initial` or `{}`, a missing number as 0, and a missing set as empty. An element of a
  * list is named as in open paths: `/lines/sku=pen/qty`, or by its index. Refuses if the value has another type at a path.
  */
 export function applyPatch(
@@ -114,7 +130,8 @@ export function applyPatch(
   if (patch.type === MERGE_PATCH_TYPE) return { ok: true, value: mergePatched(value, patch.value) };
   return refusing(() => {
     const draft = new Draft();
-    const patched = patch.operations.reduce((result, operation) => draft.operated(result, operation, 0), value);
+    const start = value === undefined ? patch.initial : value;
+    const patched = patch.operations.reduce((result, operation) => draft.operated(result, operation, 0), start);
     return { ok: true, value: patched === undefined ? {} : patched };
   });
 }
@@ -172,7 +189,7 @@ const VERBS = ["set", "increment", "remove", "add"] as const;
 function operationsOf(patch: Json): Operation[] {
   const example = '{"increment":{"/stock":-3},"add":{"/tags":["a"]},"remove":{"/tags":["b"]}}';
   if (!isJsonObject(patch)) throw new Refusal(`the patch must be an object such as ${example}`);
-  const unknown = Object.keys(patch).find((name) => !VERBS.some((verb) => verb === name));
+  const unknown = Object.keys(patch).find((name) => name !== "initial" && !VERBS.some((verb) => verb === name));
   if (unknown !== undefined) {
     throw new Refusal(
       `the patch has ${JSON.stringify(unknown)}, but only "increment", "add", "remove" and "set" are known`,

@@ -6,7 +6,7 @@
  *     put of "price": 5, after a read      one version, and the history keeps the discarded 3 (discards.ts)
  *     decide { "/price": 3 }               one version: { "price": 3, "name": "pen" }
  */
-import type { TextCodec } from "../../base/bytes.js";
+import { equalBytes, type TextCodec } from "../../base/bytes.js";
 import { weightOfVersions } from "../../base/computation.js";
 import type { DocumentAction, OlderRelease } from "../../base/document-action.js";
 import { editBytesMax } from "../../base/document-size.js";
@@ -14,7 +14,7 @@ import { abridged, fail, NO_VALUE, ok, type Outcome } from "../../base/failure.j
 import { syntaxErrorSuffix } from "../../base/json-syntax.js";
 import type { Computation, Primitives } from "../../base/primitives.js";
 import { compareDots, formatDot, parseDot } from "../../versions/actor.js";
-import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
+import { EMPTY_CONTEXT, hasFoundNothing, type CausalContext } from "../../versions/context.js";
 import { newestStamp } from "../../versions/key-state.js";
 import type { Operation } from "../../versions/operation.js";
 import { racedAmong } from "../../versions/reading/conflict.js";
@@ -25,12 +25,13 @@ import { besideConflicts, type BesideOptions } from "./beside-conflicts.js";
 import { showValues, type ShownDocument } from "../read/document.js";
 import { isJsonList, isJsonObject, printJson, sameJson, type Json } from "../values/json.js";
 import { migratedDepth, startAmong, startIn } from "./derived.js";
-import { keptExpiry } from "./kept-expiry.js";
+import { editOfBase } from "./edit-of-base.js";
+import { keptExpiry, type Expiry } from "./kept-expiry.js";
 import { mergeForWrite, mergeVersions } from "../read/merge.js";
 import type { PatchType } from "../values/patch.js";
 import { recordOfForgottenRead } from "./forgotten-reads.js";
 import { asReadBy } from "./older-clients.js";
-import { meaningOfPatch, patched } from "./patching.js";
+import { initialOfPatch, meaningOfPatch, patched } from "./patching.js";
 import { coversAll } from "../record/marks.js";
 import { RulesAt } from "../values/rules.js";
 import type { OpenPath, Start } from "../types.js";
@@ -49,6 +50,8 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly initial?: Uint8Array | undefined;
   readonly start?: Uint8Array | undefined;
   readonly olderRelease?: OlderRelease | undefined;
+  /** See `HttpEdit`. */
+  readonly base?: Uint8Array | undefined;
   readonly operation: Operation | undefined;
 }
 
@@ -64,6 +67,8 @@ interface Base {
   readonly endsDeletes?: boolean;
 }
 
+const JSON_TYPE = "application/json";
+
 /** A write that adds siblings merges the others first, if they are so many or so large. */
 const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
 
@@ -72,6 +77,10 @@ const REPLACING = { isBlind: true, hasNoContext: true, decides: (): boolean => t
 
 export const UPDATE_LOST = fail("condition-failed", "the document was written after this update had read it");
 const NO_DOCUMENT = fail("unpatchable", "a document is JSON, and this key has another kind of value");
+const OTHER_BASE = fail(
+  "bad-parameter",
+  "base is not the document that was read with this context, so the new value was computed from another one; send the document as it was received",
+);
 
 export const EDIT_DOCUMENT: Computation<Input, Made> = {
   name: "write of a document",
@@ -80,16 +89,18 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
     if (attempt === "done" || hasLost(input)) return 0;
     const read = seen?.versions === versions ? [] : (seen?.versions ?? []);
     const before = (argument.initial?.length ?? 0) + (argument.start?.length ?? 0);
+    const edited = argument.base === undefined ? 0 : 2 * argument.base.length + weightOfVersions(versions);
     const own = (argument.action === "patch" ? 4 : 1) * argument.value.length + before;
-    return own + weightOfVersions([...versions, ...read]);
+    return own + edited + weightOfVersions([...versions, ...read]);
   },
   run(input, primitives) {
-    if (input.attempt === "done") return ok({ versions: [] });
+    if (input.attempt === "done") return ok({ versions: [], keepsContext: wasMergedIntoAnother(input) });
     if (hasLost(input)) return UPDATE_LOST;
     if (input.argument.ifExists === true && valuesOf(input.versions).length === 0) return NO_VALUE;
-    const made = new Editor(input, primitives)[input.argument.action]();
+    const editor = new Editor(input, primitives);
+    const made = editor[input.argument.action]();
     const mayDiscard = input.argument.action !== "decide" && input.argument.action !== "touch";
-    return made.ok ? ok({ versions: made.value, mayDiscard }) : made;
+    return made.ok ? ok({ versions: made.value, mayDiscard, keepsContext: editor.keepsContext }) : made;
   },
 };
 
@@ -103,7 +114,18 @@ function hasLost({ argument, versions, seen, attempt }: Input): boolean {
   );
 }
 
+/** For a repeated save with a base: whether its first attempt may have stored a merge instead of its value. */
+function wasMergedIntoAnother({ argument, versions, seen }: Input): boolean {
+  const { action, base, value } = argument;
+  const isCreation = seen?.versions?.every(({ deleted }) => deleted) === true;
+  return (
+    action === "put" && base !== undefined && !isCreation && !versions.some((each) => equalBytes(each.value, value))
+  );
+}
+
 class Editor {
+  /** See `Made`. */
+  keepsContext = false;
   readonly #options: BesideOptions;
 
   constructor(
@@ -120,23 +142,29 @@ class Editor {
   put(): Versions {
     const { argument, versions, seen, rules } = this.input;
     const { value, contentType, ifAbsent, ttlSeconds, expiresAtMs } = argument;
-    const content = contentOf(argument, this.#options.text);
-    if (content.kind !== "json") {
-      const why = "reason" in content ? content.reason : "is text";
-      const where = why === "is not JSON" ? syntaxErrorSuffix(this.#options.text.decode(value, 0, value.length)) : "";
-      return fail("bad-parameter", `a document is JSON, and this value ${why}${where}`);
-    }
+    const content = this.#parsed(argument, "value");
+    if (!content.ok) return content;
+    const edited = argument.base && this.#parsed({ value: argument.base, contentType: JSON_TYPE }, "base");
+    if (edited?.ok === false) return edited;
     if (ifAbsent && valuesOf(versions).length > 0) return fail("exists", "the key has a value already");
     const tooLarge = this.#sizeRefusal(value);
     if (tooLarge !== undefined) return tooLarge;
 
     const written = { value, contentType };
-    // A put sets its counters and its expiry, unless it edits what was read.
-    const isBlind = seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context));
+    // A put sets its counters and its expiry, unless it edits what was read, or an initial value. The base `null` names none.
+    const first = edited?.value ?? undefined;
+    const isBlind =
+      seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context) && first === undefined);
     const expiry = isBlind ? { ttlSeconds, expiresAtMs } : keptExpiry(this.input, argument);
     if (seen === undefined) return ok(this.#write({ versions, endsDeletes: true }, written, expiry, REPLACING));
     const base = this.#seenBase() ?? this.#baseWithRivals();
-    const initial = this.#initialFor(base);
+    const isCreation = base !== undefined && valuesOf(base.versions).length === 0;
+    if (edited && !isCreation && !(base && sameJson(this.#show(base.versions)?.value, edited.value))) {
+      if (base && argument.action === "update") return OTHER_BASE;
+      const applied = this.#appliedToPresent(edited.value, content.value, seen.context, expiry);
+      if (applied !== undefined) return ok(applied);
+    }
+    const initial = isCreation && first !== undefined ? ok({ value: first }) : this.#initialFor(base);
     if (!initial.ok) return initial;
     const { olderRelease } = argument;
     const start =
@@ -164,7 +192,8 @@ class Editor {
     const result = patched({ patch, old, valueBytesMax }, old?.value, this.#options.text);
     if (!result.ok) return result;
     const meaning = old && base.versions.length > 1 ? meaningOfPatch(patch, old.value, this.#options.text) : undefined;
-    return ok(this.#rewrite(base, result.value, { initial: initial.value?.value, ...meaning }));
+    const first = old === undefined ? initialOfPatch(patch, this.#options.text) : initial.value?.value;
+    return ok(this.#rewrite(base, result.value, { initial: first, ...meaning }));
   }
 
   touch(): Versions {
@@ -236,6 +265,44 @@ class Editor {
     return olderRelease === undefined ? versions : asReadBy(olderRelease, versions, this.#options);
   }
 
+  #parsed(written: Written, name: "value" | "base"): Outcome<Json> {
+    const { text } = this.#options;
+    const content = contentOf(written, text);
+    if (content.kind === "json") return ok(content.value);
+    const why = "reason" in content ? content.reason : "is text";
+    const where = why === "is not JSON" ? syntaxErrorSuffix(text.decode(written.value, 0, written.value.length)) : "";
+    return fail("bad-parameter", `a document is JSON, and this ${name} ${why}${where}`);
+  }
+
+  /**
+   * For a save whose base is not what its context is known to show (I1592). Undefined if the key has no document, or if this
+   * node has missed a write that the writer has read: the merge would take that write for undone.
+   */
+  #appliedToPresent(base: Json, saved: Json, { vector }: CausalContext, expiry: Expiry): NewVersion[] | undefined {
+    const { versions, rules } = this.input;
+    const { text } = this.#options;
+    const current = this.#baseOf(versions);
+    const shown = this.input.vector.dominates(vector) ? this.#show(current.versions) : undefined;
+    if (shown === undefined) return undefined;
+    const open =
+      shown.questions.length > 0 ? mergeForWrite(valuesOf(current.versions), "json", rules, this.#options) : undefined;
+    const unseen = open?.questions.filter(({ candidates }) =>
+      candidates.some(({ marks }) => !coversAll(vector, marks)),
+    );
+    const values = { base, present: shown.value, saved, unseen: unseen ?? [] };
+    const { merged, disputed } = editOfBase(values, rules, this.#options);
+    const like = text.decode(shown.bytes, 0, shown.bytes.length);
+    const writtenOf = (value: Json): Written => ({
+      value: bytesOfText(printJson(value, like), text),
+      contentType: shown.contentType,
+    });
+    this.keepsContext = true;
+    const made = this.#write(current, writtenOf(merged), expiry);
+    if (disputed === undefined) return made;
+    const beside = { versions: [], replaces: EMPTY_CONTEXT };
+    return [...made, ...this.#write(beside, writtenOf(disputed.value), expiry, { initial: disputed.ancestor })];
+  }
+
   #afterForgottenRead(written: Written, context: CausalContext): NewVersion {
     const { argument, versions, rules } = this.input;
     const { writer } = argument;
@@ -298,7 +365,7 @@ class Editor {
   #initialFor(base: Base | undefined): Outcome<Pick<ShownDocument, "value" | "bytes" | "contentType"> | undefined> {
     const { initial: bytes } = this.input.argument;
     if (bytes === undefined || base === undefined || valuesOf(base.versions).length > 0) return ok(undefined);
-    const contentType = "application/json";
+    const contentType = JSON_TYPE;
     const content = contentOf({ value: bytes, contentType }, this.#options.text);
     return content.kind === "json"
       ? ok({ value: content.value, bytes, contentType })

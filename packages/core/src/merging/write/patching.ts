@@ -125,7 +125,11 @@ export const PATCH_VERSIONS: Computation<FunctionInput<PatchArgument>, Made> = {
     const result = patched({ patch: argument.patch, old, valueBytesMax }, merge?.value, text);
     if (!result.ok) return result;
     const { bytes: value, contentType } = result.value;
-    const changes = recordChanges(versions, { value, contentType }, rules, options);
+    const initial = merge === undefined ? initialOfPatch(argument.patch, text) : undefined;
+    const changes =
+      initial === undefined
+        ? recordChanges(versions, { value, contentType }, rules, options)
+        : recordChanges(input.versions, { value, contentType }, rules, { ...options, initial });
     const { ttlSeconds, expiresAtMs } = keptExpiry(input, argument);
     return ok({
       versions: [{ value, contentType, changes, ttlSeconds, expiresAtMs, writer: argument.writer }],
@@ -160,6 +164,12 @@ function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
   if (!isUtf8(text, bytes)) return fail("bad-parameter", "the patch is not UTF-8");
   const read = parsePatch(type, text.decode(bytes, 0, bytes.length));
   return read.ok ? ok(read.patch) : fail("bad-parameter", abridged(read.reason, REASON_CHARS_MAX));
+}
+
+/** The value from which the patch of a missing key starts, if it names one. */
+export function initialOfPatch(sent: SentPatch, text: TextCodec): Json | undefined {
+  const read = parsed(sent, text);
+  return read.ok && read.value.type !== MERGE_PATCH_TYPE ? read.value.initial : undefined;
 }
 
 /**

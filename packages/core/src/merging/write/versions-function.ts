@@ -88,6 +88,8 @@ export interface Made {
   readonly isPreparation?: boolean;
   /** The result does not show all versions, so a context that comes with it must replace none. */
   readonly isDraft?: boolean;
+  /** The new versions have changes that the caller has not seen, so its next write needs the context of this one again. */
+  readonly keepsContext?: boolean;
   /** The write may close questions without being a decision. The candidates that it discards go into the key's history. */
   readonly mayDiscard?: boolean;
 }

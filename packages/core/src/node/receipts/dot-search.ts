@@ -67,6 +67,12 @@ export class DotSearch {
     return dot.mayHave(key, operation.id) || (alias !== undefined && dot.mayHave(key, alias.id));
   }
 
+  /** Whether another member may have applied an attempt that has not reached this node, and may never. */
+  hasBegunElsewhere(key: KeyId, { id }: Named, { receipts }: Searched): boolean {
+    const isApplied = (each: PastOperation): boolean => equalBytes(each.operation.id, id) && !hadNoEffect(each);
+    return receipts.some(isApplied) || this.#options.receiptService.searches.has(key, id);
+  }
+
   /** The ids under which an earlier attempt may have left its receipt. */
   idsOf(operation: Named): Uint8Array[] {
     const alias = this.#aliasOf(operation);

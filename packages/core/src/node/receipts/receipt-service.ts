@@ -14,6 +14,7 @@ import type { Placements } from "../membership/placements.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
+import { RecentSearches } from "./recent-searches.js";
 
 export interface ReceiptServiceOptions {
   readonly environment: Environment;
@@ -30,10 +31,18 @@ export function isReceipt(kind: ReceiptKind, bytes: Uint8Array): boolean {
 }
 
 export class ReceiptService {
+  readonly searches: RecentSearches;
   readonly #options: ReceiptServiceOptions;
 
   constructor(options: ReceiptServiceOptions) {
     this.#options = options;
+    this.searches = new RecentSearches(options.environment.primitives);
+  }
+
+  /** As {@link find}, for the question of another member. */
+  findFor(member: string, question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
+    if (question.of === "dot") this.searches.note(member, this.#options.placements.keyOf(question.id), question.ids);
+    this.find(question, answer);
   }
 
   /** The state comes first, because a receipt may move from it to the journal meanwhile. That of a deleted bucket has them until it is swept. */

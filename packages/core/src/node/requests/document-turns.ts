@@ -86,9 +86,10 @@ export class DocumentTurns {
         this.#forget(hash, busy);
       });
     };
-    // A retry is never refused, because its first attempt may take effect.
-    if (busy.turns === 0 || update?.hasLost === true || update?.operation?.maybeRetry === true) return run();
-    if (update !== undefined) return reply(UPDATE_LOST);
+    // A retry is not refused here, because its first attempt may take effect. An update that only may be one waits like a put.
+    const maybeRetry = update?.operation?.maybeRetry === true;
+    if (busy.turns === 0 || update?.hasLost === true || (maybeRetry && !update.judgesAttempt)) return run();
+    if (update !== undefined && !maybeRetry) return reply(UPDATE_LOST);
     const start = this.#atLatest(
       request,
       plan.kind === "patch" ? PLAIN_WAITING_SHARE : WAITING_SHARE,

@@ -60,6 +60,8 @@ export interface DocumentPlan extends Quorum, Pick<DocumentWrite, "r" | "read"> 
   readonly follows: Uint8Array | undefined;
   /** Set if the edit is a patch. */
   readonly patch: SentPatch | undefined;
+  /** Of an update from HTTP: its owner judges whether an earlier attempt may take effect, and not its sender. */
+  readonly judgesAttempt: boolean;
   /** See `DocumentWrite` for these three. */
   readonly hasLost: boolean;
   readonly isImmediate: boolean;

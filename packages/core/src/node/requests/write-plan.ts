@@ -10,6 +10,7 @@ import type { SentPatch } from "../../merging/write/patching.js";
 import { followsRead, isCurrentContext } from "../../versions/context-token.js";
 import { parseFollowingContext } from "../../versions/following-context.js";
 import { isJsonOrText } from "../../versions/reading/conflict.js";
+import { httpEditIn } from "../../wire/http-edit.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { DocumentWrite } from "../../wire/put-messages.js";
 import type { BucketConfig } from "../api/api.js";
@@ -111,6 +112,7 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
   const patch = action === "patch" ? sentPatch(command) : undefined;
   if (patch?.ok === false) return patch;
   const following = action === "put" && operation !== undefined ? parseFollowingContext(context) : undefined;
+  const http = httpEditIn(read);
   return ok({
     kind: "document",
     edit: {
@@ -124,15 +126,18 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       writer,
       only,
       initial,
+      base: http?.base,
       start,
       olderRelease,
       operation: operation && { id: operation.id, check: operation.check },
     },
     patch: patch?.value,
-    operation,
+    // The command does not say `maybeRetry` itself, because an owner of release 0.5 would then drop the update's condition.
+    operation: operation && http?.attempt === "unknown" ? { ...operation, maybeRetry: true } : operation,
+    judgesAttempt: http?.attempt !== undefined,
     context: following?.token ?? context,
     follows: following?.follows,
-    read,
+    read: http === undefined ? read : undefined,
     r,
     w: command.w ?? bucket.w,
     sloppy,

@@ -29,6 +29,7 @@ import { problemAnswer, ProblemError, type Problem } from "./problem.js";
 import { parseTarget } from "./target.js";
 import type { TableDefinition } from "../../dynamodb/model/tables/definition.js";
 import { withWeakTagNamed } from "./keys/conditions.js";
+import type { UpdateAttempts } from "./keys/update-attempts.js";
 
 /** The tables of DynamoDB's API. All calls throw its errors. */
 export interface Tables {
@@ -64,6 +65,7 @@ export interface RestContext extends HttpContext {
   readonly access: AccessControl & TokenAdmin;
   /** The open requests of watchers. */
   readonly watching: Set<Exchange>;
+  readonly updateAttempts: UpdateAttempts;
   readonly events: { open(exchange: Exchange): void };
   /** Undefined if the storage engine cannot be backed up while it runs. */
   readonly snapshots: Snapshots | undefined;

@@ -21,6 +21,7 @@ import { Events } from "./events.js";
 import type { RestContext, Exchange } from "./exchange.js";
 import { indexRoutes } from "./indexes/routes.js";
 import { historyRoutes } from "./keys/history-routes.js";
+import { UpdateAttempts } from "./keys/update-attempts.js";
 import { kvRoutes } from "./keys/routes.js";
 import { linkRoutes } from "./links/routes.js";
 import { listRoutes } from "./keys/list-routes.js";
@@ -124,6 +125,7 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
     events,
     ruleCheck: new RuleCheck(primitives.text, () => clock.monotonicMs()),
     watching: new Set(),
+    updateAttempts: new UpdateAttempts(),
     snapshots,
     tables: options.tables,
     linkTransport: options.linkTransport,

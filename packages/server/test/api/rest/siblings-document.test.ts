@@ -97,7 +97,6 @@ describe("one key", () => {
   test.each([
     ["PUT", at("x"), "{oops", {}, "line 1, column 2"],
     ["PUT", at("x"), "{}", { "kvorum-changes": "unknown" }, "leave out Kvorum-Changes"],
-    ["PUT", `${at("x")}&rebase=true`, "{}", { "idempotency-key": "k" }, "needs Kvorum-Attempt"],
     ["PUT", "kv/d/x?rebase=true", "{}", {}, "needs siblings=document"],
     ["PUT", "kv/d/x?siblings=merge", "{}", {}, "only siblings=document"],
     ["PUT", `${at("x")}&rebase=true`, "{}", { "kvorum-context": "current" }, "Kvorum-Context of a read"],

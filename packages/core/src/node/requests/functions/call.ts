@@ -29,6 +29,10 @@ export interface Call {
   readonly action?: DocumentAction;
   /** Whether `seen` is not of a read, but of an earlier call (remembered.ts). */
   readonly isRemembered?: boolean;
+  /** See `DocumentPlan`. */
+  readonly judgesAttempt?: boolean;
+  /** Whether its writer has sent the value that it had edited. */
+  readonly hasBase?: boolean;
   /** Whether it may run although only fallbacks have answered, and have nothing of the key. */
   readonly isUnprovenFine?: boolean;
   /** Set if its result must be smaller than the node's limit for values. */

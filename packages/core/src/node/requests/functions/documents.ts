@@ -55,6 +55,8 @@ export function startDocument(
     follows,
     action,
     isRemembered,
+    judgesAttempt: plan.judgesAttempt,
+    hasBase: edit.base !== undefined,
     resultBytesMax: patch?.resultBytesMax,
     checksSize: true,
     isUnprovenFine: (action === "update" && !isRemembered && !edit.ifExists) || (action === "put" && !edit.ifAbsent),

@@ -52,6 +52,7 @@ export class LoneCalls {
       !made.ok ||
       made.value.isPreparation === true ||
       made.value.isDraft === true ||
+      made.value.keepsContext === true ||
       made.value.versions.length !== 1
     )
       return undefined;
@@ -84,10 +85,15 @@ export class LoneCalls {
   }
 
   /** The state that the read has found, if it is this node's own, has one value, and nothing about it calls for a round. */
-  #stateFor({ request, operation, receipt, seen, isRemembered }: Call, found: Copy): KeyState | undefined {
+  #stateFor(
+    { request, operation, receipt, seen, isRemembered, judgesAttempt }: Call,
+    found: Copy,
+  ): KeyState | undefined {
     const { buckets, membership, replica, states } = this.node;
     if (this.writes.node.fastWrites === undefined || operation?.maybeRetry === true || isRemembered === true)
       return undefined;
+    // The other owners must hear of such an update before it is applied.
+    if (judgesAttempt === true && operation !== undefined) return undefined;
     if (membership.clockDoubt !== undefined || kindRefusal(buckets, request) !== undefined) return undefined;
     const record = replica.glance(request.key);
     if (record === undefined || record === "absent" || digestIn(record) !== found.digest) return undefined;

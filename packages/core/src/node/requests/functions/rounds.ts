@@ -183,7 +183,7 @@ export class Rounds {
       searched = result;
       if (--open === 0) done({ found, isFromQuorum, searched, settled });
     };
-    if (operations.some(({ maybeRetry }) => maybeRetry)) dotSearch.searchOwners(request, ids, reached, answered);
+    if (round.some(({ call }) => asksOwners(call))) dotSearch.searchOwners(request, ids, reached, answered);
     else dotSearch.searchHere(request.key, ids, answered);
     this.settling.ask(request, found, (result) => {
       settled = result;
@@ -279,6 +279,11 @@ function sharers(line: readonly Waiting[]): readonly Waiting[] {
     !b.request.isExplained;
   const end = line.findIndex(({ call }, at) => at === limits.patchesSharedMax || (at > 0 && !mayShare(call)));
   return line.slice(0, end < 0 ? line.length : end);
+}
+
+/** For an update from HTTP, the question also tells the other owners that this node is about to apply it (recent-searches.ts). */
+function asksOwners({ operation, judgesAttempt }: Call): boolean {
+  return operation !== undefined && (operation.maybeRetry || judgesAttempt === true);
 }
 
 function isQuorum({ placement }: Request, { received, fallbacks }: ReadResult): boolean {

@@ -134,6 +134,8 @@ export class VersionsRound {
     if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
     const body = ttl || hasValue ? undefined : call.seen?.body;
     const read = body && this.node.states.receive(body)?.state;
+    // A writer over HTTP cannot send the state that it has read, but the expired versions may still be here.
+    const expired = call.hasBase === true && !ttl && !hasValue ? valued(state) : undefined;
     return ok({
       argument,
       versions,
@@ -141,11 +143,7 @@ export class VersionsRound {
       vector: state.vector,
       isFromQuorum: this.gathered.isFromQuorum,
       attempt:
-        earlier.kind === "done" && !refusalIn(earlier.receipt)
-          ? "done"
-          : operation?.maybeRetry === true
-            ? "retry"
-            : "first",
+        earlier.kind === "done" && !refusalIn(earlier.receipt) ? "done" : this.#isRetry(call) ? "retry" : "first",
       isPrepared,
       operation: operation && attemptOn(primitives, operation, state.vector),
       receipt,
@@ -153,9 +151,15 @@ export class VersionsRound {
       nowMs,
       rules: merge,
       changes: conflicts === "lww" ? "off" : changes,
-      gone: read && valued(read),
+      gone: read ? valued(read) : expired?.filter(({ dot }) => seen?.context.vector.covers(dot)),
       valueBytesMax: Math.min(settings.valueBytesMax, call.resultBytesMax ?? Infinity),
     });
+  }
+
+  /** Whether an earlier attempt may take effect, although the key's state has none (I1590). */
+  #isRetry({ operation, judgesAttempt }: Call): boolean {
+    if (operation?.maybeRetry !== true) return false;
+    return judgesAttempt !== true || this.node.dotSearch.hasBegunElsewhere(this.key, operation, this.gathered.searched);
   }
 
   /** Undefined if the call must wait for the next round: this one is full, or the work was done ahead on versions that are gone. */
@@ -177,7 +181,9 @@ export class VersionsRound {
     if (!made.ok && isRepeat) return { ok: false, failure: { ...made.failure, effect: "unknown" } };
     if (!made.ok) {
       // An update that has lost a race runs again under a new name, and its retry is merged on purpose (I621).
-      if (isFinalRefusal(made.failure.code) && call.action !== "update") this.#noteNoEffect(call, made.failure.code);
+      // But one whose attempts are judged here may have an earlier attempt on its way, which must be refused too.
+      const isFinal = call.action !== "update" || (call.judgesAttempt === true && call.operation?.maybeRetry === true);
+      if (isFinalRefusal(made.failure.code) && isFinal) this.#noteNoEffect(call, made.failure.code);
       return made;
     }
     const before = this.#state;
@@ -185,7 +191,7 @@ export class VersionsRound {
     if (!written.ok) return written;
     if (made.value.mayDiscard === true && written.value !== undefined) this.#noteDiscarding(before, input);
     this.#mustStore ||= isRepeat || written.value !== undefined;
-    const { result = NOTHING, isPreparation = false, isDraft = false } = made.value;
+    const { result = NOTHING, isPreparation = false, isDraft = false, keepsContext = false } = made.value;
     if (isPreparation) {
       assert(!pending.isPrepared, "a call prepares once");
       pending.isPrepared = true;
@@ -197,11 +203,12 @@ export class VersionsRound {
     const values = this.node.states.live(this.#state, input.nowMs).map(({ expiresAtMs }) => ({ expires: expiresAtMs }));
     const { states } = this.node;
     const context = written.value ?? states.sealContext(this.key, isDraft ? EMPTY_CONTEXT : contextOf(this.#state));
+    const own = keepsContext ? input.seen?.context : isRepeat ? this.#contextOfRepeat(call) : undefined;
     return ok({
       result,
       isRepeat,
       context,
-      ownContext: isRepeat ? states.sealContext(this.key, this.#contextOfRepeat(call)) : context,
+      ownContext: own === undefined ? context : states.sealContext(this.key, own),
       body: this.#change?.body,
       siblings: values.length,
       expiresAtMs: values.length === 0 ? undefined : lastExpiry(values),

@@ -8,7 +8,7 @@ import { whenHeard } from "../caught-up.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument } from "../json-body.js";
 import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
-import { documentTypeOf, questionsAfter } from "../keys/document-writes.js";
+import { documentPut, questionsAfter, refuseSave } from "../keys/document-writes.js";
 import { contextText, itemDocument } from "../keys/envelope.js";
 import { reading, writing, type NodeCall, type Write, type Written } from "../keys/key-calls.js";
 import { ItemMerges } from "../keys/merged-reads.js";
@@ -159,29 +159,28 @@ export class Batch {
     const { value, contentType } = valueIn(fields);
     const problem = operationProblem({ op, ifVersion: ifMatch, ifAbsent, value, contentType, ttlSeconds, expiresAtMs });
     refuse(problem);
-    if (value !== undefined && value.length > limits.valueBytesMax)
-      throw new ProblemError(
-        "too-large",
-        `the value is ${value.length} bytes, and the limit is ${limits.valueBytesMax}`,
-      );
     const { idempotencyKey: ofBatch, attempt, writer } = this.headers;
     // No key that a client sends has a line break.
     const idempotencyKey = ofBatch && `${ofBatch}\n${index}`;
     const headers = { context: contextOf(fields.context ?? undefined, limits), idempotencyKey, attempt, writer };
     const versions = ifMatch === undefined ? undefined : matchOf("ifMatch", ifMatch);
     const conditions: Write["conditions"] = { ifAbsent, ifMatch: versions, ifNoneMatch: undefined };
-    const document = this.#writesDocument(op) ? ({ action: "put", r: this.quorum.r } as const) : undefined;
-    const type = document === undefined ? (contentType ?? "") : documentTypeOf(contentType);
-    const what: Written = { value, contentType: type, document, ttlSeconds, expiresAtMs };
+    const write = { bucket: fields.bucket, id, headers, conditions, quorum: this.quorum };
+    const put =
+      value && this.#writesDocument(op) ? documentPut(this.exchange.api, write, contentType)(value) : undefined;
+    if (put === undefined) refuseSave(contentType);
+    const what: Written = { value, contentType: contentType ?? "", ttlSeconds, expiresAtMs, ...put };
+    if (what.value !== undefined && what.value.length > limits.valueBytesMax)
+      throw new ProblemError(
+        "too-large",
+        `the value is ${what.value.length} bytes, and the limit is ${limits.valueBytesMax}`,
+      );
     return async () => {
       const outcome = await this.#ask(workOfPut(what), (quorum) =>
         writing(this.exchange, { bucket: fields.bucket, id, headers, conditions, quorum }, what),
       );
       if (!outcome.ok) return problemDocument(withWeakTagNamed(outcome.failure, ifMatch), "POST");
-      return written(
-        outcome.value,
-        document && (await questionsAfter(this.exchange.api, fields.bucket, outcome.value)),
-      );
+      return written(outcome.value, put && (await questionsAfter(this.exchange.api, fields.bucket, outcome.value)));
     };
   }
 

@@ -13,6 +13,14 @@ export const clusterOperations: readonly OperationDescription[] = [
   },
   {
     method: "get",
+    path: "/v1/nodes",
+    operationId: "listNodes",
+    tags: ["cluster"],
+    summary: "List the URLs of all nodes, also of those that are down. Any token may ask, but no grant",
+    responses: { "200": json("Nodes", "The nodes"), ...problems("bad-parameter") },
+  },
+  {
+    method: "get",
     path: "/v1/ring",
     operationId: "getRing",
     tags: ["cluster"],

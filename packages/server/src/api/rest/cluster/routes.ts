@@ -23,6 +23,7 @@ import type { Target } from "../target.js";
 
 export const clusterRoutes: readonly Route[] = [
   { method: "GET", path: "/v1/cluster", needs: "observe", operation: "cluster", handle: cluster },
+  { method: "GET", path: "/v1/nodes", needs: "token", operation: undefined, handle: nodes },
   { method: "GET", path: "/v1/ring", needs: "observe", operation: "ring", handle: ring },
   { method: "GET", path: "/v1/digests", needs: "observe", operation: "digests", handle: digests },
   { method: "GET", path: "/v1/risk", needs: "observe", operation: "risk", handle: risk },
@@ -56,6 +57,14 @@ function cluster(exchange: Exchange, { query }: Target): void {
   const tombstones = { ...view.tombstones, oldest: oldest && withKeyHidden(oldest, mayList) };
   const links = exchange.api.node.links.list().map((link) => linkStatusOf(link, mayList));
   exchange.json(200, { ...view, tombstones, ...(links.length > 0 && { links }), ...exchange.api.resources?.() });
+}
+
+/** The addresses to which an application can fail over. They have the scheme with which it has reached this node. */
+function nodes(exchange: Exchange, { query }: Target): void {
+  parseQuery(query, []);
+  const scheme = "encrypted" in exchange.request.socket ? "https" : "http";
+  const members = exchange.api.node.cluster().members.filter(({ http }) => http !== "");
+  exchange.json(200, { nodes: members.map(({ name, http }) => ({ name, url: `${scheme}://${http}` })) });
 }
 
 /** With a bucket and a key, returns the owners of that key. Without both, the whole ring. */

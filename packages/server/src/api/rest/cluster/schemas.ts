@@ -277,6 +277,10 @@ export const removal = change.extend({
   }),
 }) satisfies z.ZodType<RemovalView>;
 
+export const nodes = z.object({
+  nodes: z.array(z.object({ name, url: z.string().meta({ description: "Such as https://db1.example:7400" }) })),
+});
+
 export const place = z.object({
   partition: count,
   preferenceList: z.array(name),

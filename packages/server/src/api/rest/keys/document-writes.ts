@@ -1,6 +1,6 @@
 /** What `?siblings=document` makes of a PUT or a PATCH, and how it is answered (decision 84). */
 import type { OutgoingHttpHeaders } from "node:http";
-import { CURRENT_CONTEXT } from "@kvorum/core";
+import { CURRENT_CONTEXT, documentBytesMax, encodeHttpEdit } from "@kvorum/core";
 import type { Failure, Got, KeyNames, PutDone } from "@kvorum/core";
 import { jsonPieces } from "../../../values/json-pieces.js";
 import { asked, NodeFailure } from "../../../base/node-failure.js";
@@ -11,6 +11,7 @@ import { ENVELOPE_TYPE, envelopeOf, siblingsOf, wantsEnvelope } from "./envelope
 import { reading, writing, type Write, type Written } from "./key-calls.js";
 import { mergedEnvelope, mergedFields, type MergedRead } from "./merge-document.js";
 import { mergeOf, type Found } from "./merged-reads.js";
+import { isSaveType, SAVE_TYPE, saveIn } from "./save-body.js";
 
 export const DECISION_TYPE = "application/vnd.kvorum.decision+json";
 
@@ -20,25 +21,50 @@ const DEFAULT_TYPES = /^(?:text\/plain|application\/(?:octet-stream|x-www-form-u
 const MISSING = Buffer.from("{}");
 
 /** The key's owner checks that the value is JSON. */
-export function documentTypeOf(contentType: string | undefined): string {
+function documentTypeOf(contentType: string | undefined): string {
   return contentType === undefined || DEFAULT_TYPES.test(contentType) ? "application/json" : contentType;
 }
 
-/** @throws ProblemError for headers that contradict the action */
-export function actionOfPut({ quorum, headers, conditions }: Write, changes: Written["changes"]): "put" | "update" {
-  if (changes !== undefined)
-    throw new ProblemError("bad-parameter", "a document always records its changes: leave out Kvorum-Changes");
-  if (!quorum.rebase) return "put";
-  // A possible retry is never refused, so this write would be merged although it asks not to be.
-  if (headers.idempotencyKey !== undefined && headers.attempt === undefined)
-    throw new ProblemError(
-      "bad-parameter",
-      "rebase=true with an Idempotency-Key needs Kvorum-Attempt: 1, or 2 for a retry",
-    );
-  if (!conditions.ifAbsent && headers.context !== CURRENT_CONTEXT) return "update";
-  const detail =
-    'rebase=true takes the Kvorum-Context of a read, or none for a new key; not "current" or If-None-Match';
-  throw new ProblemError("bad-parameter", detail);
+/** The most bytes in the body of a document's PUT. A save has two values, and a little text around them. */
+export function putBytesMax({ limits }: RestContext, contentType: string | undefined): number {
+  const most = documentBytesMax(limits.valueBytesMax);
+  return isSaveType(contentType) ? 2 * most + 1_024 : most;
+}
+
+/**
+ * Checks the headers of a document's put, alone or in a batch. The result makes the write from the body.
+ * @throws ProblemError for headers that contradict each other. The result throws one for a malformed save.
+ */
+export function documentPut(
+  api: RestContext,
+  { quorum, headers, conditions }: Write,
+  contentType: string | undefined,
+): (body: Uint8Array) => Pick<Written, "value" | "contentType" | "document"> {
+  const { rebase, r } = quorum;
+  const { context } = headers;
+  const isSave = isSaveType(contentType);
+  const followsNoRead = conditions.ifAbsent || context === CURRENT_CONTEXT;
+  if (rebase && followsNoRead) {
+    const detail =
+      'rebase=true takes the Kvorum-Context of a read, or none for a new key; not "current" or If-None-Match';
+    throw new ProblemError("bad-parameter", detail);
+  }
+  if (isSave && !rebase && (context === CURRENT_CONTEXT || context.length === 0)) {
+    const detail = "a save needs the context of the read that has returned its base, or that of the 404";
+    throw new ProblemError("bad-parameter", detail);
+  }
+  const attempt = rebase ? api.updateAttempts.of(headers) : undefined;
+  return (body) => {
+    const { base, value } = isSave ? saveIn(body) : { base: undefined, value: body };
+    const document = { action: rebase ? "update" : "put", r, read: encodeHttpEdit({ base, attempt }) } as const;
+    return { value, contentType: isSave ? "application/json" : documentTypeOf(contentType), document };
+  };
+}
+
+/** Outside a document's put, the wrapper of a save would be stored as the value. @throws ProblemError */
+export function refuseSave(contentType: string | undefined): void {
+  if (isSaveType(contentType))
+    throw new ProblemError("bad-parameter", `${SAVE_TYPE} is for the put of a document: it needs siblings=document`);
 }
 
 export function submitDocument(exchange: Exchange, names: KeyNames, write: Write, what: Written): void {

@@ -1,5 +1,5 @@
 /** Prepares a read or a write of one key, from a request of its own or from a batch. */
-import { isRegister, ok, refusalOfValue, withResultLimit } from "@kvorum/core";
+import { httpEditIn, isRegister, ok, refusalOfValue, withResultLimit } from "@kvorum/core";
 import type { Got, PutCommand, PutDone, Reply } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import type { QuorumParameters } from "../parameters.js";
@@ -56,7 +56,9 @@ export function writing(
   const { ifAbsent, ifMatch, ifNoneMatch } = conditions;
   const { node, metrics } = exchange.api;
   metrics.hotKeys.saw(id, true);
-  const { idempotencyKey, attempt, writer } = headers;
+  const { idempotencyKey, writer } = headers;
+  // The owner judges the attempts of such an update.
+  const attempt = httpEditIn(what.document?.read)?.attempt === undefined ? headers.attempt : 1;
   const context = headers.context === "nothing" ? node.contextOfNothing(id) : headers.context;
   const { w, sloppy, timeoutMs, explain } = quorum;
   const write: PutCommand = {

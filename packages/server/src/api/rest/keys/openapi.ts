@@ -1,6 +1,7 @@
 /** The operations on one key, as OpenAPI describes them. */
 import { KVORUM_PATCH_TYPE, MERGE_PATCH_TYPE } from "@kvorum/core";
 import { DECISION_TYPE } from "./document-writes.js";
+import { SAVE_TYPE } from "./save-body.js";
 import { ENVELOPE_TYPE } from "./envelope.js";
 import * as parameters from "../openapi/parameters.js";
 import {
@@ -78,9 +79,11 @@ export const keyOperations: readonly OperationDescription[] = [
       ...parameters.conditions,
     ],
     requestBody: {
-      description: "The value: any bytes, stored with their Content-Type, which is not limited to those listed here",
+      description:
+        "The value: any bytes, stored with their Content-Type, which is not limited to those listed here. With " +
+        "siblings=document, a Save has the new document and the one that was edited",
       required: true,
-      content: { ...jsonContent("JsonValue"), ...bytesContent() },
+      content: { ...jsonContent("JsonValue"), ...jsonContent("Save", SAVE_TYPE), ...bytesContent() },
     },
     responses: {
       "200": {

@@ -5,12 +5,12 @@ import { guessedType } from "../../../values/content-type.js";
 import { readBody } from "../../../network/http/body.js";
 import { answerRead, answerWrite } from "./answers.js";
 import { conditionsOf } from "./conditions.js";
-import { actionOfPut, DECISION_TYPE, documentTypeOf, submitDocument } from "./document-writes.js";
+import { DECISION_TYPE, documentPut, putBytesMax, refuseSave, submitDocument } from "./document-writes.js";
 import { wantsEnvelope } from "./envelope.js";
 import type { Exchange } from "../exchange.js";
 import { reading, writing, type Write, type Written } from "./key-calls.js";
 import { keyNamesOf, quorumParametersOf } from "../parameters.js";
-import { UnconfirmedRefusal } from "../problem.js";
+import { ProblemError, UnconfirmedRefusal } from "../problem.js";
 import type { Route } from "../routes.js";
 import type { Target } from "../target.js";
 import {
@@ -55,9 +55,14 @@ function put(exchange: Exchange, target: Target): void {
   const expiry = expiryOf(headers);
   if (write.quorum.siblings === "document") {
     exchange.needs("read", write.names.bucket, PATH, { key: write.names.key });
-    const document = { action: actionOfPut(write, changes), r: write.quorum.r };
-    return readDocument(exchange, write, { contentType: documentTypeOf(contentType), document, ...expiry });
+    if (changes !== undefined)
+      throw new ProblemError("bad-parameter", "a document always records its changes: leave out Kvorum-Changes");
+    const writtenOf = documentPut(exchange.api, write, contentType);
+    return readBody(exchange, putBytesMax(exchange.api, contentType), (body) =>
+      submitDocument(exchange, write.names, write, Object.assign(writtenOf(body), expiry)),
+    );
   }
+  refuseSave(contentType);
   readBody(exchange, limits.valueBytesMax, (value) =>
     submit(exchange, write, { value, contentType: contentType ?? guessedType(value), changes, ...expiry }),
   );

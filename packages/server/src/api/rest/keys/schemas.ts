@@ -159,6 +159,10 @@ const elements = z.record(z.string(), z.array(z.unknown()));
 
 /** Only for the OpenAPI document: the node reads patches itself, so that numbers keep their digits. */
 export const kvorumPatch = z.strictObject({
+  initial: z
+    .unknown()
+    .optional()
+    .meta({ description: "The value to start from if the key has none. The default is {}" }),
   set: z.record(z.string(), z.unknown()).optional().meta({
     description: "By path, the value to assign before the other operations. It may be null, and needs no rule",
   }),
@@ -181,6 +185,12 @@ const bodyOf = (description: string, type = ["object", "array", "string", "numbe
 /** Only for the OpenAPI document. */
 export const jsonBodies = {
   JsonValue: bodyOf("Any JSON"),
+  Save: z.strictObject({
+    base: z.unknown().meta({
+      description: "The document that was read with the Kvorum-Context. With the context of a 404, the initial value",
+    }),
+    value: z.unknown().meta({ description: "The new document. Only its differences from base count" }),
+  }),
   MergePatch: bodyOf("A JSON Merge Patch (RFC 7396)"),
   PathDecision: bodyOf("The chosen value for each path", ["object", "array"]),
 };

@@ -8,7 +8,7 @@ export const nodeRoutes: readonly Route[] = [
   { method: "GET", path: "/health/live", needs: "nothing", operation: undefined, handle: live },
   { method: "GET", path: "/health/ready", needs: "nothing", operation: undefined, handle: ready },
   { method: "GET", path: "/metrics", needs: "observe", operation: undefined, handle: metrics },
-  { method: "GET", path: "/v1/openapi.json", needs: "observe", operation: undefined, handle: openApi },
+  { method: "GET", path: "/v1/openapi.json", needs: "token", operation: undefined, handle: openApi },
 ];
 
 /** Always 200: if the process can answer, it is alive. */

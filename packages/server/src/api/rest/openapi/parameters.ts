@@ -183,8 +183,8 @@ export const siblingsOfWrite = query(
 export const rebase = query(
   "rebase",
   "With siblings=document: if the key's coordinator has a version that the context does not cover, write " +
-    "nothing and return 412 with the current document and its context. During a fault, the write may be merged " +
-    "instead",
+    "nothing and return 412 with the current document and its context. Repeat a failed request unchanged, with " +
+    "its Idempotency-Key. It is merged instead of refused only if an earlier attempt may have taken effect",
   { type: "boolean", default: false },
 );
 
@@ -265,7 +265,7 @@ export const writeHeaders: readonly Parameter[] = [
   {
     name: "Kvorum-Attempt",
     in: "header",
-    description: "Send 1 on the first attempt, so that the node can skip looking for an earlier one",
+    description: "Optional. Send 1 only on the first attempt, so that the node can skip looking for an earlier one",
     schema: { type: "integer", minimum: 1 },
   },
   {

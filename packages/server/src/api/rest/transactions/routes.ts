@@ -14,6 +14,7 @@ import { matchOf, withWeakTagNamed } from "../keys/conditions.js";
 import { valueDocument } from "../../../values/value-document.js";
 import type { Exchange } from "../exchange.js";
 import { checkDocument, readInSteps } from "../json-body.js";
+import { refuseSave } from "../keys/document-writes.js";
 import { operationsIn, refuseHeadersOfOneKey, valueIn } from "../keys/operation-body.js";
 import { secondsOf } from "../lifetimes.js";
 import { timeoutOf } from "../parameters.js";
@@ -118,6 +119,7 @@ function operationOf(document: z.infer<typeof transactionOperation>): SentOperat
   const { op, bucket, key, sort, ifMatch, ifAbsent, expires: expiresAtMs } = document;
   const ttlSeconds = secondsOf(document.ttl);
   const { value, contentType } = valueIn(document);
+  refuseSave(contentType);
   const ifVersion = ifMatch === undefined ? undefined : versionIn(ifMatch);
   return { op, bucket, key, sort, ifMatch, ifVersion, ifAbsent, value, contentType, ttlSeconds, expiresAtMs };
 }

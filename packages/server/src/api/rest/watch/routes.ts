@@ -68,8 +68,6 @@ function watch(exchange: Exchange, target: Target): void {
     },
     (page) => {
       const stream = new WatchStream(exchange, scope, isAllowed, form);
-      // Events mark their own ends, so both sides are spared the chunks around them.
-      exchange.response.removeHeader("Transfer-Encoding");
       exchange.stream(EVENT_HEADERS, stream, () => {});
       stream.begin(cursor, page);
     },

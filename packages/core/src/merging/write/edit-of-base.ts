@@ -1,0 +1,86 @@
+/**
+ * Applies a save to the present document, if its writer has sent the value that it had edited, and the versions of that read
+ * are forgotten or show another value (decision 106). The three values get a history of their own, so the usual merge can
+ * combine them, with all its rules:
+ *
+ *     base       { "items": ["book"],                "note": "a" }
+ *     present    { "items": ["book", "pen"],         "note": "b" }
+ *     saved      { "items": ["book", "lamp"],        "note": "c" }
+ *
+ *     merged     { "items": ["book", "pen", "lamp"], "note": "b" }   replaces the present versions
+ *     disputed   { "items": ["book", "pen", "lamp"], "note": "c" }   stands beside it, so /note is a conflict
+ */
+import type { Stamp } from "../../base/hlc.js";
+import type { Dot } from "../../versions/actor.js";
+import { VersionVector } from "../../versions/version-vector.js";
+import { showValues, type ShownDocument } from "../read/document.js";
+import { bytesOfText } from "../record/contents.js";
+import type { MergeVersion, OpenPath, RecordOptions } from "../types.js";
+import { applyAnswers, valueAt, type Answer } from "../values/answers.js";
+import { printJson, sameJson, type Json } from "../values/json.js";
+import { RulesAt, type MergeRules } from "../values/rules.js";
+import { recordChanges } from "./recording.js";
+
+export interface EditOfBase {
+  /** The present document with all changes of the save that conflict with none of others. */
+  readonly merged: Json;
+  /** Set if some do conflict. `value` has the save's side of those, and `ancestor` what it had replaced there. */
+  readonly disputed: { readonly value: Json; readonly ancestor: Json } | undefined;
+}
+
+export interface ThreeValues {
+  readonly base: Json;
+  readonly present: Json;
+  readonly saved: Json;
+  /** The conflicts of the present document that the writer cannot have seen. */
+  readonly unseen: readonly OpenPath[];
+}
+
+const PRESENT = 0;
+const SAVED = 1;
+
+export function editOfBase(values: ThreeValues, rules: MergeRules, options: RecordOptions): EditOfBase {
+  const { base, present, saved, unseen } = values;
+  const { value: draft, questions } = mergedAlone(values, rules, options);
+  const sideOf = (side: number) => (question: OpenPath) => ({
+    ...question,
+    value: question.candidates.find(({ versions }) => versions.includes(side))?.value,
+  });
+  // An assignment would resolve such a conflict, and discard values that its writer has never seen.
+  const assigned = unseen.filter(
+    (each) =>
+      !isEditedInPlace(each, present, rules) && !sameJson(valueAt(draft, each.steps), valueAt(present, each.steps)),
+  );
+  const valuesIn = (whole: Json): Answer[] => assigned.map(({ steps }) => ({ steps, value: valueAt(whole, steps) }));
+  const withAnswers = (answers: readonly Answer[]): Json => applyAnswers(draft, answers) ?? null;
+  const merged = withAnswers([...questions.map(sideOf(PRESENT)), ...valuesIn(present)]);
+  if (questions.length + assigned.length === 0) return { merged, disputed: undefined };
+  const ancestors = questions.map((each) => ({
+    ...each,
+    value: each.ancestor === undefined ? valueAt(base, each.steps) : each.ancestor.value,
+  }));
+  const value = withAnswers([...questions.map(sideOf(SAVED)), ...valuesIn(saved)]);
+  return { merged, disputed: { value, ancestor: withAnswers([...ancestors, ...valuesIn(base)]) } };
+}
+
+/** Whether a write changes all conflicting values at this path, and leaves the conflict open. */
+function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules): boolean {
+  const { rule } = steps.reduce((at, step) => at.below(step), RulesAt.root(rules));
+  const shown = valueAt(present, steps);
+  return rule === "sum" || rule === "text" || (typeof shown === "object" && shown !== null && rule !== "whole");
+}
+
+function mergedAlone({ base, present, saved }: ThreeValues, rules: MergeRules, options: RecordOptions): ShownDocument {
+  const { text, keyedHash, mergeText } = options;
+  // These records are never stored, so they may have all values, whatever the bucket's setting says.
+  const recording = { text, keyedHash, mergeText, changes: "values" } as const;
+  const versionOf = (json: Json, n: number, read?: MergeVersion): MergeVersion => {
+    const written = { value: bytesOfText(printJson(json), text), contentType: "application/json" };
+    const dot: Dot = { actor: { instance: n, boot: 0, birth: 0, chain: 0 }, n: 1 };
+    const clock = (read?.clock ?? VersionVector.EMPTY).with(dot);
+    const changes = recordChanges(read === undefined ? [] : [read], written, rules, recording);
+    return { ...written, dot, clock, stamp: n as Stamp, changes };
+  };
+  const first = versionOf(base, 1);
+  return showValues([versionOf(present, 2, first), versionOf(saved, 3, first)], rules, recording) as ShownDocument;
+}

@@ -1,0 +1,70 @@
+/** The body of a save: a document together with the value that its writer has edited (decision 106). */
+import { abridged } from "@kvorum/core";
+import { stringEnd, syntaxErrorSuffix } from "@kvorum/core/checks";
+import { asBuffer } from "../../../values/value-document.js";
+import { ProblemError } from "../problem.js";
+
+export const SAVE_TYPE = "application/vnd.kvorum.save+json";
+
+export interface Save {
+  readonly base: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+const SPACE = "[ \\t\\r\\n]*";
+const OPENING = new RegExp(`^(?:\\xef\\xbb\\xbf)?${SPACE}\\{`);
+const NAME = new RegExp(`${SPACE}"([^"]*)"${SPACE}:${SPACE}`, "y");
+const ONLY_SPACE = new RegExp(`^${SPACE}$`);
+
+export function isSaveType(contentType: string | undefined): boolean {
+  return contentType?.split(";")[0]?.trim().toLowerCase() === SAVE_TYPE;
+}
+
+/**
+ * Cuts the two members out of the body, so that they keep their digits and their layout. The key's owner parses them.
+ * @throws ProblemError
+ */
+export function saveIn(body: Uint8Array): Save {
+  // With one character for each byte, places in the text are places in the body.
+  const text = asBuffer(body).toString("latin1");
+  const members = new Map<string, Uint8Array>();
+  const malformed = (): ProblemError => {
+    const where = body.length === 0 ? "" : syntaxErrorSuffix(asBuffer(body).toString());
+    return refusal(where === "" ? "is no object with these members" : `is not JSON${where}`);
+  };
+  let at = OPENING.exec(text)?.[0].length ?? Infinity;
+  do {
+    NAME.lastIndex = at;
+    const name = NAME.exec(text)?.[1];
+    if (name === undefined) throw malformed();
+    if (name !== "base" && name !== "value") throw refusal(`has the member ${JSON.stringify(abridged(name, 80))}`);
+    if (members.has(name)) throw refusal(`has "${name}" twice`);
+    const end = valueEnd(text, NAME.lastIndex);
+    const length = text.slice(NAME.lastIndex, end).trimEnd().length;
+    if (length === 0) throw malformed();
+    members.set(name, body.subarray(NAME.lastIndex, NAME.lastIndex + length));
+    at = end + 1;
+  } while (text[at - 1] === ",");
+  if (text[at - 1] !== "}" || !ONLY_SPACE.test(text.slice(at))) throw malformed();
+  const base = members.get("base");
+  const value = members.get("value");
+  if (base === undefined || value === undefined) throw refusal(`lacks "${base === undefined ? "base" : "value"}"`);
+  return { base, value };
+}
+
+/** The place of the comma or the bracket behind the value that begins at `start`. */
+function valueEnd(text: string, start: number): number {
+  let depth = 0;
+  for (let at = start; at < text.length; at++) {
+    const character = text[at];
+    if (character === '"') at = stringEnd(text, at) - 1;
+    else if (character === "[" || character === "{") depth++;
+    else if (character === "," ? depth === 0 : (character === "]" || character === "}") && depth-- === 0) return at;
+  }
+  return text.length;
+}
+
+function refusal(cause: string): ProblemError {
+  const shape = '{"base": the value that was read, "value": the new value}';
+  return new ProblemError("bad-parameter", `a save is ${shape}, and this body ${cause}`);
+}
