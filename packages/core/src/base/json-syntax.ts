@@ -7,23 +7,39 @@ const STRING_PIECE = /[^"\\\0-\x1f]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
 /** The search cannot pause, so it gives up in a text with more tokens. */
 const STEPS_MAX = 200_000;
 
-/** Such as `a comma before "}" at line 2, column 12`. Undefined if the text is JSON, or too long to say. */
-export function syntaxErrorIn(source: string): string | undefined {
+/** Words that Python and JavaScript print where JSON has none. */
+const FOREIGN_WORD = /^(?:(NaN|-?Infinity)|None|True|False|undefined)\b/;
+
+/** Both count from 1. */
+export interface TextPlace {
+  readonly line: number;
+  readonly column: number;
+}
+
+/**
+ * Such as `a comma before "}" at line 2, column 12`. Undefined if the text is JSON, or too long to say.
+ * `start`: where the text begins, if it is a part of a file.
+ */
+export function syntaxErrorIn(source: string, start: TextPlace = { line: 1, column: 1 }): string | undefined {
   const text = source.replace(/^\ufeff/, "");
   const at = errorAt(text);
   if (at === undefined) return undefined;
   const [before, [found]] = [text.slice(0, at).trimEnd(), text.slice(at, at + 2)];
   const isLastComma = before.endsWith(",") && (found === "}" || found === "]");
   const head = isLastComma ? before.slice(0, -1) : text.slice(0, at);
-  let line = 1;
+  let { line } = start;
   for (let end = head.indexOf("\n"); end >= 0; end = head.indexOf("\n", end + 1)) line++;
-  const what = `${isLastComma ? "a comma before" : "an unexpected"} ${found === undefined ? "end" : JSON.stringify(found)}`;
-  return `${what} at line ${line}, column ${head.length - head.lastIndexOf("\n")}`;
+  const column = head.length + (line === start.line ? start.column : -head.lastIndexOf("\n"));
+  const place = `at line ${line}, column ${column}`;
+  const [word, number] = FOREIGN_WORD.exec(text.slice(at)) ?? [];
+  if (word !== undefined)
+    return `an unexpected ${word} ${place} (JSON has ${number ? "only finite numbers: write null or a string" : "null, true and false"})`;
+  return `${isLastComma ? "a comma before" : "an unexpected"} ${found === undefined ? "end" : JSON.stringify(found)} ${place}`;
 }
 
 /** The same, to follow "is not JSON"; empty if there is none. */
-export function syntaxErrorSuffix(text: string): string {
-  const error = syntaxErrorIn(text);
+export function syntaxErrorSuffix(text: string, start?: TextPlace): string {
+  const error = syntaxErrorIn(text, start);
   return error === undefined ? "" : `: ${error}`;
 }
 

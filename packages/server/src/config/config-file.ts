@@ -1,6 +1,6 @@
 /** Reads a configuration file: TOML or JSON, in the encoding and with the line ends that an editor gave it. */
 import { readFileSync } from "node:fs";
-import { withPlainLineEnds } from "@kvorum/core/checks";
+import { jsonProblem, withPlainLineEnds } from "@kvorum/core/checks";
 import { parse as parseToml, TomlError } from "smol-toml";
 import { ConfigError } from "./config-error.js";
 import { savedText } from "./typed-text.js";
@@ -34,7 +34,10 @@ export function readConfigFile(path: string): object {
 
 function parseJson(text: string): unknown {
   if (text.trim() === "") throw new Error("it is empty");
-  return JSON.parse(text.replace(JSON_SPACE, keptOrSpace).replace(LAST_COMMA, keptOrSpace));
+  const json = text.replace(JSON_SPACE, keptOrSpace).replace(LAST_COMMA, keptOrSpace);
+  const problem = jsonProblem(json);
+  if (problem !== undefined) throw new Error(problem);
+  return JSON.parse(json);
 }
 
 /** As many spaces as there were characters, so that an error names the right place. */

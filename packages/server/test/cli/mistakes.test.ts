@@ -83,9 +83,15 @@ describe("I1244: a body that is not JSON", () => {
     ['{"r":quorum}', 'an unexpected "q" at line 1, column 6'],
     ['{"r":"a\nb"}', 'an unexpected "\\n" at line 1, column 8'],
     ['\ufeff{"ttl":60}}', 'an unexpected "}" at line 1, column 11'],
+    ['{"ttl":NaN}', "an unexpected NaN at line 1, column 8 (JSON has only finite numbers"],
     ['{"ttl":60', "an unexpected end at line 1, column 10"],
     [`{"a":"${"x".repeat(40_000)}",\r\n"b":[1,,2]}`, 'an unexpected "," at line 2, column 8'],
   ])("case %#", async (body, place) => expect((await json("PUT", "buckets/b", body)).detail).toContain(place));
+
+  test.each(["put b k --document", "patch b k", "transaction"])("I1633: %s names the cause", async (line) => {
+    const { err } = await runCli([...line.split(" "), "--url", url], { stdin: '{\n"a": NaN}' });
+    expect(err).toContain("NaN at line 2, column 6");
+  });
 });
 
 describe("I1245: a delete that raced an edit", () => {

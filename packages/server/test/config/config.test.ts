@@ -264,6 +264,7 @@ describe("an invalid configuration is refused with one line", () => {
     expect(refusal({ config: file(`no-hints = "ja"`) })).toMatch(/is "ja": true or false/);
     expect(refusal({ config: file(`http =\n`) })).toMatch(/is malformed: line 1, column \d+: /);
     expect(refusal({ config: file(`{"name":`, "json") })).toMatch(/is malformed: /);
+    expect(refusal({ config: file(`{ // a note\n"weight": NaN }`, "json") })).toContain("NaN at line 2, column 11");
     expect(refusal({ config: file(`["name"]`, "json") })).toMatch(/is malformed: it does not contain named settings/);
     expect(refusal({ config: file(`{"__proto__": "x"}`, "json") })).toMatch(/^__proto__ in .* is not a setting/);
   });

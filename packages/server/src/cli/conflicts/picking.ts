@@ -36,10 +36,9 @@ export async function askPick(
     if (!answer.startsWith("=")) continue;
     const typed = answer.replace(/^= ?/, "");
     if (kind === "text") return { value: values.every(isEnded) ? `${typed}\n` : typed };
+    const syntax = jsonProblem(typed);
     const why =
-      jsonProblem(typed) === undefined
-        ? problemOf(typed)
-        : 'That is not JSON. A string needs quotation marks: = "paid"';
+      syntax === undefined ? problemOf(typed) : `That is not JSON: ${syntax}. A string needs quotation marks: = "paid"`;
     if (why === undefined) return { value: laidOut(typed, "") };
     answers.io.stderr.write(`  ${why}\n`);
   }

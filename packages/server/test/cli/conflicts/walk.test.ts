@@ -113,7 +113,7 @@ test("m asks only about what both changed; a value can be typed, and a merged ch
   expect(said).toMatch(
     /1 conflict\n {3}2 {2}status {2}changed by A and B in different ways: A by web at .*, B by phone at .*\n {6}was {2}"new"\n {8}A {2}"paid"/,
   );
-  expect(said).toContain("That is not JSON");
+  expect(said).toMatch(/That is not JSON: an unexpected ".+" at line 1, column 1/);
   expect(await valueOf("k")).toBe(cart("held", line("pen")));
 });
 

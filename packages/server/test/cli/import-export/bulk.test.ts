@@ -158,7 +158,7 @@ describe("reading JSON lines", () => {
     ].join("\n");
     expect(await reasons(text)).toEqual([
       undefined,
-      "line 3: is not JSON",
+      'line 3: is not JSON: an unexpected "n" at line 3, column 1',
       "line 4: is not a JSON object",
       'line 5: needs a "key" that is a string',
       'line 6: needs a "value"',

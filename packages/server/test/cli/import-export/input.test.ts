@@ -4,6 +4,7 @@ import { gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import { readInput, type InputOptions } from "../../../src/cli/import-export/input/read-input.js";
 import { KeyCount } from "../../../src/cli/import-export/key-count.js";
+import { readItems } from "../../../src/cli/import-export/tables/read-items.js";
 
 /** `key=value` for each entry, `line n: reason` for each refusal, and the notes. */
 async function read(input: string | Buffer, options: InputOptions = {}, chunk = 5): Promise<string[]> {
@@ -149,7 +150,12 @@ test.each<[string | Buffer, string, string[]?]>([
   ["id,a,a\n1,2,3\n", `two columns named "a"`, ["id"]],
   ['key,value\na,1\nb,"2\nc,3\n', "quotation mark in line 3"],
   [`[{"key":"a","value":"1"},\n{"key":"b"`, "is cut off"],
-  [`[{"key":"a","value":"1"},\n{"key":b}]`, "is not JSON in the record that begins in line 2"],
+  [`[{"key":"a","value":"1"},\n{"key":b}]`, 'is not JSON: an unexpected "b" at line 2, column 8'],
+  [`[{"key":"a","value":1}, {"key":"b","value":NaN}]`, "NaN at line 1, column 44 (JSON has only finite numbers"],
+  [`[\r\n  {\r\n    "key": "a",\r\n    "value": -Infinity\r\n  }\r\n]`, "-Infinity at line 4, column 14"],
+  [`{"key":"a","value":None}`, "None at line 1, column 20 (JSON has null, true and false"],
+  [`[{"key":"a","value":1},\n {"key":"b}\n]`, "a string does not end at line 2, column 12"],
+  [`[{"key":"a","value":1}]\n  x`, 'an unexpected "x" after the end of a document, at line 2, column 3'],
   [gzipSync(`{"key":"a","value":"1"}\n`).subarray(0, -6), "gzip file that is damaged or cut off"],
   [`// people\n${JSON.stringify(people)}`, "other text before its JSON"],
   ["PK\x03\x04", "zip file or a spreadsheet"],
@@ -157,6 +163,23 @@ test.each<[string | Buffer, string, string[]?]>([
   [`{"key":"a","value":"1","ttl":5}\n`.repeat(30), `none can be stored; line 1: has the unknown field "ttl"`],
 ])("an input that cannot be read gives one message and no entry (%#)", async (input, message, key) => {
   await expect(readInput(Readable.from([Buffer.from(input as string)]), { key }).next()).rejects.toThrow(message);
+});
+
+test.each([5, 65_536])("I1633: a syntax error has its place in the file, in pieces of %i bytes", async (chunk) => {
+  const good = `{"key":"a","value":"1"}`;
+  expect(await read(`${good}\n\n  {"key":"b","value":Infinity}\n${good}\n`, {}, chunk)).toEqual([
+    "a=1",
+    expect.stringMatching(/^line 3: is not JSON: an unexpected Infinity at line 3, column 22 /),
+    "a=1",
+  ]);
+  const array = `[${`${good},`.repeat(20)}{"key":"b","value":NaN}]`;
+  await expect(read(array, { headBytes: 64 }, chunk)).rejects.toThrow(`line 1, column ${array.indexOf("NaN") + 1} `);
+});
+
+test("I1633: the items of a table have the place of a syntax error too", async () => {
+  const input = Buffer.from(`{"Item":{"id":{"S":"a"}}}\n{"Item":{"id":{"N":NaN}}}\n`);
+  const { value } = await readItems(Readable.from([input]), () => {}).next();
+  expect(value[1].problem).toContain("NaN at line 2, column 20");
 });
 
 test("bad records are named by their line, and the others go on", async () => {

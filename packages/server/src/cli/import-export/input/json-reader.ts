@@ -1,5 +1,5 @@
 /** Makes entries of JSON records: of Kvorum's own lines, or, with `--key`, of any objects and of DynamoDB's items. */
-import { nestingProblem, quoted } from "@kvorum/core/checks";
+import { nestingProblem, quoted, syntaxErrorSuffix, type TextPlace } from "@kvorum/core/checks";
 import { messageOf } from "../../exit.js";
 import { itemOf, shownItem, type ImportEntry, type SourceItem } from "../entry.js";
 import { lineEntry, settingsOf } from "../json-lines.js";
@@ -36,19 +36,21 @@ export class JsonReader {
   push(text: string, isLast: boolean): SourceItem[] {
     const items: SourceItem[] = [];
     this.#seen.clear();
-    this.splitter.push(text, isLast, (json, line) => items.push(this.#itemOf(json, line)));
+    this.splitter.push(text, isLast, (json, start) => items.push(this.#itemOf(json, start)));
     if (this.#isDynamoDb !== undefined && !this.#hasFitted) throw new InputError(this.#misfit());
     return items;
   }
 
-  #itemOf(json: string, line: number): SourceItem {
+  #itemOf(json: string, start: TextPlace): SourceItem {
+    const { line } = start;
     if (isDamaged(json)) return itemOf(DAMAGED, line);
     let record: unknown;
     try {
       record = JSON.parse(json);
     } catch {
-      if (this.splitter.isByLine) return itemOf("is not JSON", line);
-      throw new InputError(`is not JSON in the record that begins in line ${line}`);
+      const cause = syntaxErrorSuffix(json, start);
+      if (this.splitter.isByLine) return itemOf(`is not JSON${cause}`, line);
+      throw new InputError(`is not JSON${cause || ` in the record that begins in line ${line}`}`);
     }
     if (!isObject(record)) return itemOf("is not a JSON object", line);
     if (this.#isDynamoDb === undefined) this.#recognise(record);

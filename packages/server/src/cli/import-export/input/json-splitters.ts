@@ -1,12 +1,16 @@
 /** Finds the records of JSON input piece by piece, so that a file of any size fits in memory: lines, or the items of documents. */
+import type { TextPlace } from "@kvorum/core/checks";
 import { InputError } from "./input-error.js";
+
+/** `start`: where the record begins in the input. */
+type OnRecord = (json: string, start: TextPlace) => void;
 
 export interface JsonSplitter {
   /** Whether a record that is not JSON leaves the next one intact. */
   readonly isByLine: boolean;
   /** The size of the record that has not ended yet. */
   readonly pending: number;
-  push(text: string, isLast: boolean, onRecord: (json: string, line: number) => void): void;
+  push(text: string, isLast: boolean, onRecord: OnRecord): void;
 }
 
 const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
@@ -61,7 +65,7 @@ class JsonLines implements JsonSplitter {
     return this.#rest.length;
   }
 
-  push(text: string, isLast: boolean, onRecord: (json: string, line: number) => void): void {
+  push(text: string, isLast: boolean, onRecord: OnRecord): void {
     const lines = text.split("\n");
     lines[0] = this.#rest + lines[0];
     this.#rest = isLast ? "" : (lines.pop() as string);
@@ -69,7 +73,7 @@ class JsonLines implements JsonSplitter {
       this.#line++;
       // This also removes the byte order marks of files that were joined.
       const json = line.trim();
-      if (json !== "") onRecord(json, this.#line);
+      if (json !== "") onRecord(json, { line: this.#line, column: line.replace(/^\ufeff/, "").search(/\S/) + 1 });
     }
   }
 }
@@ -79,11 +83,13 @@ class JsonDocuments implements JsonSplitter {
   readonly isByLine = false;
   #depth = 0;
   #line = 1;
+  #column = 0;
   #isInString = false;
   #isEscaped = false;
   #isInList: boolean;
   /** The line in which the current record began; 0 between records. */
   #recordLine = 0;
+  #recordColumn = 0;
   #record = "";
   /** The current wrapper without its records and white space. */
   #wrapper = "";
@@ -99,18 +105,21 @@ class JsonDocuments implements JsonSplitter {
     return this.#record.length + this.#wrapper.length;
   }
 
-  push(text: string, isLast: boolean, onRecord: (json: string, line: number) => void): void {
+  push(text: string, isLast: boolean, onRecord: OnRecord): void {
     let from = 0;
     const end = (at: number): void => {
-      onRecord((this.#record + text.slice(from, at)).trimEnd(), this.#recordLine);
+      onRecord((this.#record + text.slice(from, at)).trimEnd(), { line: this.#recordLine, column: this.#recordColumn });
       this.#record = "";
       this.#recordLine = 0;
     };
     for (let at = 0; at < text.length; at++) {
       const character = text[at] as string;
+      this.#column++;
       if (this.#isInString) this.#inString(character);
-      else if (character === "\n") this.#line++;
-      else if (character > " " && character !== "\ufeff") {
+      else if (character === "\n") {
+        this.#line++;
+        this.#column = 0;
+      } else if (character > " " && character !== "\ufeff") {
         if (this.#isInList && this.#depth === this.recordDepth) {
           if (character === "," || character === "]") {
             if (this.#recordLine > 0) end(at);
@@ -118,6 +127,7 @@ class JsonDocuments implements JsonSplitter {
             this.#isInList = false;
           } else if (this.#recordLine === 0) {
             this.#recordLine = this.#line;
+            this.#recordColumn = this.#column;
             from = at;
           }
         }
@@ -129,7 +139,7 @@ class JsonDocuments implements JsonSplitter {
   }
 
   #inString(character: string): void {
-    if (character === "\n") throw new InputError(`is not JSON: a string in line ${this.#line} does not end`);
+    if (character === "\n") throw this.#syntaxError("a string does not end");
     if (this.#recordLine === 0) this.#wrapper += character;
     if (this.#isEscaped) this.#isEscaped = false;
     else if (character === "\\") this.#isEscaped = true;
@@ -140,9 +150,7 @@ class JsonDocuments implements JsonSplitter {
   #step(character: string): boolean {
     if (this.#depth === 0) {
       if (character !== (this.recordDepth === 1 ? "[" : "{")) {
-        throw new InputError(
-          `is not JSON: line ${this.#line} has ${JSON.stringify(character)} after the end of a document`,
-        );
+        throw this.#syntaxError(`an unexpected ${JSON.stringify(character)} after the end of a document,`);
       }
       this.#wrapper = "";
     }
@@ -152,10 +160,13 @@ class JsonDocuments implements JsonSplitter {
       if (++this.#depth === this.recordDepth) this.#isInList = /(?:^|"Items":|"entries":)\[$/.test(this.#wrapper);
     } else if (character === "}" || character === "]") {
       if (--this.#depth === this.recordDepth) return this.#recordLine > 0;
-      if (this.#depth < this.recordDepth && this.#recordLine > 0)
-        throw new InputError(`is not JSON: line ${this.#line} has a stray "}"`);
+      if (this.#depth < this.recordDepth && this.#recordLine > 0) throw this.#syntaxError('an unexpected "}"');
     }
     return false;
+  }
+
+  #syntaxError(what: string): InputError {
+    return new InputError(`is not JSON: ${what} at line ${this.#line}, column ${this.#column}`);
   }
 
   #finish(): void {

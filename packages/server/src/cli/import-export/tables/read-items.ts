@@ -1,5 +1,5 @@
 /** Finds DynamoDB's items in an input: lines of an export, bare items, or the answer of a scan. The node checks their values. */
-import { nestingProblem } from "@kvorum/core/checks";
+import { nestingProblem, syntaxErrorSuffix, type TextPlace } from "@kvorum/core/checks";
 import { piecesOf } from "../input/bytes.js";
 import { DAMAGED, Decoder, isDamaged } from "../input/decoder.js";
 import { attributesOf } from "../input/dynamodb.js";
@@ -33,7 +33,7 @@ export async function* readItems(
     if (splitter === undefined && text.trim() === "") continue;
     splitter ??= splitterFor(text, piece.isLast, onNote);
     const items: InputItem[] = [];
-    splitter?.push(text, piece.isLast, (json, line) => items.push(itemOf(json, line)));
+    splitter?.push(text, piece.isLast, (json, start) => items.push(itemOf(json, start)));
     hasItem ||= items.some(({ isOtherJson }) => !isOtherJson);
     if (splitter === undefined || (items.length > 0 && !hasItem))
       throw new InputError('has no items of DynamoDB: a table takes lines such as {"Item":{"id":{"S":"a"}}}');
@@ -43,7 +43,8 @@ export async function* readItems(
   }
 }
 
-function itemOf(text: string, line: number): InputItem {
+function itemOf(text: string, start: TextPlace): InputItem {
+  const { line } = start;
   const refused = (problem: string): InputItem => ({ line, json: "", problem });
   const problem = isDamaged(text) ? DAMAGED : nestingProblem(text);
   if (problem !== undefined) return refused(problem);
@@ -51,7 +52,7 @@ function itemOf(text: string, line: number): InputItem {
   try {
     record = JSON.parse(text);
   } catch {
-    return refused("is not JSON");
+    return refused(`is not JSON${syntaxErrorSuffix(text, start)}`);
   }
   const item = isObject(record) ? (attributesOf(record) ?? record["Item"]) : undefined;
   if (!isObject(item)) return { ...refused(NO_ITEM), isOtherJson: true };
