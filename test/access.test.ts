@@ -449,6 +449,7 @@ describe("the command line", () => {
     expect([none.code, none.stderr]).toEqual([1, expect.stringContaining("kvorum token create")]);
     expect((await run(["put", "b", "k", "v", "--token", admin()], undefined)).code).toBe(0);
     expect((await run(["login"], undefined, admin())).code).toBe(0);
+    expect((await run(["login"], undefined, `kvorum_${"a1".repeat(26)}`)).code).toBe(1);
     expect((await run(["get", "b", "k"], undefined)).stdout.toString()).toBe("v");
     const saved = await stat(join(cluster().folder, "home/kvorum/tokens.json"));
     expect(saved.mode & 0o777).toBe(0o600);

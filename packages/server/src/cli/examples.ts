@@ -85,6 +85,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     "kvorum link list",
   ],
   login: ["kvorum login < ./n1/admin-token"],
+  logout: ["kvorum logout"],
   token: [
     "kvorum token create shop --right read,write --bucket carts",
     "kvorum token create app --grants --right read,list,write --bucket todos",

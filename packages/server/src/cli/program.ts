@@ -76,7 +76,11 @@ export const groups: readonly Group[] = [
     add: async (to, cli) => (await import("./commands/bulk.js")).addBulkCommands(to, cli),
   },
   {
-    commands: ["login", "token", "join-token"],
+    commands: ["login", "logout"],
+    add: async (to, cli) => (await import("./commands/login.js")).addLoginCommands(to, cli),
+  },
+  {
+    commands: ["token", "join-token"],
     add: async (to, cli) => (await import("./commands/access.js")).addAccessCommands(to, cli),
   },
   { commands: ["certs"], add: async (to, cli) => (await import("./commands/certs.js")).addCertsCommand(to, cli) },
@@ -118,7 +122,7 @@ const headings: Readonly<Record<string, readonly string[]>> = {
   ],
   "Conflicts:": ["conflicts", "resolve", "explain"],
   "Cluster:": ["status", "health", "members", "ring", "hot", "risk", "repair", "plan", "leave", "remove", "link"],
-  "Access:": ["login", "token", "join-token", "certs"],
+  "Access:": ["login", "logout", "token", "join-token", "certs"],
   "Backups and data directories:": ["backup", "backups", "backup-key", "restore", "check", "reinstate"],
 };
 const OTHERS = "Tools:";

@@ -63,12 +63,18 @@ test("a node has one token, however its URL is written, and white space around a
   const env = { HOME: home };
   const tokenFor = (url: string, more = {}) =>
     new Cli({ ...processIo(), env: { ...env, ...more } }, {} as Services).tokenFor({ url });
-  await runCli(["login", "--url", "http://127.0.0.1:9/"], { env, stdin: Buffer.from(`\ufeff${token}\r\n`, "utf16le") });
-  for (const url of ["http://127.0.0.1:9", "127.0.0.1:9", "HTTP://LOCALHOST:9/v1/"]) expect(tokenFor(url)).toBe(token);
-  for (const url of ["https://127.0.0.1:9", "127.0.0.1:90", "127.0.0.1:9/other"]) expect(tokenFor(url)).toBeUndefined();
-  await runCli(["login", "--forget", "--url", "localhost:9"], { env });
-  expect(tokenFor("http://127.0.0.1:9/")).toBeUndefined();
-  expect(tokenFor("127.0.0.1:9", { KVORUM_TOKEN: ` ${token}\r\n` })).toBe(token);
+  const { port } = new URL(fake.url);
+  await runCli(["login", "--url", `http://127.0.0.1:${port}/`], {
+    env,
+    stdin: Buffer.from(`\ufeff${token}\r\n`, "utf16le"),
+  });
+  for (const url of [`http://127.0.0.1:${port}`, `127.0.0.1:${port}`, `HTTP://LOCALHOST:${port}/v1/`])
+    expect(tokenFor(url)).toBe(token);
+  for (const url of [`https://127.0.0.1:${port}`, `127.0.0.1:${port}0`, `127.0.0.1:${port}/other`])
+    expect(tokenFor(url)).toBeUndefined();
+  await runCli(["login", "--forget", "--url", `localhost:${port}`], { env });
+  expect(tokenFor(`http://127.0.0.1:${port}/`)).toBeUndefined();
+  expect(tokenFor(`127.0.0.1:${port}`, { KVORUM_TOKEN: ` ${token}\r\n` })).toBe(token);
 });
 
 test.each([

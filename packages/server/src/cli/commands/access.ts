@@ -1,15 +1,11 @@
-/** `login`, `token`, `join-token`: who may use the cluster. */
+/** `token`, `join-token`: who may use the cluster. */
 import { randomBytes } from "node:crypto";
 import { Argument, type Command } from "commander";
-import { tokenIdOf } from "@kvorum/core/checks";
-import { savedText } from "../../config/typed-text.js";
 import type { KvorumApi } from "../api.js";
-import { addClientCommand, addCommand, duration, urlOf, type Cli, type ClientOptions } from "../cli.js";
+import { addClientCommand, duration, type Cli, type ClientOptions } from "../cli.js";
 import { usageError } from "../exit.js";
-import { readAll } from "../io.js";
 import { formatTime, plural, printable } from "../output.js";
 import { warnIfPartial } from "../partial-list.js";
-import { saveToken } from "../saved-tokens.js";
 import { columns } from "../table.js";
 
 interface TokenOptions extends ClientOptions {
@@ -45,14 +41,6 @@ const TOKEN_BYTES = 26;
 const TABLE_RIGHTS = "read,list,write,configure";
 
 export function addAccessCommands(program: Command, cli: Cli): void {
-  addCommand(program, "login", "save an access token, so that your later commands to the same URL use it")
-    .argument("[token]", "omit it to read the token from stdin, which keeps it out of your shell history")
-    .option("--url <url>", "the HTTP address of any node (default: KVORUM_URL, or http://127.0.0.1:7400)")
-    .option("--forget", "remove the saved token")
-    .action((token: string | undefined, options: ClientOptions & { readonly forget?: boolean }) =>
-      login(cli, token, options),
-    );
-
   addClientCommand(program, "token", "create, list or revoke access tokens for applications and people")
     .addArgument(new Argument("<action>").choices(["create", "list", "revoke"]))
     .argument("[name]", "the token's name; revoke also accepts its ID")
@@ -92,23 +80,6 @@ function itemsOf(list: string): string[] {
   const items = list.split(/[,\s]/).filter((item) => item !== "");
   if (items.length > 0) return items;
   throw usageError("--right and --bucket take comma-separated names");
-}
-
-async function login(
-  cli: Cli,
-  given: string | undefined,
-  options: ClientOptions & { readonly forget?: boolean },
-): Promise<void> {
-  const url = urlOf(cli.io, options);
-  if (options.forget === true) {
-    saveToken(cli.io.env, url, undefined);
-    return cli.say(`removed the saved token for ${printable(url)}`);
-  }
-  if (given === undefined && cli.io.stdin.isTTY === true) cli.say("paste the token, then press Enter and Ctrl-D:");
-  const text = (given ?? savedText(await readAll(cli.io.stdin))).trim();
-  if (tokenIdOf(text) === undefined) throw usageError("this is not a valid token: tokens begin with kvorum_");
-  const path = saveToken(cli.io.env, url, text);
-  cli.say(`the token for ${printable(url)} is saved in ${printable(path)}`);
 }
 
 async function token(cli: Cli, action: string, name: string | undefined, options: TokenOptions): Promise<void> {
