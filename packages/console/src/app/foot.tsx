@@ -1,5 +1,6 @@
 /** The foot of each page: the last action with its undo button, the age of the data, and the available keys. */
 import { cluster, connection, isStale } from "../data/live.js";
+import { needsToken } from "../data/token.js";
 import { KeyCaps } from "../parts/key-caps.js";
 import { Icon } from "../parts/icon.js";
 import { Ago, clockTime } from "../parts/time.js";
@@ -48,6 +49,7 @@ function LastDone() {
 /** Says where the data comes from, and when it is old. */
 function Freshness() {
   const { state, heardAtMs, why = "" } = connection.value;
+  if (needsToken.value) return <span>Not signed in</span>;
   if (state === "connecting") return <span>Connecting to {location.host}</span>;
   const node = cluster.value?.node ?? location.host;
   if (state === "live") return <span>Live from {node}</span>;

@@ -2,8 +2,8 @@
  * The frame of every page: the bar at the top with the pages, alarms and search, and the foot with undo and the keys.
  */
 import { useEffect } from "preact/hooks";
-import { needsToken } from "../data/api.js";
 import { isStale } from "../data/live.js";
+import { needsToken } from "../data/token.js";
 import { pages, type Page } from "../pages/index.js";
 import { Bar } from "./bar.js";
 import { Foot } from "./foot.js";

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import { forPeople } from "./for-people.js";
 import type { KeyName } from "./names.js";
+import { needsToken, noteResponse, token } from "./token.js";
 
 export interface Problem {
   /** The problem's name without its prefix, such as `quorum-not-met`; `unreachable` if there was no answer. */
@@ -39,22 +40,10 @@ export interface Ask {
   readonly timeoutMs?: number;
 }
 
-const TOKEN = "kvorum-token";
 const NAME = "kvorum-name";
 const TIMEOUT_MS = 15_000;
 /** A browser removes these from a path, however they are encoded. The node would then blame a proxy. */
 const DOT_SEGMENT = /\/\.\.?([/?]|$)/;
-
-const token = signal(sessionStorage.getItem(TOKEN) ?? "");
-/** The node has refused a request for want of a valid token: the shell asks for one. */
-export const needsToken = signal(false);
-
-/** Sends this token with all requests until the tab is closed. */
-export function signIn(text: string): void {
-  sessionStorage.setItem(TOKEN, text);
-  token.value = text;
-  needsToken.value = false;
-}
 
 /** The user's name. It is stored with what they write, and shown to others. Empty: none was given. */
 export const userName = signal(localStorage.getItem(NAME) ?? "");
@@ -81,11 +70,15 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
     const detail = "a browser cannot send the names . and .. in a path: use the command line for this one";
     throw new ApiError({ code: "bad-parameter", status: 0, detail, effect: "none" });
   }
+  // Each refused request would be a warning in the node's audit log.
+  if (needsToken.peek())
+    throw new ApiError({ code: "unauthorized", status: 401, detail: "sign in first", effect: "none" });
   const url = new URL(to, document.baseURI);
   for (const [name, value] of Object.entries(query))
     if (value !== undefined && value !== "") url.searchParams.set(name, String(value));
   const signals = [...(ask.signal ? [ask.signal] : []), ...(timeoutMs > 0 ? [AbortSignal.timeout(timeoutMs)] : [])];
-  const authorization: Record<string, string> = token.value === "" ? {} : { Authorization: `Bearer ${token.value}` };
+  const sent = token.peek();
+  const authorization: Record<string, string> = sent === "" ? {} : { Authorization: `Bearer ${sent}` };
   const isChange = method !== "GET" && method !== "HEAD";
   const writer: Record<string, string> =
     isChange && userName.value !== "" ? { "Kvorum-Writer": encodeURIComponent(userName.value) } : {};
@@ -108,8 +101,8 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
     const detail = `${location.host} is not responding`;
     throw new ApiError({ code: "unreachable", status: 0, detail, effect: "unknown" });
   }
+  noteResponse(sent, answer.status);
   if (answer.ok || answer.status === 300 || answer.status === 304 || statuses.includes(answer.status)) return answer;
-  if (answer.status === 401) needsToken.value = true;
   throw new ApiError(await problemOf(answer));
 }
 

@@ -4,9 +4,10 @@
  */
 import { computed, effect, signal, type Signal } from "@preact/signals";
 import type { LiveCluster, LiveCounts, LiveRing } from "./types.js";
-import { ApiError, needsToken, send } from "./api.js";
+import { ApiError, send } from "./api.js";
 import { number } from "../parts/text.js";
 import { eventsIn } from "./event-stream.js";
+import { needsToken } from "./token.js";
 
 export const cluster = signal<LiveCluster | undefined>(undefined);
 export const ring = signal<LiveRing | undefined>(undefined);
@@ -41,9 +42,7 @@ export interface Connection {
 
 export const connection = signal<Connection>({ state: "connecting", heardAtMs: 0 });
 /** Whether the node has answered before and does not now, so that the shown data may be out of date. */
-export const isStale = computed(
-  () => connection.value.state === "lost" && connection.value.heardAtMs > 0 && !needsToken.value,
-);
+export const isStale = computed(() => connection.value.state === "lost" && connection.value.heardAtMs > 0);
 
 /** The node sends something at least every two seconds. */
 const SILENCE_MS = 6_000;
@@ -53,10 +52,10 @@ const FORBIDDEN_RETRY_MS = 60_000;
 
 let stop: AbortController | undefined;
 
-/** Connects while the page is visible, for as long as it is open. */
+/** Connects while the page is visible and does not wait for a token, for as long as it is open. */
 export function followVisibility(): void {
   const look = (): void => {
-    if (document.visibilityState === "hidden") {
+    if (document.visibilityState === "hidden" || needsToken.peek()) {
       stop?.abort();
       stop = undefined;
     } else if (stop === undefined) {
@@ -65,7 +64,13 @@ export function followVisibility(): void {
     }
   };
   document.addEventListener("visibilitychange", look);
-  look();
+  needsToken.subscribe((isNeeded) => {
+    look();
+    if (!isNeeded) return;
+    // The next token may not be allowed to see this, and it would grow old meanwhile.
+    for (const event of Object.values(events)) event.value = undefined;
+    connection.value = { state: "connecting", heardAtMs: 0 };
+  });
 }
 
 async function follow(until: AbortSignal): Promise<void> {
