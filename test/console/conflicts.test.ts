@@ -177,6 +177,23 @@ test("the order of a list is picked, and new lists of numbers are joined", async
   expect(await jsonOf(key)).toEqual([{ stops: [c, a, b, d, e], parcels: [17, 23] }]);
 });
 
+test("I1630: after a write of another field, the list and the columns name the writers who set the values", async () => {
+  const { page } = opened;
+  const key = kv("trips", "ferry");
+  await raceForFerry(writer(), key);
+  await patchDocument(writer(), key, { name: "Autumn trip" });
+  await visit("/conflicts/trips/ferry");
+  // An open list holds new rows back.
+  await page.reload();
+  await page.getByText("set by ada-phone and ben-laptop").waitFor();
+  expect(await page.locator(".version-head strong").allTextContents()).toEqual(["ada-phone", "ben-laptop"]);
+  await page.getByRole("link", { name: /ferry.*ada-phone and ben-laptop/ }).waitFor();
+  await page.getByRole("row", { name: /Autumn trip.*from a later write/ }).waitFor();
+  await opened.picture("conflict-writers");
+  await page.getByRole("button", { name: /Take all values of version A/ }).click();
+  await press(/Save result/, "Saved trips/ferry");
+});
+
 test("passages of a text are picked, and an edited result is kept, but not saved over a version that it has not seen", async () => {
   const { page } = opened;
   const key = kv("pages", "terms");

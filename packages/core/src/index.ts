@@ -35,6 +35,7 @@ export { RuleCheck } from "./merging/write/rule-check.js";
 export * from "./merging/values/paths.js";
 export { inSameOrder, partsOf } from "./merging/values/shapes.js";
 export * from "./merging/write/versions-function.js";
+export * from "./merging/read/parties.js";
 export * from "./merging/read/waiting.js";
 export { NO_DIGEST, shareOf, Sum } from "./merkle/sum.js";
 export type { Access } from "./node/access/access.js";

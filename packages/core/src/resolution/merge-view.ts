@@ -180,6 +180,14 @@ export function namedVersions<Version extends { readonly origin: { readonly writ
     : siblings;
 }
 
+/** Who stands for a version: the writers who set its conflicting values, or else its own writer, unless that has only carried them. */
+export function nameOfVersion(
+  { setBy = [], origin }: { readonly setBy?: readonly string[]; readonly origin: { readonly writer?: string } },
+  isCarried = false,
+): string | undefined {
+  return setBy.length > 0 ? setBy.join(", ") : isCarried ? undefined : origin.writer;
+}
+
 /** The value of a part or a group, without layout. Questions without a pick are left out. */
 export function assembled(node: Part | Group, picks: Picks): PartValue {
   if (!isGroup(node)) return valueOfPart(node, picks) ?? null;

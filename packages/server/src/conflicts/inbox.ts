@@ -1,7 +1,7 @@
 /**
  * The conflict inbox: the keys with several versions, and the information that a person needs to resolve one of them.
  */
-import { EMPTY_STATE, contentKindOf, conflictStory, live, withWriters } from "@kvorum/core";
+import { EMPTY_STATE, PARTIES, contentKindOf, conflictStory, live, withWriters } from "@kvorum/core";
 import type {
   ConflictQuery,
   ConflictStory,
@@ -9,6 +9,7 @@ import type {
   ConflictViews,
   ContentKind,
   KeyId,
+  Parties,
   Sibling,
 } from "@kvorum/core";
 import { eachOf } from "./at-once.js";
@@ -118,6 +119,8 @@ export interface ShownConflict {
   readonly state: Uint8Array | undefined;
   /** Later writes have carried the candidates into these versions. */
   readonly carried: boolean;
+  /** Undefined unless there are several versions, and if they are too large for a merge. */
+  readonly parties: Parties | undefined;
   readonly reading: ShownValue | undefined;
   readonly kind: ContentKind;
   readonly note: Note | undefined;
@@ -148,6 +151,10 @@ export async function showConflict(keys: NodeKeys, name: Name, withReading = fal
     story: shown,
     state: story.versions.length > (withReading ? 0 : 1) ? returnable(body) : undefined,
     carried: story.versions.length > 1 && (await unless(keys.compute(CARRIED, { versions: shown.versions }), false)),
+    parties:
+      shown.versions.length < 2
+        ? undefined
+        : await keys.computeIfPossible(PARTIES, { versions: shown.versions, rules: keys.rulesOf(name.bucket) }),
     reading: withReading || offersMerge ? await readAsPrograms(keys, name.bucket, story.versions) : undefined,
     kind,
     merge:

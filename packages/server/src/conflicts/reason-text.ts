@@ -2,7 +2,7 @@
  * Explains in plain words why a key has several versions. It says only what clocks and origins prove. The time of a
  * read is not stored, so none is given.
  */
-import { stampMs, type ConflictStory, type Sibling } from "@kvorum/core";
+import { stampMs, type ConflictStory, type Parties, type Sibling } from "@kvorum/core";
 import { letterOf } from "@kvorum/core/checks";
 
 export interface ReasonText {
@@ -12,20 +12,26 @@ export interface ReasonText {
   readonly detail: string;
 }
 
-export function reasonText(story: ConflictStory): ReasonText {
+/** `parties`: undefined if they are not known. `isCarried`: later writes have carried the conflicting values into these versions. */
+export function reasonText(story: ConflictStory, parties?: Parties, isCarried = false): ReasonText {
   const { versions } = story;
   if (versions.length < 2)
     return { summary: versions.length === 1 ? "The key has one version." : "The key has no value.", detail: "" };
+  const isPassedOn = parties?.some((writers, at) => writers.some((writer) => writer !== versions[at]?.origin.writer));
+  if (isCarried || isPassedOn === true) return passedOnText(story, parties);
   return { summary: summaryOf(story), detail: detailOf(versions) };
 }
 
-/** The clocks of carried versions tell of the last write, and not of the writes that disagreed. */
-export function carriedText({ versions }: ConflictStory): ReasonText {
-  const writer = versions.at(-1)?.origin.writer;
-  return {
-    summary: "Writers disagreed earlier, and the key has been written since.",
-    detail: `Each write has kept the conflicting values.${writer === undefined ? "" : ` The last was by ${writer}.`}`,
+/** The clocks and writers of these versions tell of later writes, and not of the writes that disagreed. */
+function passedOnText({ versions, reason }: ConflictStory, parties: Parties | undefined): ReasonText {
+  const who = (deleted: boolean): string => {
+    const writers = [...new Set(versions.flatMap((each, at) => (each.deleted === deleted && parties?.[at]) || []))];
+    if (writers.every((writer) => writer === undefined)) return deleted ? "A writer" : "several writers";
+    return listed(writers.map((writer) => writer ?? "an unnamed writer"));
   };
+  if (reason === "delete")
+    return { summary: `${who(true)} deleted this key while ${who(false)} changed it.`, detail: "" };
+  return { summary: `The conflicting values were set by ${who(false)}.`, detail: "Later writes have kept them." };
 }
 
 function summaryOf({ versions, reason, bases }: ConflictStory): string {

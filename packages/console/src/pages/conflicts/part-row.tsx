@@ -125,6 +125,11 @@ function Side(props: Props & Candidate) {
   );
   const setAt = table.isCarried ? places.map((place) => part.setAt?.[place]).find(Boolean) : undefined;
   const site = places.map((place) => part.sites?.[place]).find(Boolean);
+  // The head of a column has several names if its conflicting values come from several writers.
+  const hasOthers = !table.isStacked && (table.versions[at]?.setBy?.length ?? 0) > 1;
+  const setter = hasOthers ? part.writers?.[at] : undefined;
+  // The head names who set the conflicting values, and a merged change below it may be another writer's.
+  const isLater = table.isCarried && part.state === "merged" && !isUnchanged;
   const text = isUnchanged ? <em>unchanged</em> : <Value {...props} beside={beside} />;
   return (
     <div class={`side ${table.isLocked ? "passed" : look} ${isUnchanged && !asks ? "idle" : ""}`}>
@@ -138,11 +143,12 @@ function Side(props: Props & Candidate) {
             onChange={() => table.choose(part, at)}
           />
           {who}
-          {setAt || site ? (
+          {setAt || site || setter ? (
             <span class="candidate">
               {text}
               <small>
-                set{setAt ? ` ${clockTime(setAt)}` : ""}
+                set{setter && ` by ${setter}`}
+                {setAt ? ` ${clockTime(setAt)}` : ""}
                 {site && ` at ${site}`}
                 {table.isCarried && places.includes(part.newest ?? -1) && " · applications read this"}
               </small>
@@ -155,7 +161,14 @@ function Side(props: Props & Candidate) {
         <div>
           {look === "picked" ? <Icon shape="fine" /> : <span class="icon" />}
           {who}
-          {text}
+          {isLater ? (
+            <span class="candidate">
+              {text}
+              <small>from a later write</small>
+            </span>
+          ) : (
+            text
+          )}
         </div>
       )}
     </div>

@@ -58,6 +58,8 @@ export interface Version {
   readonly bytes: number;
   /** Its place in `bases`. */
   readonly base: number;
+  /** The writers who set its conflicting values. */
+  readonly setBy?: readonly string[];
   /** Only beside a delete. Values are JSON, and null where nothing stands; `before` is missing if it is not known. */
   readonly edits?: readonly {
     readonly path: string;

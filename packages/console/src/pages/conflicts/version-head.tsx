@@ -1,5 +1,5 @@
 /** Whose version it is: its letter, the writer, the time and the node. */
-import { letterOf } from "@kvorum/core/checks";
+import { letterOf, nameOfVersion } from "@kvorum/core/checks";
 import { clockTime } from "../../parts/time.js";
 import type { Version } from "./types.js";
 
@@ -17,16 +17,19 @@ export function VersionHead({
   readonly takesAnswers?: boolean;
   readonly takeAll?: (() => void) | undefined;
 }) {
-  const { origin, timestamp, deleted, expires } = version;
+  const { origin, timestamp, deleted, expires, setBy = [] } = version;
+  const isPassedOn = setBy.some((writer) => writer !== origin.writer);
   return (
     <div class="version-head">
       <span class="letter">{letterOf(at)}</span>
       <strong class="cut">
-        {isCarried ? `Version ${letterOf(at)}` : (origin.writer ?? origin.site ?? "no name given")}
+        {nameOfVersion(version, isCarried) ??
+          (isCarried ? `Version ${letterOf(at)}` : (origin.site ?? "no name given"))}
       </strong>
       <small>
         {!isCarried && (
           <span>
+            {isPassedOn && "last saved "}
             {clockTime(timestamp)} on {origin.node}
             {origin.site !== undefined && ` at ${origin.site}`}
             {origin.fallback && " (fallback)"}

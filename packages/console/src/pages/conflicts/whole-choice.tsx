@@ -33,7 +33,7 @@ export function WholeChoice(props: ChoiceProps) {
         </legend>
         {siblings.map((version, at) => (
           <section key={version.dot}>
-            <VersionHead version={version} at={at} />
+            <VersionHead version={version} at={at} isCarried={shown.carried && !version.deleted} />
             <div class={`side ${taken === undefined ? "open" : taken === at ? "picked" : "passed"}`}>
               <label>
                 <input type="radio" name="whole" checked={taken === at} onChange={() => take(version.dot)} />

@@ -83,7 +83,7 @@ export interface ConflictView {
   /** Milliseconds since the epoch. */
   readonly since: number;
   readonly kind: ContentKind;
-  /** The names that writers gave, each once, the oldest version's first. */
+  /** Up to four of the writers who set the conflicting values, by the names that they gave. If the versions merge, their writers. */
   readonly writers: readonly string[];
   readonly reason: ConflictReason;
 }

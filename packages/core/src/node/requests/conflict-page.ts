@@ -11,6 +11,7 @@ import { recordOf } from "../replica/held.js";
 import { Pacing } from "../replica/pacing.js";
 import type { ServiceParts } from "./collaborators.js";
 import { disputedIn, type ConflictVerdicts, type Disputed } from "./conflict-verdicts.js";
+import { ListedWriters } from "./listed-writers.js";
 
 type Request = MessageOf<"conflicts">;
 type Place = Pick<ConflictEntry, "sinceMs" | "id">;
@@ -29,8 +30,9 @@ export function* listConflicts(node: ServiceParts, verdicts: ConflictVerdicts, r
   const selected = yield* select(node, verdicts, request);
   if (selected === undefined) return { kind: "failed", failure: UNBUILT };
   const { page, ...numbers } = selected;
+  const names = new ListedWriters(node);
   const described = yield* all(
-    page.map((each) => wait<ConflictEntry | undefined>((done) => describe(node, each, done))),
+    page.map((each) => wait<ConflictEntry | undefined>((done) => describe(node, names, each, done))),
   );
   return { kind: "conflicts-listed", ...numbers, conflicts: described.filter((each) => each !== undefined) };
 }
@@ -108,7 +110,12 @@ function filterOf({ primitives, placements, stats }: ServiceParts, request: Requ
 }
 
 /** Reads what the list shows of a key. Gives undefined if its conflict has been resolved. */
-function describe(node: ServiceParts, candidate: Candidate, done: (conflict: ConflictEntry | undefined) => void): void {
+function describe(
+  node: ServiceParts,
+  names: ListedWriters,
+  candidate: Candidate,
+  done: (conflict: ConflictEntry | undefined) => void,
+): void {
   const { primitives, placements, replica, states, clock, entryCheck } = node;
   const { id, sinceMs, entry } = candidate;
   const key = placements.keyOf(id);
@@ -120,8 +127,8 @@ function describe(node: ServiceParts, candidate: Candidate, done: (conflict: Con
       return done(undefined);
     }
     const siblings = versions.filter(({ deleted }) => !deleted).length;
-    const writers = [...new Set(versions.flatMap(({ origin }) => origin.writer ?? []))].slice(0, WRITERS_MAX);
     const content = contentKindOf(versions, primitives.text);
+    const writers = names.of(id, versions).slice(0, WRITERS_MAX);
     done({ id, siblings, deleted: siblings < versions.length, sinceMs, content, reason, writers });
   });
 }

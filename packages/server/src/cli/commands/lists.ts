@@ -144,7 +144,9 @@ async function listConflicts(
       each.deleted ? `${each.siblings}+delete` : each.siblings,
       formatTime(each.since),
     ];
-    return isTerminal ? cells : [...cells, resolveCommand(cli, each, "", options)];
+    return isTerminal
+      ? [...cells, printable(each.writers.join(", "))]
+      : [...cells, resolveCommand(cli, each, "", options)];
   });
   const head = [
     "bucket",
@@ -152,7 +154,7 @@ async function listConflicts(
     ...(hasSorts ? ["sort key"] : []),
     "siblings",
     "since",
-    ...(isTerminal ? [] : ["resolve with"]),
+    isTerminal ? "writers" : "resolve with",
   ];
   await cli.print(columns(cli.colours, head, rows));
   if (questions === true) return tellWaiting();

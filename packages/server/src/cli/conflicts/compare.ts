@@ -1,5 +1,5 @@
 /** Shows the versions of a key at a terminal: who wrote them, and those that cannot be merged with type and size. */
-import { letterOf } from "@kvorum/core/checks";
+import { letterOf, nameOfVersion } from "@kvorum/core/checks";
 import type { Change } from "../../conflicts/raced-edits.js";
 import { Differences } from "../differences.js";
 import { shortened } from "../documents.js";
@@ -15,8 +15,10 @@ export function dialogView(colours: Colours, width: number): Differences {
 }
 
 /** A line for each version with its writer and time. */
-export function writersOf({ siblings }: Conflict, differences: Differences): string {
-  const names = siblings.map(({ origin }) => printable(origin.writer ?? "no name given"));
+export function writersOf({ siblings, carried }: Conflict, differences: Differences): string {
+  const names = siblings.map((version) =>
+    printable(nameOfVersion(version, carried === true && !version.deleted) ?? "no name given"),
+  );
   const width = Math.max(...names.map(({ length }) => length));
   return siblings
     .map((version, at) => {

@@ -21,6 +21,8 @@ export interface Version extends SiblingView {
   /** This version deletes the key. */
   readonly deleted: boolean;
   readonly bytes: number;
+  /** The writers who set its conflicting values. */
+  readonly setBy?: readonly string[];
   /** Only beside a delete. */
   readonly edits?: readonly Change[];
 }

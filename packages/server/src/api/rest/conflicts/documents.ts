@@ -1,11 +1,11 @@
 /** The JSON documents of the conflict inbox. */
-import { contentKindOf, stampMs, type Primitives } from "@kvorum/core";
+import { contentKindOf, namesAmong, stampMs, type Primitives } from "@kvorum/core";
 import type { BulkPage } from "../../../conflicts/bulk.js";
 import type { HistoryLine } from "../../../conflicts/history.js";
 import type { InboxPage, ShownConflict } from "../../../conflicts/inbox.js";
 import type { Name } from "../../../conflicts/node-keys.js";
 import type { Note } from "../../../conflicts/notes.js";
-import { carriedText, reasonText } from "../../../conflicts/reason-text.js";
+import { reasonText } from "../../../conflicts/reason-text.js";
 import type { Resolved } from "../../../conflicts/resolve.js";
 import { RawJson } from "../../../values/json-pieces.js";
 import { valueDocument } from "../../../values/value-document.js";
@@ -32,7 +32,7 @@ export function noteDocument(note: Note | undefined): Json {
 }
 
 export function conflictDocument(primitives: Primitives, name: Name, shown: ShownConflict): Json {
-  const { story, context, kind, note, resolutions, restored, merge, state, carried, reading, edits } = shown;
+  const { story, context, kind, note, resolutions, restored, merge, state, carried, parties, reading, edits } = shown;
   const { versions, bases, reason } = story;
   const second = versions[1];
   return {
@@ -44,11 +44,12 @@ export function conflictDocument(primitives: Primitives, name: Name, shown: Show
       kind: contentKindOf([version], primitives.text),
       bytes: version.value.length,
       base: bases.findIndex((base) => base.versions.includes(at)),
+      setBy: parties && namesAmong(parties[at] ?? []),
       edits: edits?.[at] && new RawJson(edits[at]),
     })),
     since: second === undefined ? null : stampMs(second.stamp),
     kind,
-    reason: { code: reason, ...(carried && reason !== "delete" ? carriedText : reasonText)(story) },
+    reason: { code: reason, ...reasonText(story, parties, carried) },
     carried,
     state: state && Buffer.from(state).toString("base64"),
     reading: reading && { ...reading, ...(reading.value && valueDocument(reading.value)) },

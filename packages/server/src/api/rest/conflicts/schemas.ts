@@ -49,7 +49,9 @@ export const conflictPage = z.object({
       deleted: z.boolean().meta({ description: "One more version is a delete" }),
       since: timestamp,
       kind,
-      writers: z.array(z.string()),
+      writers: z.array(z.string()).meta({
+        description: "Up to four of the writers who set the conflicting values. If the versions merge, their writers",
+      }),
       reason,
       postponed: noted.postponed.optional(),
       assigned: noted.assigned.optional(),
@@ -99,6 +101,10 @@ const sibling = envelope.shape.siblings.element.extend({
   kind,
   bytes: count,
   base: z.int().meta({ description: "Its index in `bases`" }),
+  setBy: z
+    .array(z.string())
+    .optional()
+    .meta({ description: "The writers who set its conflicting values. `origin.writer` may only have passed them on" }),
   edits: z
     .array(z.object({ path: z.string(), value: z.string().nullable(), before: z.string().nullish() }))
     .optional()
