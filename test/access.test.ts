@@ -379,6 +379,7 @@ describe("with TLS", () => {
       const statuses = ["ada", "adam"].map((key) => as(grant, "GET", kv("user-todos", key), http.port));
       expect(await Promise.all(statuses)).toEqual([200, 403]);
     }
+    for (const path of ["/v1/nodes", "/v1/openapi.json"]) expect(await as(grant, "GET", path)).toBe(403);
     expect((await run(["get", "user-todos", "ada"], grant)).stdout.toString()).toContain("milk");
     await until("the log names the user", async () => {
       await as(grant, "GET", kv("user-todos", "adam"));

@@ -7,6 +7,7 @@ import { useCluster } from "./support/cluster.js";
 import { contextOf, jsonOf, kv, type Headers, type Reply } from "./support/http.js";
 import type { KvorumNode } from "./support/node.js";
 import { ownersOf } from "./support/owners.js";
+import { kvorum } from "./support/program.js";
 import { until } from "./support/until.js";
 
 const cluster = useCluster({ count: 3 });
@@ -117,6 +118,29 @@ it("I1592: a cart that was open during a restart keeps what others have added", 
   for (const { http } of cluster().nodes)
     expect((await answered(() => http.put(at("cart"), body, headers))).status).toBe(204);
   await expectDocument("cart", { items: ["book", "pen", "lamp"] });
+});
+
+it("I1592: a large form whose read is forgotten keeps both sides of its one conflict", async () => {
+  const lines = Array.from({ length: 20_000 }, (_, n) => `line number ${n}`);
+  const base = { lines, note: "a" };
+  const [first, , last, context] = await stored("large", base);
+  const theirs = JSON.stringify({ lines: [...lines, "theirs"], note: "b" });
+  await first.http.put(`${at("large")}&w=all&timeout=50s`, theirs, { "kvorum-context": context });
+  await first.kill();
+  await first.start();
+  await cluster().settled();
+  const body = JSON.stringify({ base, value: { lines: lines.slice(0, 2_000), note: "c" } });
+  const headers = { ...SAVE, ...named(), "kvorum-context": context };
+  const saved = await answered(() => last.http.put(at("large"), body, headers));
+  expect([saved.status, saved.headers["kvorum-questions"]]).toEqual([204, "1"]);
+  expect(jsonOf(await last.http.get(at("large")))).toEqual({ lines: [...lines.slice(0, 2_000), "theirs"], note: "c" });
+});
+
+it("I1593: kvorum patch takes an initial value", async () => {
+  const url = ["--url", cluster().node(0).http.url];
+  await kvorum(["bucket", "stock", "--merge", "/n=sum", ...url]);
+  const patch = '{"initial":{"n":100},"increment":{"/n":-1}}';
+  expect((await kvorum(["patch", "stock", "pen", patch, ...url])).stdout.toString()).toContain('{"n":99}');
 });
 
 it("I1594: a watch sends its first event as a whole chunk, so that no library waits for more", async () => {

@@ -26,5 +26,6 @@ it("a client is generated without a warning, and puts, gets, patches and deletes
   const options = { env: { ...process.env, PYTHONPATH: cwd } };
   expect((await run(python, [program, url], options)).stdout).toBe("works\n");
   const example = blockOf("docs/reference/runtimes.md", "python").replace("http://127.0.0.1:7400", url);
-  expect(example).toContain(`# → ${(await run(python, ["-c", example], options)).stdout}`);
+  // The second run finds the value of the first.
+  for (const _run of [1, 2]) expect(example).toContain(`# → ${(await run(python, ["-c", example], options)).stdout}`);
 });

@@ -27,6 +27,9 @@ const DEADLINE_MS = 300_000;
 /** Commands that succeed where a language can run. Its blocks are left out where it can't. */
 const languages = { python: ["python3", "-c", "import requests"], go: ["go", "version"] } as const;
 
+/** With these, Go compiles its libraries in two thirds of the time. */
+export const GO_ENVIRONMENT = { CGO_ENABLED: "0", GOGC: "800", GOFLAGS: "'-gcflags=all=-l -dwarf=false' -ldflags=-w" };
+
 export interface Told {
   /** Everything that the commands printed, nodes in the background included. */
   readonly output: string;
@@ -73,10 +76,7 @@ export async function follow(
     KVORUM_HTTP: address("7400"),
     KVORUM_LISTEN: address("7401"),
     XDG_CONFIG_HOME: file("config"),
-    // With these, Go compiles its libraries in two thirds of the time.
-    CGO_ENABLED: "0",
-    GOGC: "800",
-    GOFLAGS: "'-gcflags=all=-l -dwarf=false' -ldflags=-w",
+    ...GO_ENVIRONMENT,
     ...following.env,
   };
   const shell = spawn("bash", [file("script")], {
@@ -137,7 +137,7 @@ interface Block {
   readonly code: string;
 }
 
-/** The page's blocks, without those in a language that can't run here. Only the long run has the time for Go to compile its libraries. */
+/** The page's blocks, without those in a language that can't run here. Outside the long run, only test/guide-go.test.ts takes the time to compile Go. */
 function blocksOf(page: string): readonly Block[] {
   const missing = Object.entries(languages)
     .filter(([language]) => page.includes(`\`\`\`${language}\n`))

@@ -13,7 +13,8 @@ const LARGE_KEYS = 16;
 const LIST_BYTES = 100_000;
 const BOARD_ITEMS = 400;
 const LINE_BYTES = 80;
-const COUNTERS = "bench-counters";
+export const DOCUMENTS = "bench-documents";
+export const COUNTERS = "bench-counters";
 
 interface Line {
   readonly article: string;
@@ -56,7 +57,7 @@ export function targetOfCall(call: Call): Target {
 
 export function documentRows(name: string, client: Kvorum, options: SystemOptions): Partial<Record<RowName, Prepare>> {
   const first = orderOf(options.valueBytes);
-  const plain = client.documents<Order>("bench-documents");
+  const plain = client.documents<Order>(DOCUMENTS);
   const counted = client.documents<Order>(COUNTERS);
   const boards = client.documents<Board>("bench-boards");
   let step = 0;

@@ -6,7 +6,7 @@ import { Agent, request, type IncomingHttpHeaders } from "node:http";
 import { KvorumError } from "@kvorum/client";
 import type { Target } from "../../../packages/server/dist/cli/bench/load.js";
 
-interface Answer {
+export interface Answer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -19,13 +19,13 @@ type Ask = (
   body?: Uint8Array,
 ) => Promise<Answer>;
 
-/** `urls` are those of all nodes. */
-export function httpTarget(urls: readonly string[], bucket: string, valueBytes: number): Target {
+/** `urls` are those of all nodes. A key may end with a query. */
+export function askerOf(urls: readonly string[], bucket: string): Ask {
   // The agent closes idle connections before the server does, so that no round begins on one that is being closed.
   const agent = new Agent({ keepAlive: true, timeout: 2_000 });
   const apis = urls.map((url) => new URL(url));
   let turn = 0;
-  const ask: Ask = (method, key, headers, body) =>
+  return (method, key, headers, body) =>
     new Promise((resolve, reject) => {
       const api = apis[turn++ % apis.length] as URL;
       const path = `/v1/kv/${bucket}/${key}`;
@@ -39,6 +39,10 @@ export function httpTarget(urls: readonly string[], bucket: string, valueBytes: 
       asked.on("error", (error) => reject(new KvorumError("unreachable", error.message)));
       asked.end(body);
     });
+}
+
+export function httpTarget(urls: readonly string[], bucket: string, valueBytes: number): Target {
+  const ask = askerOf(urls, bucket);
   /** Returns the context that covers what was read. */
   const read = async (key: string): Promise<string> => {
     const { status, headers, body } = await ask("GET", key, {});

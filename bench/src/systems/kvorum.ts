@@ -10,6 +10,7 @@ import { Cluster, until } from "../cluster.js";
 import { repeat } from "../measure.js";
 import { rows, type RowName, type Stage } from "../rows.js";
 import { documentRows } from "./documents.js";
+import { httpDocumentRows } from "./http-documents.js";
 import { httpTarget } from "./http-target.js";
 import { filledOnce, type System, type SystemOptions } from "./system.js";
 import { putItemBody, Table } from "./table.js";
@@ -97,12 +98,13 @@ export async function startKvorum(
     lww: httpTarget(cluster.urls, BENCH_BUCKET, valueBytes),
     default: httpTarget(cluster.urls, DEFAULT_BUCKET, valueBytes),
   };
+  const documentsOverHttp = httpDocumentRows(cluster.urls);
   const prepareHttp = async (row: RowName): Promise<Target | undefined> => {
     const { isPlain, stage } = rows[row];
     if (stage === "table") return prepare(row);
-    if (!isPlain) return undefined;
-    await prepare(row);
-    return stage === "lww" ? overHttp.lww : overHttp.default;
+    const target = isPlain ? overHttp[stage === "lww" ? "lww" : "default"] : documentsOverHttp[row];
+    if (target !== undefined) await prepare(row);
+    return target;
   };
   const prepareClient = async (row: RowName): Promise<Target | undefined> =>
     rows[row].stage === "table" ? undefined : prepare(row);

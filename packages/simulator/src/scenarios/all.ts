@@ -7,6 +7,7 @@ import { damage } from "./damage.js";
 import { documents } from "./documents.js";
 import { fallbacks } from "./fallbacks.js";
 import { finds } from "./finds.js";
+import { httpUpdates } from "./http-updates.js";
 import { hints } from "./hints.js";
 import { liveness } from "./liveness.js";
 import { losses } from "./losses.js";
@@ -56,6 +57,7 @@ export const scenarios: readonly Scenario[] = [
   ...reaping,
   ...receipts,
   ...documents,
+  ...httpUpdates,
   ...patches,
   ...ordinaryEdits,
   ...plannedChanges,
