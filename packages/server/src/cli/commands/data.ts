@@ -129,8 +129,8 @@ export function addDataCommands(program: Command, cli: Cli): void {
     .addOption(sortOption())
     .argument(
       "[patch]",
-      "a JSON Merge Patch, or an object of increment, add, remove and set operations by path; read from stdin if " +
-        "omitted",
+      "a JSON Merge Patch, or an object of increment, add, remove and set operations by path, with an optional " +
+        "initial value; read from stdin if omitted",
     )
     .addOption(documentOption())
     .addOption(
