@@ -4,7 +4,7 @@ import type { Got, PutCommand } from "@kvorum/core";
 import { PATCHED } from "../world/world.js";
 import { ask, bytesOf, read } from "./documents.js";
 import type { Scenario } from "./scenario.js";
-import type { Scene } from "./scene.js";
+import { type Scene, WaitedInVain } from "./scene.js";
 
 /** All attempts of the update that `by` names are equal. */
 function updateOf({ world }: Scene, by: string, from: Got): PutCommand {
@@ -53,10 +53,11 @@ export const httpUpdates: readonly Scenario[] = [
       const { owners, ada, bob } = begin(scene);
       const [owner, other] = owners;
       const holds = (["store", "stores"] as const).map((kind) => scene.hold({ from: owner, kind }));
-      send(scene, owner, ada);
+      scene.world.request("ada", owner, ada, 5_000, () => {});
+      scene.until("the owner sends the new version", () => holds.some(({ count }) => count > 0));
       scene.world.crash(owner, "kill");
       for (const hold of holds) hold.drop();
-      send(scene, other, bob);
+      if (send(scene, other, bob) !== "done") throw new WaitedInVain("the other update was not taken");
       if (send(scene, other, ada) === "condition-failed")
         scene.report("nothing-takes-effect-twice", "an update that is done was told to run again");
     },
