@@ -162,7 +162,7 @@ class Editor {
     if (edited && !isCreation && !(base && sameJson(this.#show(base.versions)?.value, edited.value))) {
       if (base && argument.action === "update") return OTHER_BASE;
       const applied = this.#appliedToPresent(edited.value, content.value, seen.context, expiry);
-      if (applied !== undefined) return ok(applied);
+      if (applied !== undefined) return applied;
     }
     const initial = isCreation && first !== undefined ? ok({ value: first }) : this.#initialFor(base);
     if (!initial.ok) return initial;
@@ -278,7 +278,7 @@ class Editor {
    * For a save whose base is not what its context is known to show (I1592). Undefined if the key has no document, or if this
    * node has missed a write that the writer has read: the merge would take that write for undone.
    */
-  #appliedToPresent(base: Json, saved: Json, { vector }: CausalContext, expiry: Expiry): NewVersion[] | undefined {
+  #appliedToPresent(base: Json, saved: Json, { vector }: CausalContext, expiry: Expiry): Versions | undefined {
     const { versions, rules } = this.input;
     const { text } = this.#options;
     const current = this.#baseOf(versions);
@@ -296,11 +296,15 @@ class Editor {
       value: bytesOfText(printJson(value, like), text),
       contentType: shown.contentType,
     });
+    const written = writtenOf(merged);
+    // Two values that fit may merge to one that does not (I922), but further saves must not make that one grow without end.
+    const tooLarge = shown.bytes.length > this.input.valueBytesMax ? this.#sizeRefusal(written.value) : undefined;
+    if (tooLarge !== undefined) return tooLarge;
     this.keepsContext = true;
-    const made = this.#write(current, writtenOf(merged), expiry);
-    if (disputed === undefined) return made;
+    const made = this.#write(current, written, expiry);
+    if (disputed === undefined) return ok(made);
     const beside = { versions: [], replaces: EMPTY_CONTEXT };
-    return [...made, ...this.#write(beside, writtenOf(disputed.value), expiry, { initial: disputed.ancestor })];
+    return ok([...made, ...this.#write(beside, writtenOf(disputed.value), expiry, { initial: disputed.ancestor })]);
   }
 
   #afterForgottenRead(written: Written, context: CausalContext): NewVersion {

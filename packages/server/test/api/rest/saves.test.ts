@@ -133,6 +133,17 @@ describe("I1592: a base that its context does not show", () => {
     expect((await shown(at))[1]).toEqual({ "/a": [2, 8] });
   });
 
+  test("cannot make a document grow without end", async () => {
+    const at = fresh();
+    const statuses = [];
+    await ask("PUT", at, "{}");
+    for (const field of "abc")
+      statuses.push(
+        (await save(at, { z: 0 }, { z: 0, [field]: "x".repeat(700_000) }, contextOf(await ask("GET", at)))).status,
+      );
+    expect(statuses).toEqual([204, 204, 413]);
+  });
+
   test("is refused with rebase=true", async () => {
     const at = fresh();
     const seen = contextOf(await ask("PUT", at, '{"a":1}'));

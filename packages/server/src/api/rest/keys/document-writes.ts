@@ -53,7 +53,7 @@ export function documentPut(
     const detail = "a save needs the context of the read that has returned its base, or that of the 404";
     throw new ProblemError("bad-parameter", detail);
   }
-  const attempt = rebase ? api.updateAttempts.of(headers) : undefined;
+  const attempt = rebase ? api.updateAttempts.of(headers.idempotencyKey, headers.attempt) : undefined;
   return (body) => {
     const { base, value } = isSave ? saveIn(body) : { base: undefined, value: body };
     const document = { action: rebase ? "update" : "put", r, read: encodeHttpEdit({ base, attempt }) } as const;

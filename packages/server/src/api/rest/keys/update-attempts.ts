@@ -1,6 +1,5 @@
 /** Decides whether the owner of a key must find out itself if an update (`rebase=true`) was attempted before (decision 106). */
 import type { HttpEdit } from "@kvorum/core";
-import type { WriteHeaders } from "./write-headers.js";
 
 const KEYS_KEPT = 4_096;
 
@@ -12,7 +11,7 @@ export class UpdateAttempts {
    * Undefined if the caller's word counts that an earlier attempt may have taken effect. Callers also raise the number after
    * an error without effect. So if this node has seen the first attempt, it leaves the question to the owner.
    */
-  of({ idempotencyKey, attempt }: WriteHeaders): HttpEdit["attempt"] {
+  of(idempotencyKey: string | undefined, attempt: number | undefined): HttpEdit["attempt"] {
     if (idempotencyKey === undefined) return "first";
     if (attempt !== 1) return attempt === undefined || this.#begun.has(idempotencyKey) ? "unknown" : undefined;
     this.#begun.add(idempotencyKey);
