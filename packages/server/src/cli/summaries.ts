@@ -45,7 +45,7 @@ export const summaries: Readonly<Record<string, string>> = {
   "backup-key": "create a key for encrypted backups",
   restore: "restore a backup",
   check: "check a data directory for damage",
-  reinstate: "let a copied data directory start again",
+  reinstate: "go on from a snapshot of a data directory",
   bench: "measure throughput and latency",
   completion: "print a shell completion script",
 };

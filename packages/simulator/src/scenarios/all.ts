@@ -21,6 +21,7 @@ import { plannedChanges } from "./planned-changes.js";
 import { ranges } from "./ranges.js";
 import { reaping } from "./reaping.js";
 import { receipts } from "./receipts.js";
+import { recoveries } from "./recoveries.js";
 import { registerReceipts } from "./register-receipts.js";
 import { registers } from "./registers.js";
 import { repair } from "./repair.js";
@@ -50,6 +51,7 @@ export const scenarios: readonly Scenario[] = [
   ...lostFacts,
   ...lostVotes,
   ...snapshots,
+  ...recoveries,
   ...order,
   ...outsiders,
   ...ranges,

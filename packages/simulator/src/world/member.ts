@@ -1,7 +1,9 @@
 /** A member's machine. Its disk and wall clock persist while processes come and go; each process is the real node over simulated ports. */
 import {
+  adviceForCopy,
   defaultSettings,
   refusalKindOf,
+  reinstate,
   Starter,
   type Envelope,
   type Link,
@@ -61,6 +63,8 @@ const RESTART_MS = 400;
 /** Longer than any run. */
 const HANG_MS = 86_400_000;
 
+const firstStepIn = (advice: string): string | undefined => /reinstate|empty/.exec(advice)?.[0];
+
 export type Weighting = Pick<NodeSettings, "weight" | "changesWeight">;
 
 export class Member {
@@ -87,6 +91,9 @@ export class Member {
   /** The disk holds an old copy that was put back. */
   #isOldCopy = false;
   #mayGoOn = false;
+  /** The disks of all members were put back, so the operator does not know which has the only copy of a write. */
+  #isRecovering = false;
+  #reinstatesNext = false;
   /** An earlier folder may have joined under this name, through a member that the next one does not reach. */
   #wasWiped = false;
 
@@ -246,8 +253,22 @@ export class Member {
     const cause = isOfDamage ? "damage" : isOfCopy ? "copy" : isOfName ? "name" : ofWhom;
     chronicle.tell({ kind: "fatal", node: this.name, cause, reason });
     this.#end("fatal", false);
-    // The reason tells the operator to empty the folder, and the operator does so.
-    if (isOfDamage || isOfCopy || isOfName) this.wipe();
+    if (kind === "copy" && this.#isRecovering && firstStepIn(adviceForCopy(reason, this.name)) === "reinstate")
+      this.reinstate();
+    // The other members have the data. For that case, the advice is to start with an empty folder.
+    else if (isOfDamage || isOfCopy || isOfName) this.wipe();
+  }
+
+  /** Runs `kvorum reinstate` on the folder before its next start. */
+  reinstate(): void {
+    this.world.chronicle.fault("reinstate", this.name);
+    this.#reinstatesNext = true;
+  }
+
+  /** Puts the copy back, as on all other members. If the node refuses it, the operator follows the first advice. */
+  recover(): void {
+    this.putBack(true);
+    this.#isRecovering = true;
   }
 
   /** Empties the disk. No process may be running. */
@@ -379,7 +400,13 @@ export class Member {
     });
     this.#endpoint = endpoint;
     world.network.open(endpoint);
-    process.run(() => starter.start());
+    process.run(() => {
+      if (!this.#reinstatesNext) return starter.start();
+      reinstate(world.network.options.primitives, storage, process.clock.wallMs(), () => {
+        this.#reinstatesNext = false;
+        starter.start();
+      });
+    });
   }
 
   #openStorage(process: Process): Storage {

@@ -101,6 +101,18 @@ export class Boot {
     return this.#check.isConfirmed;
   }
 
+  /** Whether one of the folder's starts needs no further confirmation. */
+  isAccepted(boot: number): boolean {
+    const { record, starts } = this.#options;
+    return boot === record.boot ? this.isConfirmed : !starts.some((unproven) => unproven.boot === boot);
+  }
+
+  /** Whether the last start did not end cleanly. A snapshot, a restored folder and a reinstated one look the same. */
+  get followsCrash(): boolean {
+    const { boot, floor } = this.#options.record;
+    return boot > 1 && floor.boot === boot;
+  }
+
   get isHearing(): boolean {
     return this.#check.isHearing;
   }

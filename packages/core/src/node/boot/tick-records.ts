@@ -37,6 +37,14 @@ export function encodeWitnessed(primitives: Primitives, instance: number, marks:
   return { name, value: seal(primitives, name, writer.take()) };
 }
 
+/** The writes that remove all marks of other members. */
+export function* witnessedRemovals(storage: Storage): Task<MetaWrite[]> {
+  const removals: MetaWrite[] = [];
+  const visit = (name: string): void => void removals.push({ name, value: undefined });
+  yield* wait<void>((done) => storage.scanMeta(WITNESSED_PREFIX, visit, done));
+  return removals;
+}
+
 /** The marks of other members, by instance. A damaged record is left out, and the member's next tick replaces it. */
 export function* loadWitnessed(primitives: Primitives, storage: Storage): Task<Map<number, readonly TickMark[]>> {
   const witnessed = new Map<number, readonly TickMark[]>();

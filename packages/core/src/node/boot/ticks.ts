@@ -31,8 +31,12 @@ export interface TicksOptions {
   /** The last tick of each earlier start, as this start has found it on disk. */
   readonly earlier: readonly Tick[];
   readonly isInQuestion: () => boolean;
+  /** Whether the start with this number was confirmed by other members, or stands for the operator's `reinstate`. */
+  readonly isAccepted: (boot: number) => boolean;
   /** The member `witness` has proved that this node's disk has gone back in time. */
   readonly onWentBack: (witness: string) => void;
+  /** The same, but the folder was accepted after it had gone back. So the node goes on, and may lack earlier writes. */
+  readonly onLackingWrites: (witness: string) => void;
 }
 
 export class Ticks {
@@ -43,12 +47,15 @@ export class Ticks {
   /** The store's count of changes that the last tick covers. At first none, because the last process may have ended before its tick. */
   #covered = -1;
   #isRefused = false;
+  /** The earlier starts against which marks can still prove something. */
+  #earlier: readonly Tick[];
   /** The last tick that each witness has stored, by instance. */
   readonly #stored = new Map<number | undefined, number>();
   readonly #progress = new Signal();
 
   constructor(options: TicksOptions) {
     this.#options = options;
+    this.#earlier = options.earlier;
   }
 
   *run(): Task {
@@ -78,14 +85,25 @@ export class Ticks {
     for (const name of this.#witnesses()) this.#options.scope.start(this.#send(name));
   }
 
-  /** Compares the marks that a member has of this node with its disk. Returns false if they prove that it has gone back. */
+  /**
+   * Compares the marks that a member has of this node with its disk. Returns false if they prove that it has gone back,
+   * and must end. A folder that was accepted since may hold the only copies of newer writes, so it goes on (I1533).
+   */
   agreeWith(witness: string, marks: readonly TickMark[] = []): boolean {
-    const { environment, proof, onWentBack } = this.#options;
+    const { environment, proof, isAccepted, onWentBack, onLackingWrites } = this.#options;
     const own = this.#own();
-    const isAhead = (mark: TickMark): boolean => own.some(({ boot, tick }) => boot === mark.boot && tick < mark.tick);
-    if (!marks.some((mark) => isAhead(mark) && proof.isTickMark(environment.identity.clusterId, mark))) return true;
-    onWentBack(witness);
-    return false;
+    const ahead = marks.filter((mark) => isAhead(mark, own) && proof.isTickMark(environment.identity.clusterId, mark));
+    if (ahead.length === 0) return true;
+    const accepted = own.findLast(({ boot }) => isAccepted(boot))?.boot ?? 0;
+    if (ahead.some(({ boot }) => boot >= accepted)) {
+      onWentBack(witness);
+      return false;
+    }
+    onLackingWrites(witness);
+    // One merge makes up for all those starts. The next tick takes them off the disk too.
+    this.#earlier = this.#earlier.filter(({ boot }) => boot >= accepted);
+    this.#covered = -1;
+    return true;
   }
 
   /**
@@ -109,7 +127,7 @@ export class Ticks {
   }
 
   #own(): Tick[] {
-    return [...this.#options.earlier, { boot: this.#options.boot, tick: this.#counted }];
+    return [...this.#earlier, { boot: this.#options.boot, tick: this.#counted }];
   }
 
   /** A tick is flushed twice, for the reason that start/folder-boot.ts gives for a start. Gives false if the disk refuses it. */
@@ -154,4 +172,10 @@ export class Ticks {
   #liveWitnesses(): string[] {
     return this.#witnesses().filter((name) => this.#options.membership.seemsAlive(name));
   }
+}
+
+/** Whether the mark is of a tick that the folder has not counted, or of a start that it has skipped. `own` is sorted. */
+function isAhead(mark: Tick, own: readonly Tick[]): boolean {
+  const at = own.findIndex(({ boot }) => boot >= mark.boot);
+  return own[at]?.boot === mark.boot ? own[at].tick < mark.tick : at > 0;
 }

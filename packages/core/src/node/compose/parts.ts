@@ -331,6 +331,8 @@ export class NodeParts {
       proof: facts.options.proof,
       earlier: options.ticks,
       isInQuestion: () => this.boot.isInQuestion,
+      isAccepted: (start) => this.boot.isAccepted(start),
+      onLackingWrites: (witness) => reactions.foundMissingWrites(this, witness),
       onWentBack: (witness) => this.boot.disown(refusals.wentBack(self, witness)),
     });
     calls.mayGetStates = (instance) => this.boot.mayShareWith(memberTable.nameOf(instance) ?? "");

@@ -114,3 +114,16 @@ export function foundUnreadable(parts: Parts, partition: number): void {
   parts.rebalancing.transfers.resync(partition);
   parts.linkLosses.found();
 }
+
+/**
+ * The folder is an old copy that stays in use. It may lack any write or vote from before it was put back, so this node
+ * neither votes nor proves a key absent until it has merged each partition from the other owners (I1533).
+ */
+export function foundMissingWrites(parts: Parts, witness: string): void {
+  const { log, identity } = parts.environment;
+  const event = "this data directory may lack writes from before it was put back; merging them from the other members";
+  log("warn", event, { witness });
+  parts.journal.loseStates();
+  for (let partition = 0; partition < identity.partitions; partition++) parts.rebalancing.transfers.resync(partition);
+  parts.linkLosses.found();
+}

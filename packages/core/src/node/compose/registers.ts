@@ -29,6 +29,7 @@ export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   };
   return new Registers({
     storage: parts.storage,
+    boot: parts.boot,
     environment,
     deadlines,
     epochs,

@@ -20,6 +20,7 @@ import type { VotingRights } from "./api.js";
 import { VoteCount } from "./vote-count.js";
 import type { KnownProposers } from "./known-proposers.js";
 import { SILENT, type Heard, type Owners } from "./owners.js";
+import { roundAt } from "./outbidding.js";
 import type { Pace } from "./pace.js";
 import type { Promises } from "./promises.js";
 import { ownRetryReason, type RetryReason } from "./retry-reason.js";
@@ -34,6 +35,7 @@ export interface TermsOptions {
   readonly owners: Owners;
   readonly pace: Pace;
   readonly stats: ConsensusStats;
+  readonly boot: { readonly followsCrash: boolean };
   /** Its end also ends this node's terms. */
   readonly scope: Scope;
   /** Merges a partition from a member, and gives whether that has succeeded. */
@@ -79,9 +81,15 @@ export class Terms {
   readonly #candidacies = new Map<number, Waiter[]>();
   /** The highest promise that other owners have answered with. */
   readonly #highest = new Map<number, Term>();
+  /**
+   * If all disks were put back, an owner that has not started yet may hold votes of terms that no other knows. They must
+   * not outrank newer writes. A node cannot tell that case from a crash, so it goes by the clock after both (I1534).
+   */
+  readonly #lowestRound: number;
 
   constructor(options: TermsOptions) {
     this.#options = options;
+    this.#lowestRound = options.boot.followsCrash ? roundAt(options.environment.clock.wallMs()) : 0;
     options.scope.onStop(() => this.#tenures.forEach((tenure) => this.end(tenure)));
   }
 
@@ -152,10 +160,11 @@ export class Terms {
     if (!placement.reads.includes(self)) return done(ownRetryReason(self, { kind: "fenced" }));
     const heard = this.#highest.get(partition) ?? NO_BALLOT;
     const own = promises.of(partition);
-    const term = termAfter(
+    const { epoch, round } = termAfter(
       heard.epoch === placement.epoch && compareTerms(heard, own) > 0 ? heard : own,
       placement.epoch,
     );
+    const term = { epoch, round: Math.max(round, this.#lowestRound) };
     const tenure = new Tenure(partition, term, owners.electorateOf(placement), clock.monotonicMs());
     const before = proposers.nameOf(partition);
     let isOver = false;

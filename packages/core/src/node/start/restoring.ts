@@ -76,7 +76,11 @@ function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<
  * Copies that were made one by one may hold votes of terms that this copy has not seen. It promises a higher term, so that
  * no such vote outranks a write of the new cluster when its member is started late.
  */
-function* higherPromises({ primitives, storage }: Folder, { partitions }: Identity, wallMs: number): Task<MetaWrite[]> {
+export function* higherPromises(
+  { primitives, storage }: Folder,
+  { partitions }: Identity,
+  wallMs: number,
+): Task<MetaWrite[]> {
   const table = yield* wait<AssignmentTable>((done) => AssignmentTable.load({ primitives, storage, partitions }, done));
   const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
   // A damaged promise stays so: it makes the member merge the partition again.

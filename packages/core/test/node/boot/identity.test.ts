@@ -321,10 +321,14 @@ describe("a node that starts on an existing data folder", () => {
       expect([copy.fatal?.slice(0, 13), again.fatal]).toEqual(["copy: copied:", undefined]);
     });
 
-    it("is not changed if it had not been refused", () => {
+    it("is reinstated also if it had not been refused, unless no member has used it", () => {
       const cluster = TestCluster.of(1);
+      cluster.put("n1", "k", "v");
       cluster.stop("n1");
-      expect(reinstated(cluster, cluster.member("n1").storage)).toBe("fine");
+      expect(reinstated(cluster, cluster.member("n1").storage)).toMatchObject({ name: "n1" });
+      cluster.restart("n1");
+      cluster.settle();
+      expect([cluster.values("n1", "k"), cluster.values("n1", "absent")]).toEqual([["v"], []]);
       expect(reinstated(cluster, cluster.emptyStorage())).toBe("fine");
     });
   });

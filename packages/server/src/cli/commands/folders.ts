@@ -33,7 +33,7 @@ export function addFolderCommands(program: Command, cli: Cli): void {
   addCommand(
     program,
     "reinstate",
-    "allow a data directory that was rejected as a copy, or as damaged, to start again with the data that it has",
+    "declare that the cluster goes on from this data directory, even if it is a snapshot, an old copy or damaged",
   )
     .requiredOption("--data <dir>", "the data directory; no node may be running on it")
     .option("--json", "print the result as one JSON document")
@@ -49,7 +49,7 @@ async function reinstate(cli: Cli, { data, json }: FolderOptions): Promise<void>
   cli.say(
     isDone
       ? `${printable(result.name)} may start on ${resolve(data)} again, with all its data; nothing else may run on a copy of it`
-      : `${resolve(data)} has not been rejected, so there is nothing to reinstate`,
+      : `${resolve(data)} belongs to no member yet, so there is nothing to reinstate`,
   );
 }
 

@@ -1,4 +1,4 @@
-/** `kvorum reinstate`: allows a node to start again on a data folder that was refused as a copy. All data is kept. */
+/** `kvorum reinstate`: declares that a member goes on from a data folder, also if that is an old copy. All data is kept. */
 import { resolve } from "node:path";
 import { systemClock } from "@kvorum/client/internal";
 import { reinstate, type Log, type Reinstated, type StorageError } from "@kvorum/core";
@@ -19,7 +19,7 @@ const problems = {
 } as const satisfies Record<StorageError | "unreadable", string>;
 
 /**
- * Returns `fine` if the folder was not refused. Rejects with a {@link DataFolderError} if a node uses the folder, or if
+ * Returns `fine` if no member has used the folder yet. Rejects with a {@link DataFolderError} if a node uses the folder, or if
  * the folder does not say which member it belongs to.
  */
 export async function reinstateFolder(data: string, log: Log = () => {}): Promise<Reinstated | "fine"> {
