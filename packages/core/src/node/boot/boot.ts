@@ -107,10 +107,9 @@ export class Boot {
     return boot === record.boot ? this.isConfirmed : !starts.some((unproven) => unproven.boot === boot);
   }
 
-  /** Whether the last start did not end cleanly. A snapshot, a restored folder and a reinstated one look the same. */
-  get followsCrash(): boolean {
-    const { boot, floor } = this.#options.record;
-    return boot > 1 && floor.boot === boot;
+  /** Only at its first start is a folder certain to be no copy. */
+  get isFirst(): boolean {
+    return this.#options.record.boot === 1;
   }
 
   get isHearing(): boolean {

@@ -35,7 +35,7 @@ export interface TermsOptions {
   readonly owners: Owners;
   readonly pace: Pace;
   readonly stats: ConsensusStats;
-  readonly boot: { readonly followsCrash: boolean };
+  readonly boot: { readonly isFirst: boolean };
   /** Its end also ends this node's terms. */
   readonly scope: Scope;
   /** Merges a partition from a member, and gives whether that has succeeded. */
@@ -83,13 +83,13 @@ export class Terms {
   readonly #highest = new Map<number, Term>();
   /**
    * If all disks were put back, an owner that has not started yet may hold votes of terms that no other knows. They must
-   * not outrank newer writes. A node cannot tell that case from a crash, so it goes by the clock after both (I1534).
+   * not outrank newer writes. A node cannot tell that case from a restart, so it goes by the clock after both (I1534).
    */
   readonly #lowestRound: number;
 
   constructor(options: TermsOptions) {
     this.#options = options;
-    this.#lowestRound = options.boot.followsCrash ? roundAt(options.environment.clock.wallMs()) : 0;
+    this.#lowestRound = options.boot.isFirst ? 0 : roundAt(options.environment.clock.wallMs());
     options.scope.onStop(() => this.#tenures.forEach((tenure) => this.end(tenure)));
   }
 
