@@ -1,21 +1,15 @@
 // tier: more
 /** All disks of a cluster are put back from one night, and that of n3 is a few writes younger (I1531 to I1534). */
-import { cp, rename, rm } from "node:fs/promises";
 import { describe, expect, it } from "vitest";
 import { useCluster, type Cluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
+import { takeSnapshot } from "./support/snapshot.js";
 import { until } from "./support/until.js";
 
 const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
 const buckets = ["carts", "seats"];
-
-async function snapshot({ pid, options }: KvorumNode): Promise<void> {
-  process.kill(pid, "SIGSTOP");
-  await cp(options.data, `${options.data}.snapshot`, { recursive: true });
-  process.kill(pid, "SIGCONT");
-}
 
 /** Writes each key of both buckets. A node that has just started may refuse at first. */
 async function write({ http }: KvorumNode, value: string, query = ""): Promise<void> {
@@ -28,17 +22,15 @@ async function putAllBack(cluster: Cluster): Promise<void> {
   const settings = JSON.stringify({ consistency: "consistent" });
   expect((await n1.http.put("/v1/buckets/seats", settings, { "content-type": "application/json" })).status).toBe(200);
   await cluster.settled();
-  await Promise.all([snapshot(n1), snapshot(n2)]);
+  // Neither may get a tick of the other between their snapshots, or the older one is refused at once.
+  for (const { pid } of [n1, n2]) process.kill(pid, "SIGSTOP");
+  const older = await Promise.all([takeSnapshot(n1), takeSnapshot(n2)]);
   // Only n3 keeps these votes. Several rounds give them higher ballots than a first write after the recovery has.
   for (const value of ["first", "second", "late"]) await write(n1, value, "?w=all");
   // The ticks of these writes need a moment to reach n3.
   await new Promise((resolve) => setTimeout(resolve, 500));
-  await snapshot(n3);
-  for (const node of cluster.nodes) await node.kill();
-  for (const { options } of cluster.nodes) {
-    await rm(options.data, { recursive: true });
-    await rename(`${options.data}.snapshot`, options.data);
-  }
+  const putBacks = [...older, await takeSnapshot(n3)];
+  await Promise.all(putBacks.map((putBack) => putBack()));
 }
 
 async function reinstate({ name, options }: KvorumNode): Promise<void> {

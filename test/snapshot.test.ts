@@ -1,27 +1,15 @@
 // tier: more
 /** A copy of a paused node's directory stands for a snapshot of its disk. It is refused when it is put back (I1150). */
-import { cp, rename, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { describe, expect, it } from "vitest";
 import { useCluster, type Cluster } from "./support/cluster.js";
 import { kv } from "./support/http.js";
 import type { KvorumNode } from "./support/node.js";
 import { kvorum } from "./support/program.js";
+import { takeSnapshot } from "./support/snapshot.js";
 import { until } from "./support/until.js";
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `k${i}`);
-
-/** Returns the function that kills the node and puts the snapshot back. */
-async function takeSnapshot(node: KvorumNode): Promise<() => Promise<void>> {
-  const { data } = node.options;
-  process.kill(node.pid, "SIGSTOP");
-  await cp(data, `${data}.snapshot`, { recursive: true });
-  process.kill(node.pid, "SIGCONT");
-  return async () => {
-    await node.kill();
-    await rm(data, { recursive: true });
-    await rename(`${data}.snapshot`, data);
-  };
-}
 
 async function expectRefusal(node: KvorumNode): Promise<void> {
   const { code, stderr } = await kvorum(node.args);

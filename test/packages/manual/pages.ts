@@ -27,6 +27,8 @@ const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
   // test/cluster-backup.test.ts tries S3, intervals and the rehearsal of an encrypted backup, and test/restore-elsewhere.test.ts starts the restored members.
   "docs/guide/backups.md": (text) =>
     text
+      // test/guide-recovery.test.ts follows this section.
+      .replace(/\n## Recover from disk snapshots\n(?:(?!\n## )[^])*/, "")
       .replaceAll("\\\n", "")
       .replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./")
       .replaceAll(/^.*(?: --every |s3:|AWS_|kvorum start | --key .*--rehearse).*$/gm, ""),
