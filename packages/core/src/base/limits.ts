@@ -134,6 +134,9 @@ export const sharedLimits = {
    * for reads, 30 % for writes, and 20 % for repeated saves and shared updates. Each share forgets its older half when it is full.
    */
   clientMemoryBytes: 40 * 1024 * 1024,
+  /** The most items that `editAll` holds in memory, and their stored size. */
+  listEditorItemsMax: 10_000,
+  listEditorBytesMax: 32 * 1024 * 1024,
 
   /** The default and the maximum number of keys in one page of a listing. */
   listLimitDefault: 1_000,

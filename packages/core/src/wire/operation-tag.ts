@@ -53,6 +53,13 @@ export function operationTagOf(
   return { id, check: checkOf(primitives, write), maybeRetry: attempt !== 1 };
 }
 
+/** The name under which a counter remembers the increments of this write. */
+export function receiptOf(primitives: Primitives, { id, check }: Pick<OperationTag, "id" | "check">): Uint8Array {
+  const writer = new Writer(primitives.text, 8);
+  writer.u64(primitives.hash64(id, check));
+  return writer.take();
+}
+
 /** A hash of everything that distinguishes two writes. */
 function checkOf(primitives: Primitives, write: Write): bigint {
   const { id, value, contentType, ttlSeconds, expiresAtMs, context } = write;

@@ -6,13 +6,13 @@ import { EDIT_DOCUMENT, type DocumentEdit } from "../../../merging/write/documen
 import { isCurrentContext } from "../../../versions/context-token.js";
 import type { Got, PutDone } from "../../../wire/messages.js";
 import { isReadOnRequest } from "../../../wire/put-messages.js";
+import { receiptOf } from "../../../wire/operation-tag.js";
 import type { Reply } from "../../api/api.js";
 import { checkPatch } from "../patch-check.js";
 import type { DocumentPlan } from "../plans.js";
 import type { WriteDone } from "../put-driver.js";
 import type { WriteOrder } from "../writes.js";
 import type { Applied, Call } from "./call.js";
-import { receiptOf } from "./patches.js";
 import type { Rounds } from "./rounds.js";
 import { NOTHING_TO_FOLLOW } from "./versions-round.js";
 

@@ -1,10 +1,8 @@
 /** A PATCH of an available key is a function that runs at an owner (decision 64). */
-import { Writer } from "../../../base/bytes.js";
 import { ok } from "../../../base/failure.js";
-import type { Primitives } from "../../../base/primitives.js";
 import { PATCH_VERSIONS, type PatchArgument } from "../../../merging/write/patching.js";
-import type { Operation } from "../../../versions/operation.js";
 import type { PutDone } from "../../../wire/messages.js";
+import { receiptOf } from "../../../wire/operation-tag.js";
 import type { Reply } from "../../api/api.js";
 import { checkPatch } from "../patch-check.js";
 import type { PatchPlan } from "../plans.js";
@@ -43,10 +41,4 @@ export function startPatch(
 function doneOf({ value, needed, received, fallbacks }: WriteResult<Applied>): PutDone {
   const { context, siblings, result, expiresAtMs } = value;
   return { kind: "put-done", context, siblings, value: result, expiresAtMs, needed, received, fallbacks };
-}
-
-export function receiptOf(primitives: Primitives, { id, check }: Operation): Uint8Array {
-  const writer = new Writer(primitives.text, 8);
-  writer.u64(primitives.hash64(id, check));
-  return writer.take();
 }
