@@ -47,9 +47,13 @@ export type * from "./consistent/options.js";
 export type { DocumentCalls, DocumentCollection } from "./documents/collection.js";
 export { Documents } from "./documents/documents.js";
 export type { Editor, EditorOptions } from "./documents/editor.js";
+export type { ListEditor, ListItem } from "./documents/list-editor.js";
 export type * from "./documents/options.js";
 export { Lock } from "./locks/lock.js";
 export type { LockOptions, LockWaitOptions } from "./locks/take-lock.js";
+export { fileStore } from "#platform";
+export type { Offline } from "./offline/local-data.js";
+export type { OfflineStore } from "./offline/store.js";
 export type * from "./transactions/transaction.js";
 export {
   ClosedError,

@@ -16,6 +16,7 @@ export { Kvorum, stackOver } from "./kvorum.js";
 export type { Lock } from "./locks/lock.js";
 export { LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
 export { LOCK_GRACE_MS, LockHeldError, waitForLock } from "./locks/take-lock.js";
+export { LocalData } from "./offline/local-data.js";
 export * from "./base/primitives.js";
 export * from "./connection/raw-client.js";
 export { listValues, type ValuePage } from "./bulk/list-values.js";

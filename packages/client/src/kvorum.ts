@@ -29,6 +29,7 @@ import { ConsistentKinds } from "./consistent/kinds.js";
 import type { ConsistentBucketOptions, ConsistentSchemaOptions } from "./consistent/options.js";
 import { Registers } from "./consistent/registers.js";
 import { Documents } from "./documents/documents.js";
+import { Editor } from "./documents/editor.js";
 import { initialOf } from "./documents/initial.js";
 import { closeWithEditors, holdSaves, noteOpen, type OpenEditor } from "./documents/open-editors.js";
 import type { DocumentsOptions } from "./documents/options.js";
@@ -38,6 +39,9 @@ import { KvorumError, ValidationError } from "./errors.js";
 import { lockKeysIn, LOCKS_BUCKET, type LockKeys } from "./locks/lock-keys.js";
 import type { Lock } from "./locks/lock.js";
 import { tryLock, waitForLock, type LockOptions, type LockWaitOptions } from "./locks/take-lock.js";
+import { otherUserError } from "./offline/device.js";
+import { LocalData, offlineOf, type Offline } from "./offline/local-data.js";
+import type { OfflineStore } from "./offline/store.js";
 import { LwwAdvice } from "./resolvers/lww.js";
 import type { AnyResolver, Resolver } from "./resolvers/resolver.js";
 import type { ClientOptions } from "./connection/client-session.js";
@@ -55,6 +59,7 @@ import { SessionTransport } from "./transports/session.js";
 import { TracedTransport } from "./transports/trace.js";
 import { TrackingTransport } from "./transports/tracking.js";
 import type { Transport } from "./transports/transport.js";
+import { UnconnectedTransport } from "./transports/unconnected.js";
 import { noteYjsBucket } from "./transports/yjs-buckets.js";
 import { UpdateLines } from "./updating/update-line.js";
 import { Deadline } from "./waits/deadline.js";
@@ -70,6 +75,11 @@ export interface ConnectOptions extends ClientDefaults {
   readonly token?: Token | undefined;
   /** For a cluster that uses TLS. */
   readonly tls?: TlsOptions | undefined;
+  /**
+   * Lets editors work without a network (docs/guide/browsers.md#work-offline). It is the name of a database in IndexedDB, or a store such as
+   * `fileStore(directory)`, and must be another one for each user. `connect` then does not wait for the cluster.
+   */
+  readonly offline?: string | OfflineStore | undefined;
   /** Aborting ends `connect`, which rejects with the signal's reason. It does not concern the client that `connect` returned. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -142,7 +152,13 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     const transport = this.#transportFor(name, complete, false);
     const bucket = new Bucket<T>(name, transport, complete, this.#lwwAdvice);
     const steps = new DocumentSteps(name, transport, complete, initialOf(codec, options.initial));
+    LocalData.of(transport)?.outbox.deliverWith(name, (owned) => Editor.deliver(steps, owned));
     return new Documents(bucket, steps, this.#lines);
+  }
+
+  /** What the option `offline` keeps on this device. */
+  get offline(): Offline {
+    return offlineOf(this.#transport);
   }
 
   /**
@@ -358,13 +374,17 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 
   /**
    * Closes the open editors and Yjs providers, which save their changes, and then all connections. Calls that still wait reject with a ClosedError, whose
-   * `effect` is "unknown" if their write was sent. If one of them cannot save in one more attempt, the client is closed and this rejects.
+   * `effect` is "unknown" if their write was sent. If one of them cannot save in one more attempt, the client is closed and this rejects,
+   * unless its changes are kept on the device.
    */
   close(): Promise<void> {
     const transport = this.#transport;
     // A session shares the connections and editors of its client.
     if (transport instanceof SessionTransport) return transport.close();
-    return closeWithEditors(transport.closed, () => transport.close());
+    return closeWithEditors(transport.closed, async () => {
+      await transport.close();
+      await LocalData.of(transport)?.close();
+    });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -401,11 +421,33 @@ export async function connect(
   options: ConnectOptions = {},
 ): Promise<Kvorum<boolean>> {
   checkOptions(taken("connect", options));
-  const raw = RawClient.connect(typeof seeds === "string" ? [seeds] : seeds, clientOptionsOf(options));
+  const addresses = typeof seeds === "string" ? [seeds] : seeds;
+  if (options.offline !== undefined) {
+    const raw = await at("connect", RawClient.unconnected(addresses, clientOptionsOf(options)));
+    await at("connect", keepOnDevice(raw, options));
+    return Kvorum.over(new UnconnectedTransport(raw), options);
+  }
+  const raw = RawClient.connect(addresses, clientOptionsOf(options));
   try {
     return Kvorum.over(await at("connect", keptAlive(raw)), options);
   } catch (error) {
     if (error instanceof KvorumError) reconnects.set(error, () => connect(seeds, { ...options, signal: undefined }));
+    throw error;
+  }
+}
+
+/** @internal Applies the option `offline`, and binds the client to the user of that store. If that fails, the client is closed. */
+export async function keepOnDevice(raw: RawClient, { offline, signal }: ConnectOptions): Promise<void> {
+  if (offline === undefined) return;
+  try {
+    const { user } = (await LocalData.open(offline, raw)).device.owner;
+    signal?.throwIfAborted();
+    if (typeof user !== "string") return;
+    if ((raw.user ?? user) !== user) throw otherUserError(user);
+    raw.session.tokens.user = user;
+  } catch (error) {
+    await raw.close();
+    await LocalData.of(raw)?.close();
     throw error;
   }
 }

@@ -52,6 +52,7 @@ const names = {
   "documents.find": `${VALUES} equal start end reverse r`,
   "documents.watch": "signal key prefix cursor",
   "documents.edit": "onChange delay",
+  "documents.editAll": "onChange delay",
   consistentBucket: `${OPEN} codec`,
   "consistent get": `${CALL} explain hedge`,
   "consistent put": `${CONDITIONAL} ifAbsent ttl expires expireIn`,
@@ -72,7 +73,7 @@ const names = {
   configuration: CALL,
   configure: CALL,
   deleteBucket: CALL,
-  connect: `${DEFAULTS} signal name token tls`,
+  connect: `${DEFAULTS} signal name token tls offline`,
   openFake: DEFAULTS,
 };
 const known = new Map(Object.entries(names).map(([call, list]) => [call, list.split(" ")]));

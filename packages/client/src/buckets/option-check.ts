@@ -14,6 +14,7 @@ import {
   writerProblem,
 } from "@kvorum/core/client";
 import { ValidationError } from "../errors.js";
+import { offlineProblem } from "../offline/store.js";
 import { msOf, secondsOf } from "./durations.js";
 
 type Check = (value: unknown, name: string) => string | undefined;
@@ -65,6 +66,7 @@ const laterChecks: ReadonlyMap<string, Check> = new Map<string, Check>([
   ["explain", (value, name) => (typeof value === "function" ? undefined : isFlag(value, name))],
   ["name", (value) => writerProblem(value as string)],
   ["token", (value) => (typeof value === "function" ? undefined : tokenProblem(String(value)))],
+  ["offline", offlineProblem],
   ["mergePatch", isFlag],
   ["ifExists", isFlag],
   ["start", isText],

@@ -105,6 +105,12 @@ export class RawClient implements Transport {
     return RawClient.over(new ClientSession(await createPrimitives(), dialer, options), options);
   }
 
+  /** The same without a request. Until the session has a ring, calls must go through an `UnconnectedTransport`. */
+  static async unconnected(seeds: readonly Address[], options: ClientOptions): Promise<RawClient> {
+    const dialer = await dialerFor(seeds, options.tls, Boolean(options.token));
+    return new RawClient(new ClientSession(await createPrimitives(), dialer, options));
+  }
+
   /** The second half of {@link connect}. The simulator gives the session sockets of its own. */
   static async over(first: ClientSession, options: ClientOptions = {}): Promise<RawClient> {
     const [{ signal, timeoutMs, tls }, { dialer }] = [options, first];
@@ -310,6 +316,10 @@ export class RawClient implements Transport {
 
   get cluster(): string {
     return clusterIdText(this.session.clusterId);
+  }
+
+  get user(): string | undefined {
+    return this.session.tokens.lastUser;
   }
 
   get defaultTimeoutMs(): number {

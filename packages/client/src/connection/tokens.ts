@@ -32,16 +32,22 @@ export class Tokens {
   #asking: Promise<void> | undefined;
   #askAgainMs = 0;
   #failures = 0;
+  #last = "";
 
   constructor(
     readonly given: Token = "",
     readonly clock: Clock,
   ) {
-    if (typeof given === "string") this.current = given;
+    if (typeof given === "string") this.current = this.#last = given;
   }
 
   get isRenewable(): boolean {
     return typeof this.given === "function";
+  }
+
+  /** The user of the last token that was not empty; undefined if that is no grant. */
+  get lastUser(): string | undefined {
+    return claimsOf(this.#last).user;
   }
 
   drop(): void {
@@ -81,7 +87,7 @@ export class Tokens {
     const [given, held] = [claimsOf(grant), claimsOf(this.current ?? "")];
     if (given.user !== this.user || given.user === undefined || given.rights === held.rights) return false;
     this.drop();
-    this.current = grant;
+    this.current = this.#last = grant;
     return true;
   }
 
@@ -90,6 +96,7 @@ export class Tokens {
     this.user ??= user;
     this.otherUser = user === this.user ? undefined : user;
     [this.current, this.failure, this.#failures] = [this.otherUser === undefined ? token : "", undefined, 0];
+    this.#last = this.current || this.#last;
   }
 
   async #call(): Promise<void> {

@@ -17,6 +17,7 @@ import type { MergePatch, Operations } from "../buckets/patch.js";
 import type { Listed, Listing, Sorted } from "../buckets/value-lists.js";
 import type { Answers } from "../results/question.js";
 import type { Editor, EditorOptions } from "./editor.js";
+import type { ListEditor } from "./list-editor.js";
 import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
 
 /** The calls on one item, as `Documents` describes them for one key. `Sort` names the item. */
@@ -58,6 +59,8 @@ export interface DocumentCollection<
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
   /** As `Documents.find`, for an index with `local: true`. It lists only this key's documents, and asks only its owners. */
   find(index: Index, options?: FindOptions<bigint>): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
+  /** Opens all documents for a person: changes show at once, are saved in the background, and merge with those of others. */
+  editAll(options?: EditorOptions): ListEditor<T>;
   getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Document<T>>[]>;
   putMany(entries: Iterable<OfItem<Entry<T | In>>>, options?: Omit<PutOptions, "context">): Promise<PutOutcome[]>;
   batch<const O extends readonly OfItem<BatchOperation<T | In>>[]>(

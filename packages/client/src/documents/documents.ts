@@ -48,6 +48,7 @@ import { isOfDraft, refuseDraft } from "./drafts.js";
 import { Editor, type EditorOptions } from "./editor.js";
 import { Editing } from "./edits.js";
 import { initialOf } from "./initial.js";
+import { ListEditor } from "./list-editor.js";
 import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
 import { DocumentSteps } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
@@ -251,6 +252,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   collection(key: string): DocumentCollection<T, Missing, In, Index> {
     return collectionOf<DocumentCollection<T, Missing, In>>(this, key, {
       edit: (sort, options) => this.edit(itemOf(key, sort), options),
+      editAll: (options = {}) => {
+        checkOptions(taken("documents.editAll", options));
+        return new ListEditor<T>(this.#steps, key, options);
+      },
       range: (options = {}) => listing(this.#range(key, options)),
       // A key that is undefined by mistake must not turn this into a search of the whole bucket.
       find: (index, options = {}) => listing(this.#find(index, key ?? "", options)),

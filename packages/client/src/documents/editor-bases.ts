@@ -2,7 +2,11 @@
 import { applyAnswers, equalBytes, parseJson, printJson, sameJson, valueAt, type Json } from "@kvorum/core/client";
 import type { MergeOptions } from "@kvorum/core/client";
 import { utf8 } from "#platform";
-import { JSON_TYPE } from "../codecs/json-codec.js";
+import { encoded } from "../buckets/values.js";
+import { copyWithOrigins } from "../codecs/edits/origins.js";
+import { startOf } from "../codecs/edits/start.js";
+import { JSON_TYPE, jsonCodec } from "../codecs/json-codec.js";
+import { schemaOf } from "../codecs/merge-aids.js";
 import { strictText } from "../codecs/utf8.js";
 import { ConditionFailedError } from "../errors.js";
 import { NO_RULES } from "../merging/rules.js";
@@ -52,6 +56,14 @@ export interface Latest<T> {
   readonly stored: Document<T> | undefined;
 }
 
+/** An unsaved value: in its stored form, or as the program's JSON if the schema refuses it. */
+export interface KeptValue {
+  readonly edited?: Uint8Array | undefined;
+  readonly input?: Uint8Array | undefined;
+}
+
+const ANY_JSON = /* @__PURE__ */ jsonCodec(true, true);
+
 /** One write. */
 export interface Save {
   readonly edit: Edit;
@@ -65,6 +77,8 @@ export interface Save {
 export class EditorBases<T> {
   readonly #entered = new EnteredFields();
   readonly #values: EditorValues<T>;
+  /** Restored changes that the value does not show, because another model has made them: those from `seen` to `written`. */
+  hidden: { readonly seen: Uint8Array; readonly written: Uint8Array } | undefined;
 
   constructor(readonly steps: DocumentSteps<T>) {
     this.#values = new EditorValues(steps);
@@ -87,6 +101,43 @@ export class EditorBases<T> {
     const shown = bytes && before?.shown && equalBytes(bytes, before.shown) ? before.shown : bytes;
     const base = { branch, shown, sides: own, conflicts };
     return { base, value: shown && (await this.#values.decoded(shown, branch)), stored };
+  }
+
+  /** The same for the state from which a list has shown `value`. */
+  async seen(read: ReadResult, value: T | undefined): Promise<Latest<T>> {
+    const latest = await this.latest(read, undefined);
+    if (value === undefined || latest.base.shown === undefined) return latest;
+    this.#values.noteDecoded(latest.base.shown, value);
+    return { ...latest, value };
+  }
+
+  /** Unsaved changes, in the form that the local store keeps. */
+  async kept({ shown, branch }: Base, value: T): Promise<KeptValue> {
+    try {
+      return { edited: this.#withHidden(await this.#values.edited(shown, branch, value), branch) };
+    } catch (error) {
+      if (schemaOf(this.steps.codec) === undefined) throw error;
+      // The user may still be typing.
+      return { input: await encoded(ANY_JSON, value, undefined) };
+    }
+  }
+
+  /** The value for changes that were kept, perhaps under another model. If the schema refuses it, its save tells. */
+  async restored({ shown, branch }: Base, { edited, input }: KeptValue, pending: Save | undefined): Promise<T> {
+    const asJson = (): T => ANY_JSON.decode((edited ?? input) as Uint8Array, ANY_JSON) as T;
+    if (edited === undefined) return asJson();
+    if (pending !== undefined) this.#entered.add(jsonOf(shown), jsonOf(pending.shown) as Json);
+    const value = await this.#values.decoded(edited, branch).catch(asJson);
+    const seen = await this.#values.completed(pending?.shown ?? shown, branch, value).catch(() => undefined);
+    const written = seen && (await this.#values.completed(edited, branch).catch(() => undefined));
+    if (seen && written && !sameJson(jsonOf(seen), jsonOf(written))) this.hidden = { seen, written };
+    return copyWithOrigins(value);
+  }
+
+  #withHidden(edited: Uint8Array, { read }: Branch): Uint8Array {
+    if (this.hidden === undefined) return edited;
+    const keepOwn: MergeOptions["decide"] = ({ steps }) => ({ value: valueAt(jsonOf(edited), steps) });
+    return rebased({ ...this.hidden, rules: read.merging.merge ?? NO_RULES }, edited, keepOwn);
   }
 
   /** What to show of `latest` to a user whose `input` is saved in `base`. */
@@ -150,7 +201,8 @@ export class EditorBases<T> {
   /** The next write on the way from `base` to `value`. @throws ValidationError if the schema refuses the value. */
   async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
     const source = before && (await this.#values.sourceOf(before, branch));
-    const edited = await this.steps.encoded(value, branch.context, this.steps.deadline({}), source);
+    const own = await this.steps.encoded(value, branch.context, this.steps.deadline({}), source);
+    const edited = this.#withHidden(own, branch);
     const [old, json] = [jsonOf(before), jsonOf(edited) as Json];
     this.#entered.add(old, json);
     const side = sides.find(({ steps }) => !sameJson(valueAt(old, steps), valueAt(json, steps)));
@@ -170,7 +222,9 @@ export class EditorBases<T> {
     const initial = from.bytes === undefined ? before : undefined;
     const only = from.alone && editedAlone(from.read, from.alone, bytes);
     const action = initial ? "update" : "put";
-    return { edit: { action, bytes, contentType: JSON_TYPE, initial, only, read: from.read.body }, from, side, shown };
+    const start = bytes === edited ? startOf(own)?.bytes : undefined;
+    const edit = { action, bytes, contentType: JSON_TYPE, initial, start, only, read: from.read.body } as const;
+    return { edit, from, side, shown };
   }
 
   /** All three values are completed, or a default or a migration would pass for a change. */
@@ -215,7 +269,7 @@ function changed(bytes: Uint8Array, parts: readonly Answered[]): Uint8Array {
   return utf8(printJson(applyAnswers(jsonOf(bytes), parts) as Json, strictText.decode(bytes)));
 }
 
-function jsonOf(bytes: Uint8Array | undefined): Json | undefined {
+export function jsonOf(bytes: Uint8Array | undefined): Json | undefined {
   const parsed = bytes && parseJson(strictText.decode(bytes));
   return parsed?.ok ? parsed.value : undefined;
 }

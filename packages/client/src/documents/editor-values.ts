@@ -33,6 +33,11 @@ export class EditorValues<T> {
     return value;
   }
 
+  /** Notes a value that was decoded elsewhere, and that the program has seen. */
+  noteDecoded(bytes: Uint8Array, value: T): void {
+    this.#decoded.set(bytes, value);
+  }
+
   /** For an edit of these bytes. */
   async sourceOf(bytes: Uint8Array, branch: Branch): Promise<Source> {
     return schemaOf(this.steps.codec) === undefined ? { bytes } : { bytes, value: await this.decoded(bytes, branch) };
@@ -40,19 +45,24 @@ export class EditorValues<T> {
 
   /** The stored form of `edited`, or else of `bytes`: migrated, and with all its defaults. */
   async completed(bytes: Uint8Array | undefined, branch: Branch, ...edited: [] | [T]): Promise<Uint8Array> {
+    if (edited.length === 1) return this.edited(bytes, branch, edited[0], everyPath);
+    if (schemaOf(this.steps.codec) === undefined) return bytes as Uint8Array;
+    return this.edited(bytes, branch, await this.decoded(bytes as Uint8Array, branch), everyPath);
+  }
+
+  /** The stored form of a value that was made from `bytes`. It needs no request. */
+  async edited(
+    bytes: Uint8Array | undefined,
+    branch: Branch,
+    value: T,
+    pointers?: Source["pointers"],
+  ): Promise<Uint8Array> {
     const schema = schemaOf(this.steps.codec);
-    if (schema === undefined || bytes === undefined) {
-      if (edited.length === 0) return bytes as Uint8Array;
-      return this.steps.encoded(edited[0], branch.context, this.steps.deadline({}));
-    }
+    if (schema === undefined || bytes === undefined)
+      return this.steps.encoded(value, branch.context, this.steps.deadline({}));
     // The program may go on modifying its value.
-    const [next] = copyWithOrigins(edited);
-    const value = await this.decoded(bytes, branch);
-    return schema.edit(
-      edited.length === 0 ? value : next,
-      { bytes, value, pointers: everyPath },
-      readWith(branch.context),
-    );
+    const next = copyWithOrigins(value);
+    return schema.edit(next, { bytes, value: await this.decoded(bytes, branch), pointers }, readWith(branch.context));
   }
 
   /** A copy of `latest`. It has the user's `input` wherever the schema has only tidied that into `saved`. */

@@ -1,94 +1,126 @@
 /** The newest known state of an editor's document. It comes with the pages of a watch, so that a change costs no read (SPEC, I1253). */
-import { sharedLimits } from "@kvorum/core/client";
-import { errorAt } from "../buckets/error-at.js";
-import { nextPage } from "../buckets/watch.js";
-import { itemKeyOf, shownKey, type Key } from "../base/key.js";
-import { retryPauseMs } from "../base/retryable.js";
-import type { ReadResult } from "../results/read-result.js";
-import { pause } from "../waits/aborts.js";
+import { equalBytes } from "@kvorum/core/client";
+import { itemKeyOf, type Key } from "../base/key.js";
+import type { ReadOptions } from "../buckets/options.js";
+import { LocalData } from "../offline/local-data.js";
+import { ReadResult } from "../results/read-result.js";
 import { Age } from "../waits/time.js";
 import type { DocumentSteps } from "./steps.js";
+import { Watching } from "./watching.js";
 
 export class Following {
   newest: ReadResult | undefined;
-  /** Why changes do not arrive. A read or a save that succeeds removes it, until the watch fails again. */
-  error: Error | undefined;
-  /** Since the cluster last confirmed `newest`. */
-  age = new Age();
+  /** Whether `newest` has come from the cluster, and not from the local copy. */
+  isConfirmed = false;
   /** Whether the cluster may have a state that no page will bring. */
-  #isStale = true;
+  isStale = true;
+  /** Called when `newest` or `error` may have changed. */
+  changed: () => void = () => {};
+  #watching: Watching | undefined;
+  #hasOwnWatch = false;
+  #readAge: Age | undefined;
 
-  /** `changed` is called when `newest` or `error` may have changed. */
+  /** `keep` gets each new state. `shared`: the watch of a list, which offers its pages. */
   constructor(
     readonly steps: DocumentSteps<unknown>,
     readonly key: Key,
-    readonly changed: () => void,
-  ) {}
-
-  /** Never rejects. No error ends it but that of a closed client. */
-  async run(signal: AbortSignal): Promise<void> {
-    const { name: bucket, transport } = this.steps;
-    const { key, sort = "" } = itemKeyOf(this.key);
-    const wait = (ms: number): Promise<void> => pause(ms, { signal, closed: transport.closed }).catch(() => {});
-    let [cursor, failures] = ["", 0];
-    while (!signal.aborted) {
-      try {
-        const waitMs = this.newest === undefined || failures > 0 ? 0 : sharedLimits.watchWaitMs;
-        const age = new Age();
-        const page = await nextPage(transport, { bucket, key, prefix: sort, cursor, waitMs }, signal);
-        cursor = page.cursor;
-        this.#isStale ||= page.isReset;
-        for (const change of page.changes) if ((change.sort ?? "") === sort) this.#offer(change.read, false);
-        if (this.#isStale) await this.read(signal);
-        this.age = age;
-        if (failures > 0) this.#report(undefined);
-        failures = 0;
-      } catch (error) {
-        if (signal.aborted) return;
-        // The loss of one member is no trouble for the person, unless the next attempt fails too.
-        if (failures++ === 0 && !transport.closed.aborted) continue;
-        this.#report(errorAt(shownKey(bucket, this.key), error) as Error);
-        if (transport.closed.aborted) return;
-        await wait(retryPauseMs(error, failures - 1));
-      }
-    }
+    private readonly keep?: (read: ReadResult) => void,
+    shared?: Watching,
+  ) {
+    this.#watching = shared;
   }
 
-  async read(signal?: AbortSignal): Promise<ReadResult> {
+  /** Why changes do not arrive. A read or a save that succeeds removes it, until the watch fails again. */
+  get error(): Error | undefined {
+    return this.#hasOwnWatch ? this.#watching?.error : undefined;
+  }
+
+  /** Since the cluster last confirmed `newest`. */
+  get ageMs(): number {
+    return Math.min(this.#readAge?.ms ?? Infinity, this.#watching?.age?.ms ?? Infinity);
+  }
+
+  /** Whether the cluster can be reached, as far as is known. */
+  get isLive(): boolean {
+    return this.#watching?.isLive === true;
+  }
+
+  /** Follows the document with a watch of its own. */
+  run(signal: AbortSignal): Promise<void> {
+    const { sort = "" } = itemKeyOf(this.key);
+    this.#watching = new Watching(this.steps, this.key, () => this.changed());
+    this.#hasOwnWatch = true;
+    return this.#watching.run(signal, async (page) => {
+      this.isStale ||= page.isReset;
+      for (const change of page.changes) if ((change.sort ?? "") === sort) this.offer(change.read, false);
+      if (this.isStale) await this.read({ signal });
+    });
+  }
+
+  async read(options: ReadOptions = {}): Promise<ReadResult> {
     const [before, age] = [this.newest, new Age()];
-    const read = await this.steps.read(this.key, {}, this.steps.deadline({ signal }));
+    const read = await this.steps.read(this.key, options, this.steps.deadline(options));
+    LocalData.of(this.steps.transport)?.device.noteReached();
     // An owner that lacks a write will get it, and the watch then tells. Fallbacks alone prove nothing.
-    this.#isStale = read.quorum.fallbacks >= read.quorum.received;
-    this.#offer(read, this.newest === before);
-    [this.age, this.error] = [age, undefined];
+    this.isStale = read.quorum.fallbacks >= read.quorum.received;
+    this.#readAge = age;
+    this.#noteResponse();
+    this.offer(read, this.newest === before);
     return this.newest as ReadResult;
   }
 
   /** `after`: the key after a save. */
   wrote(after: ReadResult): void {
-    this.error = undefined;
-    this.#offer(after, true);
+    this.#noteResponse();
+    this.offer(after, true);
+  }
+
+  /** Starts from a state of the local store, unless a later one is known. */
+  restore(read: ReadResult): void {
+    if (this.isConfirmed || (this.newest !== undefined && !read.vector.dominates(this.newest.vector))) return;
+    this.newest = read;
+    this.changed();
   }
 
   /**
    * Pages, reads and the responses to saves overtake each other, so a state that is known already is skipped. One that lacks a known
    * write comes from a replica that is behind, or the key was forgotten and begun anew. It counts only if `isLatest`: it was asked for after the known one.
+   * A state of the local store gives way to any, because the cluster may have been restored since.
    */
-  #offer(read: ReadResult, isLatest: boolean): void {
+  offer(read: ReadResult, isLatest: boolean): void {
     const known = this.newest;
-    if (known !== undefined) {
+    const wasConfirmed = this.isConfirmed;
+    this.isConfirmed = true;
+    if (known !== undefined && wasConfirmed) {
       const [isLater, isEarlier] = [read.vector.dominates(known.vector), known.vector.dominates(read.vector)];
       // Values expire without a write.
       if (isLater && isEarlier && read.siblings.length >= known.siblings.length) return;
       if (!isLater && isEarlier && !read.vector.isEmpty) return;
-      if (!isLater && !isLatest) return void (this.#isStale = true);
-    }
+      if (!isLater && !isLatest) return void (this.isStale = true);
+    } else if (known !== undefined && isSameState(known, read)) return;
     this.newest = read.copy();
+    this.keep?.(this.newest);
     this.changed();
   }
 
-  #report(error: Error | undefined): void {
-    this.error = error;
-    this.changed();
+  #noteResponse(): void {
+    if (this.#hasOwnWatch) (this.#watching as Watching).error = undefined;
   }
+}
+
+/** The state of a key that was never written, as far as the client knows. Without `settings`, it has the declared rules. */
+export function missingState(
+  { transport, options }: Pick<DocumentSteps<unknown>, "transport" | "options">,
+  settings: string = JSON.stringify({ merge: options.merge }),
+): ReadResult {
+  const read = ReadResult.of(transport.primitives.text, new Uint8Array(), "", settings);
+  const device = LocalData.of(transport)?.device;
+  return device?.restored(read, device.owner.cluster) ?? read;
+}
+
+/** A context is sealed by its cluster, so equal ones are of the same. An empty one tells nothing. */
+function isSameState(a: ReadResult, b: ReadResult): boolean {
+  return (
+    a.contextText !== "" && a.contextText === b.contextText && a.settings === b.settings && equalBytes(a.body, b.body)
+  );
 }

@@ -95,7 +95,7 @@ export class DocumentSteps<T> implements Target<T> {
     deadline: Deadline,
   ): Promise<Edited> {
     const { bytes, contentType, action, hasLost, only, isImmediate, initial } = edit;
-    const start = startOf(bytes)?.bytes;
+    const start = edit.start ?? startOf(bytes)?.bytes;
     const before = (initial?.length ?? 0) + (start?.length ?? 0);
     const room = sharedLimits.clientFrameBytesMax - FRAME_SPARE_BYTES - bytes.length - before;
     if (before > 0 && room < 0) {
@@ -153,6 +153,11 @@ export class DocumentSteps<T> implements Target<T> {
     writing.changes = recordOfCreation(from.read, { value, contentType }, idempotencyKey);
     const done = await this.transport.put(this.name, key, value, writing);
     return { ...done, after: await this.read(key, {}, this.deadline({})).catch(inDoubt) };
+  }
+
+  /** The delete of an editor. It may be repeated at any time, because it removes only what its context covers. */
+  async delete(key: Key, context: string): Promise<void> {
+    await this.transport.delete(this.name, key, writingOf({ context }, { ...this.options, ttl: undefined }, ""));
   }
 
   /** What `get` gives for a read. */

@@ -2,6 +2,7 @@
 import { encodeBase64url } from "@kvorum/core/client";
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 as wholeSha256 } from "@noble/hashes/sha2.js";
+import type { OfflineStore } from "../offline/store.js";
 import type { TlsOptions } from "../tls/tls-options.js";
 import { globalWebSockets } from "./global-web-sockets.js";
 import { inFull } from "./in-full.js";
@@ -88,6 +89,10 @@ export async function peerSockets(): Promise<OpenPeerSocket> {
 
 export async function webSockets(tls: TlsOptions | undefined): Promise<OpenWebSocket> {
   return globalWebSockets(tls, "use Node.js with the package ws");
+}
+
+export function fileStore(_directory: string): OfflineStore {
+  throw new TypeError("fileStore needs Node.js; in a page, give the option offline the name of a database");
 }
 
 export function runsFirstRelease(): Promise<boolean> {

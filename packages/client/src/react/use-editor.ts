@@ -2,6 +2,7 @@
 import { ValidationError } from "@kvorum/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import type { Editor, EditorOptions } from "../documents/editor.js";
+import { closeGuarded, pageGuard } from "./page-guard.js";
 import { placeOf, useStore, type Store } from "./use-store.js";
 
 /** `kv.documents(name)`, or one of its collections, whose keys are sort keys. */
@@ -10,12 +11,12 @@ export interface EditorSource<T, K> {
 }
 
 export interface UseEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
-  /** Gets the value that could not be saved after an unmount or a change of the key. Without it, the error is an unhandled rejection. */
+  /** Gets the value that could be neither saved nor kept after an unmount or a change of the key. Without it, the error is an unhandled rejection. */
   readonly onUnsaved?: ((error: Error, value: T) => void) | undefined;
 }
 
 /** The editor's properties at this render. Its functions stay the same for as long as the key does, and never reach another key's document. */
-export interface EditorState<T> extends Pick<Editor<T>, "value" | "status" | "error" | "stored"> {
+export interface EditorState<T> extends Pick<Editor<T>, "value" | "status" | "error" | "stored" | "isKept"> {
   /** Takes a value, or a function of the current one. @throws ValidationError while `status` is `loading`, and after the editor has closed. */
   readonly set: (value: T | ((current: T) => T)) => void;
   /** Saves at once, and resolves when the changes so far are stored. */
@@ -52,6 +53,7 @@ function editorStore<T>(
     status: "loading",
     error: undefined,
     stored: undefined,
+    isKept: true,
     set: (next) => {
       const editor = opened();
       // While it loads, the editor throws, and the function has no value to start from.
@@ -67,31 +69,18 @@ function editorStore<T>(
     start(show, options) {
       const guard = pageGuard();
       const onChange = (): void => {
-        const { value, status, error, stored } = opened();
-        guard(status === "unsaved");
-        show({ ...loading, value, status, error, stored });
+        const { value, status, error, stored, isKept } = opened();
+        guard(!isKept);
+        show({ ...loading, value, status, error, stored, isKept });
       };
       const editor = (current = open({ delay: options().delay, onChange }));
       if (editor === undefined) return () => {};
       return () =>
-        void editor
-          .close()
-          .finally(() => guard(false))
-          .catch((error: Error) => {
-            const { onUnsaved } = options();
-            if (onUnsaved === undefined) throw error;
-            onUnsaved(error, editor.value as T);
-          });
+        closeGuarded(
+          editor,
+          guard,
+          options().onUnsaved && ((error) => options().onUnsaved?.(error, editor.value as T)),
+        );
     },
   };
-}
-
-/**
- * Makes the browser ask before it leaves unsaved changes behind. A component could not do that for the save that outlasts it. The listener
- * exists only while it is needed, because some browsers keep a page that has one out of their back/forward cache.
- */
-function pageGuard(): (isUnsaved: boolean) => void {
-  const page = globalThis as Partial<EventTarget>;
-  const ask = (event: Event): void => event.preventDefault();
-  return (isUnsaved) => page[isUnsaved ? "addEventListener" : "removeEventListener"]?.("beforeunload", ask);
 }

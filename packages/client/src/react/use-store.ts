@@ -1,4 +1,4 @@
-/** What both hooks share: a store that lasts while the hook's inputs mean the same, and that works only while React subscribes to it. */
+/** What the hooks share: a store that lasts while the hook's inputs mean the same, and that works only while React subscribes to it. */
 import { useInsertionEffect, useState, useSyncExternalStore } from "react";
 import { fingerprintOf } from "../buckets/fingerprint.js";
 

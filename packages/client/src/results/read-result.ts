@@ -30,6 +30,7 @@ export type { Sibling };
 
 const NO_CONTEXT = new Uint8Array(0);
 const NO_SIBLINGS: readonly never[] = [];
+const NO_QUORUM: QuorumReport = { needed: 0, received: 0, fallbacks: 0 };
 
 /** How many replies were needed and received, and how many of those came from fallbacks. */
 export interface QuorumReport {
@@ -157,14 +158,28 @@ export class ReadResult {
     return body.length > 0 && decodeState(new Reader(this.#text, body)).siblings.some(({ deleted }) => deleted);
   }
 
+  /** `merging` as the JSON that the member has sent. */
+  get settings(): string | undefined {
+    return this.#answer.merging;
+  }
+
   /** The versions, the bucket's settings and `contextText`, in memory of their own: a copy in a pool would keep its whole block. */
   copy(): ReadResult {
-    const { needed, received, fallbacks, merging } = this.#answer;
-    const body = new Uint8Array(this.body);
-    const answer = { kind: "got", body, context: NO_CONTEXT, needed, received, fallbacks, merging } as const;
-    const copy = new ReadResult(this.#text, answer);
-    copy.#contextText = this.contextText;
-    return copy;
+    return ReadResult.of(this.#text, new Uint8Array(this.body), this.contextText, this.settings, this.quorum);
+  }
+
+  /** A state that was kept. It has `contextText`, but no `context`. */
+  static of(
+    text: TextCodec,
+    body: Uint8Array,
+    context: string,
+    merging: string | undefined,
+    quorum = NO_QUORUM,
+  ): ReadResult {
+    const { needed, received, fallbacks } = quorum;
+    const read = new ReadResult(text, { kind: "got", body, context: NO_CONTEXT, needed, received, fallbacks, merging });
+    read.#contextText = context;
+    return read;
   }
 
   /** For the state after a write with `READ_ON_REQUEST`: puts back the written `value`, if the member has left it out. */

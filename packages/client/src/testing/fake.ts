@@ -12,7 +12,7 @@ import { RawClient } from "../connection/raw-client.js";
 import { Documents } from "../documents/documents.js";
 import { ClosedError } from "../errors.js";
 import type { Key } from "../base/key.js";
-import { clientOptionsOf, Kvorum, stackOver, type ConnectOptions } from "../kvorum.js";
+import { clientOptionsOf, keepOnDevice, Kvorum, stackOver, type ConnectOptions } from "../kvorum.js";
 import type { AnyResolver } from "../resolvers/resolver.js";
 import type { Transport } from "../transports/transport.js";
 import { onAbort } from "../waits/aborts.js";
@@ -61,7 +61,9 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
       session.end,
       onAbort(transport.closed, () => void session.close()),
     );
-    return new FakeKvorum(await keptAlive(RawClient.over(session, asked)), options, this.#parts);
+    const raw = await keptAlive(RawClient.over(session, asked));
+    await keepOnDevice(raw, options);
+    return new FakeKvorum(raw, options, this.#parts);
   }
 
   /**

@@ -42,6 +42,10 @@ export class TransportAround implements Transport {
     return this.inner.cluster;
   }
 
+  get user(): string | undefined {
+    return this.inner.user;
+  }
+
   get closed(): AbortSignal {
     return this.inner.closed;
   }

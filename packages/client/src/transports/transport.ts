@@ -74,6 +74,8 @@ export interface RangePage {
 export interface Transport {
   /** The id of the cluster, as in `GET /v1/cluster`. */
   readonly cluster: string;
+  /** The user of the client's grant, if it has one. */
+  readonly user?: string | undefined;
   readonly primitives: Primitives;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;

@@ -50,9 +50,11 @@ export class Age {
   readonly #monotonicMs = performance.now();
   readonly #dateMs = Date.now();
 
+  constructor(readonly startMs = 0) {}
+
   /** By the clock that has advanced more. The date has only whole milliseconds, and may be one ahead for that reason. */
   get ms(): number {
-    return Math.max(performance.now() - this.#monotonicMs, Date.now() - this.#dateMs - 1);
+    return this.startMs + Math.max(performance.now() - this.#monotonicMs, Date.now() - this.#dateMs - 1);
   }
 }
 

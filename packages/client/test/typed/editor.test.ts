@@ -4,15 +4,13 @@ import { z } from "zod";
 import { followingContext, operationIdOf, READ_ON_REQUEST } from "@kvorum/core/client";
 import { RecentStates } from "../../../core/src/node/replica/recent-states.js";
 import { bytes } from "../../src/codecs/codecs.js";
-import { KvorumError, type KvorumErrorCode } from "../../src/errors.js";
 import type { Documents } from "../../src/documents/documents.js";
 import type { Editor, EditorOptions } from "../../src/documents/editor.js";
-import type { PutOptions } from "../../src/connection/request-options.js";
 import { Kvorum } from "../../src/kvorum.js";
 import { contextBytes } from "../../src/results/context-text.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
-import { TransportAround } from "../../src/transports/around.js";
 import type { Transport } from "../../src/transports/transport.js";
+import { Line, sleepFor } from "./line.js";
 
 interface Form {
   title?: string;
@@ -20,52 +18,6 @@ interface Form {
   text?: string;
   n?: number;
   items?: { id: string; done?: boolean }[];
-}
-
-/** One page's way to the node. */
-class Line extends TransportAround {
-  /** All requests fail with this code. */
-  down: KvorumErrorCode | undefined;
-  /** The next write is stored, but the line goes down like this before its response. */
-  downAfterWrite: KvorumErrorCode | undefined;
-  /** Runs before each write is passed on. */
-  beforeWrite: (() => Promise<unknown>) | undefined;
-  hasFunction = true;
-  deletes = 0;
-  readonly requests: string[] = [];
-  readonly writes: PutOptions[] = [];
-  readonly #end = new AbortController();
-
-  override get closed(): AbortSignal {
-    return this.#end.signal;
-  }
-  override get hasTokenFunction(): boolean {
-    return this.hasFunction;
-  }
-  override async close(): Promise<void> {
-    this.#end.abort();
-  }
-  override get: Transport["get"] = (...request) => this.#pass("get", () => this.inner.get(...request));
-  override watch: Transport["watch"] = (...request) => this.#pass("watch", () => this.inner.watch(...request));
-  override delete: Transport["delete"] = (...request) => this.inner.delete(...request).finally(() => this.deletes++);
-  override put: Transport["put"] = async (...request) => {
-    this.#check();
-    this.writes.push(request[3]);
-    await this.beforeWrite?.();
-    const done = await this.inner.put(...request);
-    if (this.downAfterWrite === undefined) return done;
-    [this.down, this.downAfterWrite] = [this.downAfterWrite, undefined];
-    throw new KvorumError("unreachable", "the response is lost", { effect: "unknown" });
-  };
-
-  async #pass<T>(request: string, send: () => Promise<T>): Promise<T> {
-    this.requests.push(request);
-    this.#check();
-    return send().finally(() => this.#check());
-  }
-  #check(): void {
-    if (this.down !== undefined) throw new KvorumError(this.down, "the line is down");
-  }
 }
 
 const merge = { "/text": "text", "/n": "sum", "/items": { by: "id" } } as const;
@@ -110,12 +62,6 @@ async function opened(key: string, model = {}, options: EditorOptions = { delay:
 async function conflict(key: string, ...values: Form[]): Promise<void> {
   const { value, context } = await stored(key);
   for (const each of values) await forms.put(key, { ...value, ...each }, { context, idempotencyKey: `${keys++}` });
-}
-
-/** Only the date advances, as while a laptop sleeps. */
-function sleepFor(minutes: number): void {
-  const { now } = Date;
-  vi.spyOn(Date, "now").mockImplementation(() => now() + minutes * 60_000);
 }
 
 describe("conflicts", () => {
@@ -238,20 +184,54 @@ test("a save that conflicts after a late response leaves the sum alone", async (
 });
 
 describe("after a long time", () => {
-  /** The save is stored, and the page learns nothing for 14 minutes. */
-  async function inDoubt(first: Form, fields: Form) {
+  /** The save or its response is lost, and the page learns nothing for 14 minutes. `others` is a patch of that time. */
+  async function inDoubt(first: Form, fields: Form, lost: "request" | "response" = "response", others?: object) {
     const key = await created(first);
     const { editor, line } = await opened(key);
-    line.downAfterWrite = "unauthorized";
+    line[lost === "request" ? "downInWrite" : "downAfterWrite"] = "unauthorized";
     change(editor, fields);
     await editor.flush().catch(() => {});
+    if (others !== undefined) await forms.patch(key, others);
     sleepFor(14);
     line.down = undefined;
     return { key, editor, line };
   }
+  const counting = { increment: { "/n": 1 } };
+
+  test.each<[string, Form, Form, "request" | "response", object | undefined, Form]>([
+    ["the document is unchanged", { n: 0 }, { n: 1 }, "request", undefined, { n: 1 }],
+    ["it has the save's version", { n: 0 }, { n: 1 }, "response", undefined, { n: 1 }],
+    ["its counter names the save", { n: 0 }, { n: 1 }, "response", counting, { n: 2 }],
+    ["the save only assigns", { n: 0, title: "a" }, { title: "b" }, "request", counting, { n: 1, title: "b" }],
+    [
+      "it adds an element with an id",
+      { n: 0 },
+      { items: [{ id: "x" }] },
+      "request",
+      counting,
+      { n: 1, items: [{ id: "x" }] },
+    ],
+    [
+      "it adds a line to a text that is unchanged",
+      { n: 0, text: "a" },
+      { text: "a\nb" },
+      "request",
+      counting,
+      { n: 1, text: "a\nb" },
+    ],
+  ])("I1252: a save in doubt counts once if %s", async (_, first, fields, lost, others, expected) => {
+    const { key, editor } = await inDoubt(first, fields, lost, others);
+    await editor.flush();
+    expect(await stored(key)).toMatchObject({ value: expected, questions: [] });
+  });
+
+  test("I1252: a line that is added to a text which others have changed stays in doubt", async () => {
+    const { editor } = await inDoubt({ text: "a\nb" }, { text: "a\nb\nc" }, "request", { text: "A\nb" });
+    await expect(editor.flush()).rejects.toMatchObject({ code: "outcome-unknown" });
+  });
 
   test("I1252: a save in doubt is not repeated, and discard goes on from what is stored", async () => {
-    const { key, editor, line } = await inDoubt({ n: 0 }, { n: 1 });
+    const { key, editor, line } = await inDoubt({ n: 0 }, { n: 1 }, "request", counting);
     await expect(editor.flush()).rejects.toMatchObject({ code: "outcome-unknown" });
     change(editor, { note: "later" });
     await forms.patch(key, { increment: { "/n": 10 } });
@@ -265,7 +245,7 @@ describe("after a long time", () => {
   });
 
   test("saveAgain saves the changes as new ones", async () => {
-    const { key, editor } = await inDoubt({ n: 0 }, { n: 1 });
+    const { key, editor } = await inDoubt({ n: 0 }, { n: 1 }, "request", counting);
     await editor.flush().catch(() => {});
     editor.saveAgain();
     expect(editor.error).toBeUndefined();

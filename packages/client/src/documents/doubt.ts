@@ -1,0 +1,106 @@
+/**
+ * Settles a save that got no response for so long that the cluster may have forgotten its idempotency key (SPEC, I1252). The
+ * document itself is the evidence. Only if that proves nothing, and a second save would count twice, the user must choose.
+ */
+import {
+  canonicalJson,
+  equalBytes,
+  hasReceipt,
+  isJsonList,
+  isJsonNumber,
+  isJsonObject,
+  keyIdOf,
+  operationTag,
+  receiptOf,
+  RulesAt,
+  sameJson,
+  stepTo,
+  takeApart,
+  type Json,
+} from "@kvorum/core/client";
+import { itemKeyOf, type Key } from "../base/key.js";
+import { writingOf } from "../buckets/asked.js";
+import { NO_RULES } from "../merging/rules.js";
+import { contextBytes } from "../results/context-text.js";
+import type { ReadResult } from "../results/read-result.js";
+import { jsonOf, type Branch, type Save } from "./editor-bases.js";
+import type { DocumentSteps } from "./steps.js";
+
+/** Whether the document still has the version of this save, or its counters still name the save. The cluster then recognizes a repetition. */
+export function namesSave(
+  read: ReadResult,
+  { save: { edit, from }, idempotencyKey }: { readonly save: Save; readonly idempotencyKey: string },
+  steps: DocumentSteps<unknown>,
+  named: Key,
+): boolean {
+  const { primitives } = steps.transport;
+  const { key, sort } = itemKeyOf(named);
+  const write = {
+    id: keyIdOf(primitives, 1, steps.name, key, "plain", sort).id,
+    value: edit.bytes,
+    contentType: edit.contentType,
+    ttlSeconds: writingOf({}, steps.options, edit.contentType).ttl,
+    context: contextBytes(from.context),
+    document: edit,
+  };
+  const operation = operationTag(primitives, idempotencyKey, write, undefined);
+  return (
+    read.versions.some(
+      (version) => version.operation !== undefined && equalBytes(version.operation.id, operation.id),
+    ) || hasReceipt(read.versions, receiptOf(primitives, operation))
+  );
+}
+
+/** Whether the document has had no write since `from`. */
+export function isUnchanged({ vector }: ReadResult, from: Branch): boolean {
+  return vector.equals(from.read.vector);
+}
+
+/**
+ * Whether the changes from `before` to `after` may be stored a second time. At worst that makes a conflict, or brings back an element
+ * that they add. `now`: the document's present value, if it is known.
+ */
+export function isRepeatable(
+  read: ReadResult,
+  before: Uint8Array | undefined,
+  after: Uint8Array | undefined,
+  now?: Uint8Array,
+): boolean {
+  const rules = RulesAt.root(read.merging.merge ?? NO_RULES);
+  return !addsUp(jsonOf(before), jsonOf(after), now && { value: jsonOf(now) }, rules);
+}
+
+type Value = Json | undefined;
+
+/** Whether a change adds to a sum, or inserts something without an id into a list or a text that has changed since. */
+function addsUp(before: Value, after: Value, now: { readonly value: Value } | undefined, rules: RulesAt): boolean {
+  if (after === undefined || sameJson(before, after)) return false;
+  const { rule } = rules;
+  if (rule === "sum" && isJsonNumber(after)) return !sameJson(before ?? 0, after);
+  const empty = isJsonList(after) ? [] : {};
+  const apart = takeApart([before ?? empty, after], rule);
+  if (apart !== undefined) {
+    const [olds, news] = apart.parts;
+    const present = now && takeApart([before ?? empty, after, now.value ?? empty], rule);
+    const nows = present?.shape === apart.shape ? present.parts[2] : undefined;
+    return [...(news ?? [])].some(([key, part]) =>
+      addsUp(olds?.get(key), part, nows && { value: nows.get(key) }, rules.below(stepTo(apart.shape, key, part))),
+    );
+  }
+  // A value of another type replaces the old one, but its counters may still count.
+  if (isJsonObject(after)) return rules.maySum;
+  const isSequence = isJsonList(after)
+    ? rule === undefined || rule === "ask" || typeof rule === "object"
+    : rule === "text";
+  if (!isSequence || (now !== undefined && sameJson(now.value, before))) return false;
+  const olds = countsOf(before);
+  return [...countsOf(after)].some(([item, count]) => count > (olds.get(item) ?? 0));
+}
+
+/** How often each element or line occurs. */
+function countsOf(value: Value): Map<string, number> {
+  const items = typeof value === "string" ? value.split("\n") : isJsonList(value) ? value.map(canonicalJson) : [];
+  const counts = new Map<string, number>();
+  for (const item of items) counts.set(item, (counts.get(item) ?? 0) + 1);
+  return counts;
+}

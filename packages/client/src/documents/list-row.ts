@@ -1,0 +1,108 @@
+/** One item of a list editor. It only decodes the newest state, until the user changes the item. From then on it has an editor. */
+import { errorAt } from "../buckets/error-at.js";
+import { copyWithOrigins } from "../codecs/edits/origins.js";
+import { shownKey, type ItemKey } from "../base/key.js";
+import type { Copies } from "../offline/copies.js";
+import type { Owned } from "../offline/outbox.js";
+import type { ReadResult } from "../results/read-result.js";
+import { Editor, type EditorOptions } from "./editor.js";
+import { Following } from "./following.js";
+import type { Document } from "./options.js";
+import type { DocumentSteps } from "./steps.js";
+import type { Watching } from "./watching.js";
+
+/** An item that has not changed stays the same object. */
+export interface ListItem<T> extends Pick<Editor<T>, "error" | "stored"> {
+  readonly sort: string;
+  /** The document with this user's changes. */
+  readonly value: T;
+  readonly status: "unsaved" | "saved";
+}
+
+/** What the rows of a list share. */
+export interface RowContext<T> {
+  readonly steps: DocumentSteps<T>;
+  readonly key: string;
+  readonly delay: EditorOptions["delay"];
+  readonly watching: Watching;
+  readonly copies: Copies | undefined;
+  /** A row may have changed. */
+  readonly changed: () => void;
+  /** The state from which a new item starts. */
+  readonly missing: () => ReadResult;
+}
+
+/** A state, with what the list shows of it. */
+interface Decoded<T> {
+  readonly read: ReadResult;
+  readonly stored?: Document<T> | undefined;
+  readonly value?: T | undefined;
+  readonly error?: Error | undefined;
+}
+
+export class Row<T> {
+  readonly following: Following;
+  editor: Editor<T> | undefined;
+  /** Resolves when the row shows its newest state. */
+  ready: Promise<void> | undefined;
+  /** Why a record of this item's unsent changes cannot be read. */
+  unreadable: Error | undefined;
+  readonly #key: ItemKey;
+  #decoded: Decoded<T> | undefined;
+  #item: ListItem<T> | undefined;
+
+  constructor(
+    private readonly list: RowContext<T>,
+    readonly sort: string,
+  ) {
+    this.#key = { key: list.key, sort };
+    const keep = (read: ReadResult): void => list.copies?.keep(sort, read.siblings.length > 0 ? read : undefined);
+    this.following = new Following(list.steps as DocumentSteps<unknown>, this.#key, keep, list.watching);
+    this.following.changed = () => void (this.ready = this.#decode());
+  }
+
+  get error(): Error | undefined {
+    return this.unreadable ?? (this.editor ? this.editor.error : this.#decoded?.error);
+  }
+
+  /** Undefined if the document is missing or unreadable. */
+  get item(): ListItem<T> | undefined {
+    const { editor, error, sort } = this;
+    const { value } = editor ?? this.#decoded ?? {};
+    const stored = editor?.stored ?? this.#decoded?.stored;
+    if (value === undefined || editor?.isMissing === true) return undefined;
+    const status = editor?.status === "unsaved" ? "unsaved" : "saved";
+    const last = this.#item;
+    const isSame = last?.value === value && last.status === status && last.error === error && last.stored === stored;
+    return isSame ? last : (this.#item = { sort, value, status, error, stored });
+  }
+
+  /** The editor, for a change of what the list shows. @throws the error of an item that cannot be read. */
+  edit(): Editor<T> {
+    const { error, read = this.list.missing(), stored } = this.#decoded ?? {};
+    if (this.editor === undefined && error !== undefined) throw error;
+    return this.editor ?? this.attach({ read, value: stored?.value });
+  }
+
+  attach(from: Owned | { readonly read: ReadResult; readonly value: T | undefined }): Editor<T> {
+    const { steps, delay, copies, changed: onChange } = this.list;
+    this.editor = new Editor(steps, this.#key, { delay, onChange }, { following: this.following, copies, from });
+    void this.editor.opened.then(() => (this.#decoded = undefined));
+    return this.editor;
+  }
+
+  async #decode(): Promise<void> {
+    const { steps, changed } = this.list;
+    const read = this.following.newest as ReadResult;
+    let decoded: Decoded<T>;
+    try {
+      const stored = await steps.foundOf(read, steps.deadline({}));
+      decoded = { read, stored, value: copyWithOrigins(stored?.value) };
+    } catch (error) {
+      decoded = { read, error: errorAt(shownKey(steps.name, this.#key), error) as Error };
+    }
+    if (read !== this.following.newest || this.editor !== undefined) return;
+    this.#decoded = decoded;
+    changed();
+  }
+}

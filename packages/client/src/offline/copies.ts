@@ -1,0 +1,128 @@
+/** The local copies of one key's documents: what a page shows until it reaches the cluster. They are only a cache, which any tab overwrites. */
+import { ValidationError } from "../errors.js";
+import type { ReadResult } from "../results/read-result.js";
+import type { Device } from "./device.js";
+import { keyOf, UnreadableRecord, type Copy } from "./records.js";
+
+export class Copies {
+  /** Why the last read or write has failed. */
+  error: Error | undefined;
+  readonly #generation: number;
+  /** By sort key. Undefined removes a copy. */
+  readonly #due = new Map<string, ReadResult | undefined>();
+  #writing: Promise<void> | undefined;
+  /** The keys of copies that cannot be read. */
+  readonly #damaged = new Set<string>();
+  #isCompleteDue = false;
+
+  constructor(
+    private readonly device: Device,
+    private readonly bucket: string,
+    private readonly key: string,
+    private readonly changed: () => void,
+  ) {
+    this.#generation = device.generation;
+  }
+
+  /** Never rejects. `isComplete`: a list editor has stored all items, so a document without a copy was missing then. */
+  async load(sort?: string): Promise<{ readonly copies: readonly Copy[]; readonly isComplete: boolean }> {
+    const { device, bucket, key } = this;
+    try {
+      const keys = sort === undefined ? await device.keys(keyOf("copy", bucket, key)) : [this.#keyOf(sort)];
+      const [mark, ...found] = await Promise.all([this.#listKey, ...keys].map((each) => device.get(each)));
+      const copies = found.flatMap((bytes, at) => (bytes && this.#decoded(bytes, keys[at] as string)) ?? []);
+      return { copies, isComplete: mark !== undefined && (sort === undefined || this.#damaged.size === 0) };
+    } catch (error) {
+      this.error = error as Error;
+      return { copies: [], isComplete: false };
+    }
+  }
+
+  keep(sort: string, read: ReadResult | undefined): void {
+    this.#due.set(sort, read);
+    this.#start();
+  }
+
+  /** All items of the key were read, and have been passed to {@link keep}. */
+  complete(): void {
+    this.#isCompleteDue = true;
+    this.#start();
+  }
+
+  /** Resolves when the writes so far have ended, well or not. */
+  async settled(): Promise<void> {
+    await this.#writing;
+  }
+
+  get #listKey(): string {
+    return `${keyOf("list", this.bucket, this.key)}all`;
+  }
+
+  #keyOf(sort: string): string {
+    return `${keyOf("copy", this.bucket, this.key, sort)}last`;
+  }
+
+  #decoded(bytes: Uint8Array, key: string): Copy | undefined {
+    try {
+      const copy = this.device.records.copy(bytes);
+      this.device.restored(copy.read, copy.cluster);
+      return copy;
+    } catch (error) {
+      if (!(error instanceof UnreadableRecord)) throw error;
+      this.#damaged.add(key);
+      this.error = new ValidationError(
+        "bad-value",
+        `a document's local copy ${error.message}, and is left out until the cluster is reached`,
+      );
+      return undefined;
+    }
+  }
+
+  #start(): void {
+    this.#writing ??= this.device.track(this.#writeAll());
+  }
+
+  async #writeAll(): Promise<void> {
+    // The changes of one page are written together.
+    await Promise.resolve();
+    const failed = new Map<string, ReadResult | undefined>();
+    let error: Error | undefined;
+    while (this.#generation === this.device.generation) {
+      const due = [...this.#due];
+      this.#due.clear();
+      for (const [at, end] of (await Promise.allSettled(due.map((each) => this.#write(...each)))).entries()) {
+        const [sort, read] = due[at] as (typeof due)[number];
+        failed.delete(sort);
+        if (end.status === "fulfilled") continue;
+        failed.set(sort, read);
+        error = end.reason as Error;
+      }
+      if (this.#due.size > 0) continue;
+      if (!this.#isCompleteDue || error !== undefined) break;
+      await this.#writeMark().catch((cause: Error) => (error = cause));
+    }
+    // They are tried again with the next change.
+    for (const [sort, read] of failed) this.#due.set(sort, read);
+    this.#writing = undefined;
+    if (error?.message === this.error?.message) return;
+    this.error = error;
+    this.changed();
+  }
+
+  async #write(sort: string, read: ReadResult | undefined): Promise<void> {
+    const { device } = this;
+    const key = this.#keyOf(sort);
+    await (read
+      ? device.put(key, device.records.ofCopy({ sort, read, cluster: device.clusterOf(read) }))
+      : device.delete(key));
+    this.#damaged.delete(key);
+  }
+
+  async #writeMark(): Promise<void> {
+    const { device } = this;
+    await Promise.all([...this.#damaged].map((key) => device.delete(key)));
+    this.#damaged.clear();
+    await device.put(this.#listKey, device.records.ofOwner({}));
+    this.#isCompleteDue = false;
+  }
+}

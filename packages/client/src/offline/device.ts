@@ -1,0 +1,205 @@
+/** A client's local store: whose data it has, and the calls on it. Their errors have the code `storage-failed`. */
+import { randomUUID } from "#platform";
+import { KvorumError, reasonOf, ValidationError } from "../errors.js";
+import type { ReadResult } from "../results/read-result.js";
+import type { Transport } from "../transports/transport.js";
+import { indexedDbStore } from "./indexed-db.js";
+import { ProcessLocks, webLocks, type Locks } from "./locks.js";
+import { ALL_KEYS, OWNER_KEY, Records, TRUST_KEYS, type Owner } from "./records.js";
+import { RELEASE, type OfflineStore, type OwnStore } from "./store.js";
+
+/** What the clients of a process that have the same option `offline` share. */
+interface Shared {
+  readonly store: OwnStore;
+  /** Undefined in a page without Web Locks. */
+  readonly locks: Locks | undefined;
+  readonly callsMax: number;
+  clients: number;
+}
+
+/** A store on files opens one for each call. IndexedDB is fastest if it gets all calls at once. */
+const CALLS_MAX = 32;
+const NO_LOCKS = "this page has no Web Locks, without which two tabs could send one change twice: serve it over HTTPS";
+
+const byName = new Map<string, Shared>();
+const byStore = new WeakMap<OfflineStore, Shared>();
+
+/** @throws ValidationError for a name, where there is no IndexedDB at all. */
+function sharedFor(option: string | OfflineStore): Shared {
+  const isPage = "document" in globalThis || "WorkerGlobalScope" in globalThis;
+  if (typeof option === "string" && !isPage && !("indexedDB" in globalThis))
+    throw new ValidationError(
+      "bad-parameter",
+      "a name for offline needs IndexedDB, which this runtime lacks: pass a store, such as fileStore(directory)",
+    );
+  const known = typeof option === "string" ? byName.get(option) : byStore.get(option);
+  if (known !== undefined) return known;
+  const isInsecure = (globalThis as { readonly isSecureContext?: boolean }).isSecureContext === false;
+  const locks = (isPage ? webLocks() : undefined) ?? (isInsecure ? undefined : new ProcessLocks());
+  const shared =
+    typeof option === "string"
+      ? { store: indexedDbStore(option), locks, callsMax: Infinity, clients: 0 }
+      : { store: option, locks, callsMax: CALLS_MAX, clients: 0 };
+  if (typeof option === "string") byName.set(option, shared);
+  else byStore.set(option, shared);
+  return shared;
+}
+
+export class Device {
+  readonly records: Records;
+  /** Counts the calls of `erase`. What was opened before one stores nothing after it. */
+  generation = 0;
+  /** That of the store, until this client has reached the cluster. */
+  owner: Owner = {};
+  readonly #shared: Shared;
+  #storedOwner: Owner | undefined;
+  #storingOwner: Promise<void> | undefined;
+  #trust: Promise<string> | undefined;
+  /** The clusters of the states that come from the store. */
+  readonly #clusters = new WeakMap<ReadResult, string | undefined>();
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #waiting: (() => void)[] = [];
+  #calls = 0;
+
+  constructor(
+    option: string | OfflineStore,
+    readonly transport: Transport,
+  ) {
+    this.#shared = sharedFor(option);
+    this.#shared.clients++;
+    this.records = new Records(transport.primitives);
+  }
+
+  /** Never rejects. A store that fails is reported by the editors. */
+  async open(): Promise<void> {
+    try {
+      const bytes = await this.get(OWNER_KEY);
+      if (bytes !== undefined) this.owner = this.#storedOwner = this.records.owner(bytes);
+    } catch {
+      // Each record of unsent changes names its owner too.
+    }
+  }
+
+  /** The cluster has responded, so the client knows its id and its user. */
+  noteReached(): void {
+    const { cluster, user = null } = this.transport;
+    if (cluster !== this.owner.cluster || user !== this.owner.user) this.owner = { cluster, user };
+  }
+
+  /** Notes that a state comes from the store, and not from the cluster that this client reaches. */
+  restored(read: ReadResult, cluster: string | undefined): ReadResult {
+    this.#clusters.set(read, cluster);
+    return read;
+  }
+
+  /** Undefined for a document that was created before any client of this store had reached a cluster. */
+  clusterOf(read: ReadResult): string | undefined {
+    return this.#clusters.has(read) ? this.#clusters.get(read) : this.transport.cluster;
+  }
+
+  async get(key: string): Promise<Uint8Array | undefined> {
+    return (await this.#call((store) => store.get(key))) ?? undefined;
+  }
+
+  keys(prefix: string): Promise<readonly string[]> {
+    return this.#call((store) => store.keys(prefix));
+  }
+
+  async put(key: string, bytes: Uint8Array): Promise<void> {
+    const { generation } = this;
+    while (this.#storedOwner !== this.owner) await (this.#storingOwner ??= this.#storeOwner());
+    if (generation === this.generation) await this.#call((store) => store.put(key, bytes));
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#call((store) => store.delete(key));
+  }
+
+  /** @throws KvorumError in a page without Web Locks. */
+  get locks(): Locks {
+    return this.#shared.locks ?? refuse(new Error(NO_LOCKS));
+  }
+
+  /** The key that vouches for the records which this client writes (keeper.ts). */
+  trust(): Promise<string> {
+    const found = async (): Promise<string> => {
+      const [known] = await this.keys(TRUST_KEYS);
+      const key = known ?? TRUST_KEYS + randomUUID();
+      if (known === undefined) await this.put(key, this.records.ofOwner({}));
+      return key;
+    };
+    return (this.#trust ??= found().catch((error: unknown) => {
+      this.#trust = undefined;
+      throw error;
+    }));
+  }
+
+  async distrust(key: string): Promise<void> {
+    await this.delete(key);
+    this.#trust = undefined;
+  }
+
+  /** Lets `erase` and `close` wait for this work. */
+  track<T>(work: Promise<T>): Promise<T> {
+    const ended: Promise<unknown> = work.then(
+      () => this.#running.delete(ended),
+      () => this.#running.delete(ended),
+    );
+    this.#running.add(ended);
+    return work;
+  }
+
+  async settled(): Promise<void> {
+    while (this.#running.size > 0) await Promise.all(this.#running);
+  }
+
+  async erase(): Promise<void> {
+    this.generation++;
+    await this.settled();
+    this.#trust = this.#storedOwner = undefined;
+    await Promise.all((await this.keys(ALL_KEYS)).map((key) => this.delete(key)));
+  }
+
+  async close(): Promise<void> {
+    if (--this.#shared.clients === 0) await this.#shared.store[RELEASE]?.().catch(() => {});
+  }
+
+  async #storeOwner(): Promise<void> {
+    const { owner } = this;
+    try {
+      await this.#call((store) => store.put(OWNER_KEY, this.records.ofOwner(owner)));
+      this.#storedOwner = owner;
+    } finally {
+      this.#storingOwner = undefined;
+    }
+  }
+
+  async #call<T>(call: (store: OfflineStore) => Promise<T>): Promise<T> {
+    const { store, callsMax, locks } = this.#shared;
+    if (locks === undefined) refuse(new Error(NO_LOCKS));
+    if (this.#calls++ >= callsMax) await new Promise<void>((go) => this.#waiting.push(go));
+    try {
+      return await call(store);
+    } catch (cause) {
+      return refuse(cause);
+    } finally {
+      this.#calls--;
+      this.#waiting.shift()?.();
+    }
+  }
+}
+
+function refuse(cause: unknown): never {
+  // Browsers give a full store a name, and often no message.
+  const why = (cause as Error | undefined)?.name === "QuotaExceededError" ? "it is full" : reasonOf(cause);
+  throw new KvorumError("storage-failed", `the offline store on this device has failed: ${why}`, { cause });
+}
+
+/** Null stands for a client without a grant. */
+export function otherUserError(user: string | null): KvorumError {
+  const owner = user === null ? "a client without a grant" : `the user ${JSON.stringify(user)}`;
+  return new KvorumError(
+    "unauthorized",
+    `the offline store has the data of ${owner}: give each user a store of their own`,
+  );
+}

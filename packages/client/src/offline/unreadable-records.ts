@@ -1,0 +1,42 @@
+/** Takes the records of unsent changes for an editor, and reports those that cannot be read. They stay on the device until the user discards them. */
+import type { Outbox, Owned } from "./outbox.js";
+
+export class UnreadableRecords {
+  #records: readonly Owned[] = [];
+  /** Why the store could not be searched, or a record could not be removed. */
+  #failure: Error | undefined;
+
+  constructor(
+    private readonly outbox: Outbox,
+    private readonly changed: () => void,
+  ) {}
+
+  get error(): Error | undefined {
+    return this.#failure ?? this.errorAt("");
+  }
+
+  /** `prefix`: of the records' keys. */
+  errorAt(prefix: string): Error | undefined {
+    return this.#records.find(({ key }) => key.startsWith(prefix))?.waiting as Error | undefined;
+  }
+
+  /** As `Outbox.take`, but `use` gets only the readable records. Never rejects. */
+  async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
+    const sort = (records: readonly Owned[]): void => {
+      this.#records = records.filter(({ waiting }) => waiting instanceof Error);
+      use(records.filter(({ waiting }) => !(waiting instanceof Error)));
+    };
+    await this.outbox.take(names, sort).catch((error: Error) => (this.#failure = error));
+  }
+
+  discard(prefix = ""): void {
+    const discarded = this.#records.filter(({ key }) => key.startsWith(prefix));
+    if (discarded.length === 0) return;
+    this.#records = this.#records.filter((owned) => !discarded.includes(owned));
+    this.changed();
+    Promise.all(discarded.map((owned) => this.outbox.remove(owned))).catch((error: Error) => {
+      this.#failure = error;
+      this.changed();
+    });
+  }
+}

@@ -1,0 +1,81 @@
+/** The hook for `editAll`. */
+import { ValidationError } from "@kvorum/client";
+import { warnOfUnknown } from "../buckets/known-options.js";
+import type { EditorOptions } from "../documents/editor.js";
+import type { ListEditor, ListItem } from "../documents/list-editor.js";
+import { closeGuarded, pageGuard } from "./page-guard.js";
+import { placeOf, useStore, type Store } from "./use-store.js";
+
+/** A collection of `kv.documents(name)`. */
+export interface ListEditorSource<T> {
+  editAll(options?: EditorOptions): ListEditor<T>;
+}
+
+export interface UseListEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
+  /** Gets the items that could be neither saved nor kept after an unmount or a change of the collection. Without it, the error is an unhandled rejection. */
+  readonly onUnsaved?: ((error: Error, items: readonly ListItem<T>[]) => void) | undefined;
+}
+
+/** The list editor's properties at this render. Its functions stay the same for as long as the collection does. */
+export interface ListEditorState<T> extends Pick<ListEditor<T>, "items" | "status" | "error" | "isKept"> {
+  /** Takes a value, or a function of the item's current one. */
+  readonly set: (sort: string, value: T | ((current: T | undefined) => T)) => void;
+  readonly delete: (sort: string) => void;
+  /** Saves at once, and resolves when the changes so far are stored. */
+  readonly flush: () => Promise<void>;
+  /** After an item's error `outcome-unknown`: saves its changes as new ones, which may count twice. */
+  readonly saveAgain: (sort: string) => void;
+  /** Drops the unsaved changes of an item, or of all. */
+  readonly discard: (sort?: string) => void;
+}
+
+/** Edits a collection while the component is mounted, and saves what is left when it unmounts. Without a collection, it stays loading. */
+export function useListEditor<T>(
+  collection: ListEditorSource<T> | null | undefined,
+  options: UseListEditorOptions<NoInfer<T>> = {},
+): ListEditorState<T> {
+  warnOfUnknown("useListEditor()", options, ["delay", "onUnsaved"]);
+  return useStore(placeOf(collection), options, () => listStore(collection));
+}
+
+function listStore<T>(
+  collection: ListEditorSource<T> | null | undefined,
+): Store<ListEditorState<T>, UseListEditorOptions<T>> {
+  /** Under StrictMode, and when React hides and shows a component, one store has several editors in turn. */
+  let current: ListEditor<T> | undefined;
+  const opened = (): ListEditor<T> => {
+    if (current === undefined) throw new ValidationError("bad-parameter", "the editor is still loading");
+    return current;
+  };
+  const loading: ListEditorState<T> = {
+    items: [],
+    status: "loading",
+    error: undefined,
+    isKept: true,
+    set: (sort, next) => {
+      const list = opened();
+      const change = typeof next === "function" ? (next as (current: T | undefined) => T) : () => next;
+      list.set(sort, change(list.items.find((item) => item.sort === sort)?.value));
+    },
+    delete: (sort) => opened().delete(sort),
+    flush: async () => current?.flush(),
+    saveAgain: (sort) => current?.saveAgain(sort),
+    discard: (sort) => current?.discard(sort),
+  };
+  return {
+    loading,
+    start(show, options) {
+      const guard = pageGuard();
+      const onChange = (): void => {
+        const { items, status, error, isKept } = opened();
+        guard(!isKept);
+        show({ ...loading, items, status, error, isKept });
+      };
+      const list = (current = collection?.editAll({ delay: options().delay, onChange }));
+      if (list === undefined) return () => {};
+      const unsaved = (): ListItem<T>[] => list.items.filter(({ status }) => status === "unsaved");
+      return () =>
+        closeGuarded(list, guard, options().onUnsaved && ((error) => options().onUnsaved?.(error, unsaved())));
+    },
+  };
+}
