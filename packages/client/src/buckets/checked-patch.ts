@@ -201,6 +201,11 @@ function partsOf(patch: PatchBody): ParsedPatch {
     else if (!isExplicit) nulls.push(names);
   };
   const parsed = parsePatch(type, textOf(bytes));
+  if (parsed.ok && parsed.patch.type !== MERGE_PATCH_TYPE && parsed.patch.initial !== undefined)
+    throw new ValidationError(
+      "bad-parameter",
+      "with a schema, a patch takes no initial: use the option of kv.documents, or defaults",
+    );
   if (parsed.ok && parsed.patch.type === MERGE_PATCH_TYPE) visit(parsed.patch.value, []);
   for (const { verb, path, names } of parsed.ok && parsed.patch.type !== MERGE_PATCH_TYPE
     ? parsed.patch.operations

@@ -190,6 +190,13 @@ describe.each(ALL)("a patch in %s", (kind) => {
       expect(found).toContainEqual(expect.objectContaining({ key }));
     });
 
+    test("with an initial value of its own is refused", async () => {
+      const patch = { increment: { "/credits": -1 }, initial: { name: "Ada", credits: 5 } };
+      expect(
+        String(await rejection(kinds[kind](named({ credits })).patch(`k${count++}`, patch, optionsOf()))),
+      ).toContain("no initial");
+    });
+
     test("that lacks a required field creates nothing", async () => {
       const [users, key] = [kinds[kind](named({ credits })), `k${count++}`];
       const error = await rejection(users.patch(key, { increment: { "/credits": -1 } }, optionsOf()));
