@@ -29,6 +29,8 @@ const ADAPTED: Readonly<Record<string, (text: string) => string>> = {
     text
       // test/guide-recovery.test.ts follows this section.
       .replace(/\n## Recover from disk snapshots\n(?:(?!\n## )[^])*/, "")
+      // test/guide-copies.test.ts follows this section.
+      .replace(/^## Make a separate copy$[^]*?(?=^## )/m, "")
       .replaceAll("\\\n", "")
       .replaceAll(/ (?:\/mnt|\/var\/lib)\//g, " ./")
       .replaceAll(/^.*(?: --every |s3:|AWS_|kvorum start | --key .*--rehearse).*$/gm, ""),

@@ -19,7 +19,8 @@ export const advice = {
   oldCopy: (data: string): string =>
     `${KEEP}. To go on with its data, run ${reinstate(data)} and start it again; keys that were deleted since the ` +
     "copy was made may come back. Only if this node alone was put back, and the others have kept running with all " +
-    `the data, you can instead ${REFILL}`,
+    `the data, you can instead ${REFILL}. Do neither with a copy that is meant for a separate cluster: run ` +
+    `\`kvorum restore ${quoted(data)} --data NEW --new-cluster LABEL\` for each node's copy`,
 
   /** Another process runs, or has run, on a copy of the directory. Only the operator knows which is the member. */
   secondCopy: (data: string): string =>

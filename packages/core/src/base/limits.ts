@@ -499,6 +499,14 @@ export const limits = /* @__PURE__ */ (() =>
     partitionsMax: 65_536,
     /** How many earlier starts a member names that no other has confirmed. */
     startsMax: 16,
+    /** For how many starts a data folder can tell its own from those of a copy. */
+    startHistoryMax: 1_000,
+    /** How many earlier addresses of its members a data folder remembers. */
+    formerAddressesMax: 256,
+    /** Of how many members a greeting names the last start. */
+    greetingMarksMax: 64,
+    /** How long a silent process whose connections are open keeps its place against another process of the same member. */
+    placeKeptMs: 15_000,
     /** How many heartbeat intervals of each member the failure detector remembers. */
     heartbeatSamplesMax: 64,
     /** Within about this time, a silent node is reported as suspect, and then as down. */

@@ -61,6 +61,7 @@ export class Lifecycle {
     const { environment, membership, jobs } = parts;
     const { clock, identity } = environment;
     this.#startedAtMs = clock.monotonicMs();
+    parts.original.noteStartAt(addresses.address);
     parts.rebalancing.start();
     parts.ringChanged(membership.memberTable.ring);
     if (parts.ended) return;
@@ -169,14 +170,14 @@ export class Lifecycle {
   }
 
   refused(address: Address, reason: string, kind: RefusalKind): void {
-    const { environment, rebalancing, boot, facts } = this.#parts;
+    const { environment, rebalancing, copyGate, facts } = this.#parts;
     const { departure } = rebalancing;
     const { log, clock, settings } = environment;
     if (kind === "own-process") return this.#parts.membership.metItself(address);
     log("warn", "refused by a peer", { address, reason });
     const isFinal = kind === "removed" || kind === "replaced" || kind === "name-taken" || kind === "copied";
     if (departure.isRemoved) return isFinal ? departure.refused() : undefined;
-    if (kind === "copied") return facts.options.proof.isAnswer(reason) ? boot.disown(reason) : undefined;
+    if (kind === "copied") return facts.options.proof.isAnswer(reason) ? copyGate.metTwin(address, reason) : undefined;
     if (isFinal) return this.#parts.end("identity", reason);
     const isStart = clock.monotonicMs() - this.#startedAtMs < SEED_CHECK_MS;
     if (isStart && kind === "foreign-cluster" && settings.seeds.includes(address)) {

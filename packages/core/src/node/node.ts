@@ -39,6 +39,7 @@ import type { Request, RequestObserver, RequestOptions } from "./api/request.js"
 import type { NodeSettings, AdvertisedAddresses } from "./api/settings.js";
 import { composeDispatcher } from "./compose/dispatcher.js";
 import type { NodeOptions } from "./compose/node-options.js";
+import type { CopyGate } from "./boot/copy-gate.js";
 import { NodeParts } from "./compose/parts.js";
 import { composeRanges, type RangeParts } from "./compose/ranges.js";
 import { composeRequests } from "./compose/requests.js";
@@ -480,6 +481,15 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#lifecycle.admit(hello);
   }
 
+  get copyGate(): CopyGate {
+    return this.#parts.copyGate;
+  }
+
+  /** The member that this node expects at an address. The cluster from which it was restored has members of the same names. */
+  expectedAt(address: Address): string | undefined {
+    return this.#parts.original.mayBeOriginal(address) ? undefined : this.membership.nameAt(address);
+  }
+
   sought(hello: Hello): string | undefined {
     return this.#lifecycle.sought(hello);
   }
@@ -489,6 +499,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   lost(address: Address, sent: boolean, lastRead?: number): void {
+    this.#parts.copyGate.tried(address);
     this.#parts.calls.lost(address, sent, lastRead);
   }
 }

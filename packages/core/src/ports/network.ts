@@ -32,7 +32,7 @@ export interface NetworkHandler {
   /** Checks the greeting of a new inbound connection, as `Host.admit` in handshake.ts does. */
   admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
   /** Checks the answer to this node's greeting `own`. Returns the reason not to believe it, or undefined. */
-  doubt?(hello: Hello, own?: Hello): string | undefined;
+  doubt?(hello: Hello, own?: Hello, remote?: Remote): string | undefined;
   /** See `Host.challenge`. Undefined where members prove nothing. */
   challenge?(hello: Hello): Hello | undefined;
   /** See `Host.sought`. */

@@ -1,5 +1,5 @@
 /** The network port of a node without a network: no address can be reached. */
-import type { Network } from "./network.js";
+import type { Address, Network } from "./network.js";
 
 export const noNetwork: Network = {
   send: () => "closed",
@@ -7,10 +7,10 @@ export const noNetwork: Network = {
   close: (done) => done(),
 };
 
-/** A network that reaches no address for as long as `isHeld` says so. */
-export function heldBack(network: Network, isHeld: () => boolean): Network {
+/** A network that reaches no address for as long as `isHeld` says so, and none for which `isAvoided` does. */
+export function heldBack(network: Network, isHeld: () => boolean, isAvoided?: (to: Address) => boolean): Network {
   return {
-    send: (to, envelope) => (isHeld() ? "closed" : network.send(to, envelope)),
+    send: (to, envelope) => (isHeld() || isAvoided?.(to) === true ? "closed" : network.send(to, envelope)),
     atTurnsEnd: (run) => network.atTurnsEnd(run),
     get obstacle() {
       return isHeld() ? "this member's disk has no room to record its start" : network.obstacle;

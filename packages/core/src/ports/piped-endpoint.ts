@@ -86,8 +86,8 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
     return this.#identity.handler.admit(hello, certified, own, remote);
   }
 
-  doubt(hello: Hello, _certified?: Certified, own?: Hello): string | undefined {
-    return this.#identity.handler.doubt?.(hello, own);
+  doubt(hello: Hello, _certified?: Certified, own?: Hello, remote?: Remote): string | undefined {
+    return this.#identity.handler.doubt?.(hello, own, remote);
   }
 
   sought(hello: Hello): string | undefined {

@@ -95,7 +95,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     if (side === "acceptor") return;
     const hello = this.handshake.open(address);
     this.#say(hello);
-    const isMember = hello.role === "member" && (hello.credential ?? hello.challenge) !== undefined;
+    const isMember = hello.role === "member" && (hello.credential ?? hello.challenge ?? hello.marks) !== undefined;
     if (isMember) this.#held = this.pipe.hold();
   }
 

@@ -32,6 +32,8 @@ export interface Hello {
   readonly sought?: string | undefined;
   /** Between members: what the other side's proof must cover. */
   readonly challenge?: Challenge | undefined;
+  /** Between members of protocol 6: the encoded `greetingMarks`, by which they recognise copies of data folders. */
+  readonly marks?: Uint8Array | undefined;
   /**
    * The protocol of the frame. Between members it is the sender's own, so that a release which is too old ends the
    * connection. Undefined towards clients and joiners, and from releases up to 0.3.
@@ -43,6 +45,8 @@ const roles = ["member", "joiner", "client"] as const;
 /** Earlier releases refuse a further field. So the name follows the credential, in greetings whose credential they ignore. */
 const SOUGHT = "\n";
 export const CHALLENGE_BYTES = 16;
+/** Stands for the length of a challenge, in a greeting that has only marks. */
+const NO_CHALLENGE = 0;
 
 export const greetingMessages = {
   hello: unserved<Hello>({
@@ -51,14 +55,16 @@ export const greetingMessages = {
     size: "small",
     senders: ["stranger"],
     write(writer, message) {
-      const { credential: own = "", sought, challenge } = message;
+      const { credential: own = "", sought, challenge, marks } = message;
       const credential = sought === undefined ? own : own + SOUGHT + sought;
       writeOneOf(writer, roles, message.role);
       writer.string(message.name);
       writer.u48(message.instance);
       writer.u48(message.process);
-      if (credential !== "" || challenge !== undefined) writer.string(credential);
+      if (credential !== "" || (challenge ?? marks) !== undefined) writer.string(credential);
       if (challenge !== undefined) writeChallenge(writer, challenge);
+      else if (marks !== undefined) writer.u8(NO_CHALLENGE);
+      if (marks !== undefined) writer.blob(marks);
     },
     read(reader, protocol) {
       const who = {
@@ -70,7 +76,10 @@ export const greetingMessages = {
       if (reader.remaining === 0) return hello;
       const text = reader.string();
       if (reader.remaining === 0) return { ...hello, ...credentialIn(present(text), hello.role) };
-      return { ...hello, ...credentialIn(text, hello.role), challenge: readChallenge(reader) };
+      const challenge = readChallenge(reader);
+      const hasMarks = challenge === undefined || reader.remaining > 0;
+      const further = { ...(challenge && { challenge }), ...(hasMarks && { marks: readMarks(reader) }) };
+      return { ...hello, ...credentialIn(text, hello.role), ...further };
     },
   }),
   ...declared({
@@ -100,8 +109,15 @@ function writeChallenge(writer: Writer, { random, dialled }: Challenge): void {
   writer.string(dialled);
 }
 
-function readChallenge(reader: Reader): Challenge {
+function readMarks(reader: Reader): Uint8Array {
+  const marks = reader.blob().slice();
+  if (marks.length === 0) throw new MalformedError("a greeting with empty marks");
+  return marks;
+}
+
+function readChallenge(reader: Reader): Challenge | undefined {
   const random = reader.blob().slice();
+  if (random.length === NO_CHALLENGE) return undefined;
   if (random.length !== CHALLENGE_BYTES) throw new MalformedError(`a challenge of ${random.length} bytes`);
   return { random, dialled: reader.string() };
 }

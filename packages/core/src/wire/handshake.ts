@@ -24,7 +24,7 @@ export interface Certified {
   readonly names: readonly string[];
 }
 
-/** Where an inbound connection comes from. */
+/** The other end of a connection. */
 export interface Remote {
   /** The other side's `host:port`. */
   readonly address?: string | undefined;
@@ -50,7 +50,7 @@ export interface Host {
   /** Hears of a member of another cluster that looks for a member here. May return a reason to refuse it with, in place of the usual one. */
   sought?(hello: Hello, certified?: Certified): string | undefined;
   /** The reason not to believe the answer to this side's greeting, or undefined. Clients believe every node. */
-  doubt?(hello: Hello, certified?: Certified, own?: Hello): string | undefined;
+  doubt?(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
   /** This side's proof, which the answer to its greeting asks for. */
   prove?(own: Hello, answer: Hello): Proof | undefined;
 }
@@ -124,7 +124,7 @@ export class Handshake {
     const reason =
       this.side === "acceptor"
         ? this.host.admit(hello, certified, this.#own, this.remote)
-        : this.host.doubt?.(hello, certified, this.#own);
+        : this.host.doubt?.(hello, certified, this.#own, this.remote);
     if (reason !== undefined) return this.#refuse(reason);
     this.hello = hello;
     if (this.side === "acceptor") this.next = this.#own === undefined ? this.host.hello(hello) : undefined;

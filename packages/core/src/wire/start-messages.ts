@@ -1,6 +1,6 @@
 /** Messages by which a member learns whether its data folder is an old copy (decision 25). */
 import { declared, reply, request } from "./descriptor.js";
-import { announcedBy, fields, list, oneOf, u48, u64, uvarint, type ValueOf } from "./fields.js";
+import { announcedBy, blob, fields, list, oneOf, u48, u64, uvarint, type ValueOf } from "./fields.js";
 
 export const startAnswers = ["fine", "later", "unknown"] as const;
 export type StartAnswer = (typeof startAnswers)[number];
@@ -22,6 +22,20 @@ export type Tick = Omit<TickMark, "signature">;
 
 /** A member keeps the marks of so many starts of another. */
 export const TICK_MARKS_MAX = 4;
+
+/** What members tell each other in `Hello.marks` (decision 104). */
+export const greetingMarks = fields({
+  /**
+   * In an answer, what speaks against the opener. `knows-copy`: it knows a start of another copy of the answering member's
+   * folder. `second-process`: another process of its instance is connected.
+   */
+  finding: oneOf(["none", "knows-copy", "second-process"] as const),
+  /** The signed marks of the last starts that the sender knows: in an answer the opener's, otherwise those of many members. */
+  starts: list(blob),
+  /** In an answer, the marks of the opener's ticks. */
+  ticks: list(tickMark),
+});
+export type GreetingMarks = ValueOf<typeof greetingMarks>;
 
 export const startMessages = declared({
   /**

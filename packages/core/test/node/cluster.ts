@@ -238,7 +238,7 @@ export class TestCluster {
       clusterId: () => starter.clusterId(),
       handler: {
         admit: (...greeting) => starter.admit(...greeting),
-        doubt: (hello, own) => starter.doubt(hello, own),
+        doubt: (...answer) => starter.doubt(...answer),
         challenge: (hello) => starter.challenge(hello),
         prove: (own, answer) => starter.prove(own, answer),
         sought: (hello) => starter.sought(hello),

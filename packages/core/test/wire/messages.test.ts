@@ -127,6 +127,16 @@ describe("invalid bytes", () => {
     );
   });
 
+  test("a greeting with marks is whole with and without a challenge, and needs at least one byte of them", () => {
+    const hello = { kind: "hello", role: "member", name: "n1", instance: 1, process: 2 } as const;
+    for (const more of [{}, { challenge: { random: new Uint8Array(16), dialled: "n2:7401" } }]) {
+      const message = { ...hello, ...more, marks: Uint8Array.of(0, 0, 0) };
+      expect(decode(descriptors.hello.number, encode(message).bytes)).toEqual(message);
+      const empty = encode({ ...message, marks: new Uint8Array(0) });
+      expect(decodeOrRefuse(empty.number, empty.bytes)).toBeUndefined();
+    }
+  });
+
   test("a kind, an enumeration's value or a flag of a later version is refused", () => {
     expect(() => decode(255, new Uint8Array(0))).toThrow(MalformedError);
     const { number, bytes } = encode({ kind: "stored", status: "refused" });

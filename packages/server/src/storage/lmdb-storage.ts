@@ -46,7 +46,7 @@ export interface LmdbOptions {
 
 type Settle = (error: StorageError | undefined) => void;
 
-const DATA_FILE = "data.mdb";
+export const LMDB_DATA_FILE = "data.mdb";
 const ABSENT: ReadOutcome = { kind: "absent" };
 const DAMAGED: ReadOutcome = { kind: "damaged" };
 
@@ -101,7 +101,7 @@ class LmdbStorage implements Storage {
   constructor(db: RootDatabase<Uint8Array, Buffer>, path: string) {
     this.#db = db;
     this.#path = path;
-    this.#file = pin(join(path, DATA_FILE));
+    this.#file = pin(join(path, LMDB_DATA_FILE));
   }
 
   get(key: RecordKey, done: (outcome: ReadOutcome) => void): void {
@@ -290,7 +290,7 @@ class LmdbStorage implements Storage {
 
   /** If the file was deleted, moved or replaced, LMDB goes on writing into it until the process ends. */
   async #refuseGone(): Promise<void> {
-    if (await hasMoved(this.#file)) throw new Error(`${DATA_FILE} was deleted or moved`);
+    if (await hasMoved(this.#file)) throw new Error(`${LMDB_DATA_FILE} was deleted or moved`);
   }
 
   #committed(group: Group): void {

@@ -1,6 +1,7 @@
 /** A member's machine. Its disk and wall clock persist while processes come and go; each process is the real node over simulated ports. */
 import {
   adviceForCopy,
+  beginNewCluster,
   defaultSettings,
   refusalKindOf,
   reinstate,
@@ -104,8 +105,10 @@ export class Member {
     readonly rng: Rng,
     /** Addresses to join through. Empty for the founder's first start. `isEmpty`: the disk does not say which member this is. */
     readonly seeds: (isFirstStart: boolean, isEmpty: boolean) => readonly string[],
+    /** The name of its machine. A copy of a member runs on another one. */
+    readonly host = name,
   ) {
-    this.#address = addressOf(name);
+    this.#address = addressOf(host);
     this.disk =
       world.shape.engine === "log"
         ? new LogDisk(rng.fork("disk"), world.network.options.primitives, {
@@ -252,6 +255,8 @@ export class Member {
     const isOfName = this.#wasWiped && refusalKindOf(reason) === "name-taken";
     const cause = isOfDamage ? "damage" : isOfCopy ? "copy" : isOfName ? "name" : ofWhom;
     chronicle.tell({ kind: "fatal", node: this.name, cause, reason });
+    // The real runtime closes the store, so a refusal reaches the disk. Only that keeps an idle node's snapshot out later.
+    if (kind === "copy" && this.host !== this.name) return this.stop();
     this.#end("fatal", false);
     if (kind === "copy" && this.#isRecovering && firstStepIn(adviceForCopy(reason, this.name)) === "reinstate")
       this.reinstate();
@@ -320,6 +325,19 @@ export class Member {
     return true;
   }
 
+  /** Runs `kvorum restore --new-cluster` on its folder, and calls `done` when that has ended. No process may be running. */
+  beginNewCluster(label: string, done: () => void): void {
+    const { timeline, options } = this.world.network;
+    const process = new Process(timeline, this.wall, (error) => this.#threw(process, error));
+    const storage = this.#openStorage(process);
+    const close = (): void =>
+      storage.close(() => {
+        process.end();
+        done();
+      });
+    process.run(() => beginNewCluster(options.primitives, storage, label, process.clock.wallMs(), close));
+  }
+
   /** Flips a bit of a fact that `pick` (0 to 1) selects. Returns false if there are no facts. */
   damageFact(pick: number): boolean {
     const names = this.disk.proven.metaNames("");
@@ -385,11 +403,15 @@ export class Member {
       onFatal: (kind, reason) => this.#fatal(process, kind, reason),
     });
     const endpoint = new Endpoint(world.network, {
-      ...{ name, address, process, hasShortTurns: shape.isAsShipped },
-      hello: () => starter.hello(),
+      ...{ name: this.host, address, process, hasShortTurns: shape.isAsShipped },
+      hello: (to) => starter.hello(shape.hasFullGreetings === true ? to : undefined),
       clusterId: () => starter.clusterId(),
       handler: {
         admit: (hello) => starter.admit(hello),
+        ...(shape.hasFullGreetings === true && {
+          admit: (...greeting) => starter.admit(...greeting),
+          doubt: (...answer) => starter.doubt(...answer),
+        }),
         receive: (envelope, link) => this.#receive(starter, envelope, link),
         refused: (from, reason, kind) => {
           if (kind === "own-process") world.chronicle.bit("met-itself");

@@ -13,6 +13,8 @@ export interface WorldShape {
   readonly zones: number;
   /** Nodes have the product's default settings in place of those below, connections its time limit, and only a fault makes a process slow. */
   readonly isAsShipped?: boolean;
+  /** Members compare their starts in greetings, as real ones do (decision 104). Each new connection then waits for a round trip. */
+  readonly hasFullGreetings?: boolean;
   readonly gossipIntervalMs: number;
   /** Which healers are enabled. */
   readonly healers: Healers;

@@ -11,6 +11,7 @@ import type { Tick, TickMark } from "../../wire/start-messages.js";
 import type { Environment } from "../environment.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import type { FactStore } from "../membership/fact-store.js";
+import type { AddressRecord } from "../membership/original-addresses.js";
 import type { FoundMarks } from "../order/build-marks.js";
 import type { Checkpoints } from "../rebalancing/checkpoints.js";
 import type { DismissClients } from "../rebalancing/departure.js";
@@ -36,6 +37,7 @@ export interface NodeOptions {
   readonly ticks: readonly Tick[];
   readonly witnessed: Map<number, readonly TickMark[]>;
   readonly start: number;
+  readonly addresses: AddressRecord;
   readonly facts: FactStore;
   readonly assignments: AssignmentTable;
   readonly checkpoints: Checkpoints;

@@ -1,4 +1,5 @@
 /** Creates all parts of a node and connects them. */
+import { heldBack } from "../../ports/no-network.js";
 import type { Journal } from "../../receipts/journal.js";
 import { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Ring } from "../../ring/ring.js";
@@ -7,6 +8,7 @@ import type { TreeKeeper } from "../anti-entropy/tree-keeper.js";
 import { composeBackups, type BackupParts } from "../backups/compose.js";
 import { Boot, startsToReport } from "../boot/boot.js";
 import { SharedFlush } from "../boot/shared-flush.js";
+import { CopyGate } from "../boot/copy-gate.js";
 import { Ticks } from "../boot/ticks.js";
 import { Witness } from "../boot/witness.js";
 import { Outbidding } from "../consensus/outbidding.js";
@@ -28,6 +30,7 @@ import { Jobs } from "../jobs.js";
 import type { AssignmentTable } from "../membership/assignment-table.js";
 import { Buckets } from "../membership/buckets.js";
 import { CatchUp } from "../membership/catch-up.js";
+import { OriginalAddresses } from "../membership/original-addresses.js";
 import { Pauses } from "../membership/pauses.js";
 import { ClusterClock } from "../membership/cluster-clock.js";
 import type { FactStore } from "../membership/fact-store.js";
@@ -118,6 +121,8 @@ export class NodeParts {
   readonly entryCount: EntryCount;
   readonly entryCheck: EntryCheck;
   readonly boot: Boot;
+  readonly copyGate: CopyGate;
+  readonly original: OriginalAddresses;
   readonly ticks: Ticks;
   readonly witness: Witness;
   readonly hints: Hints;
@@ -161,7 +166,18 @@ export class NodeParts {
     this.deadlines = new Deadlines(clock);
     this.budget = new Budget(clock, this.jobs.scope("budget of background work"));
     this.epochs = new InFlightEpochs(settings.messageLifeMs, clock.monotonicMs());
-    this.calls = new Calls(options.network, clock, this.epochs);
+    const original = (this.original = new OriginalAddresses({
+      primitives,
+      storage,
+      record: options.addresses,
+      instance: identity.instance,
+      seeds: settings.seeds,
+      memberTable: () => membership.memberTable,
+    }));
+    const isAvoided = (address: string): boolean => original.isAvoided(address);
+    const network =
+      options.addresses.original.length === 0 ? options.network : heldBack(options.network, () => false, isAvoided);
+    this.calls = new Calls(network, clock, this.epochs);
     const { deadlines, budget, epochs, calls } = this;
 
     // membership
@@ -352,6 +368,11 @@ export class NodeParts {
       facts,
       hasEnded: () => this.ended,
       onDisowned: (reason) => this.end("copy", reason),
+    });
+    this.copyGate = new CopyGate({
+      ...{ environment, membership, releases, boot: this.boot, ticks: this.ticks, witness: this.witness },
+      proof: facts.options.proof,
+      onRefused: (reason) => void (this.ended || this.end("copy", reason)),
     });
     this.handoff = composeHandoff({
       ...{ environment, peers, membership, memberTable, placements, replica, budget, epochs, journalCopies },

@@ -39,6 +39,11 @@ export class Contact {
     return this.#hasMet;
   }
 
+  /** This node's address before this start, if it has changed. */
+  get former(): Address | undefined {
+    return this.#former;
+  }
+
   /** Returns true the first time that it is called. */
   met(): boolean {
     const isFirst = !this.#hasMet;

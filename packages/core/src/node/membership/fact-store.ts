@@ -314,6 +314,27 @@ export function storedFacts(
   );
 }
 
+/** What each member has published under `key`, from a store on which no node runs. `self`: the instance that owns the store. */
+export function readStored(
+  primitives: Primitives,
+  storage: Storage,
+  self: number,
+  key: string,
+  done: (entries: PublishedEntry[]) => void,
+): void {
+  const found: PublishedEntry[] = [];
+  const readOwn = (name: string, sealed: Uint8Array): void => {
+    const value = name === ownPrefix + key ? unseal(primitives, name, sealed) : undefined;
+    if (value !== undefined) found.push({ instance: self, key, value: Uint8Array.from(value) });
+  };
+  const readOrigin = (name: string, sealed: Uint8Array): void => {
+    const origin = snapshotOf(primitives, unseal(primitives, name, Uint8Array.from(sealed)));
+    const value = origin?.entries.find((entry) => entry.key === key)?.value;
+    if (origin !== undefined && value !== undefined) found.push({ instance: origin.instance, key, value });
+  };
+  storage.scanMeta(ownPrefix, readOwn, () => storage.scanMeta(originPrefix, readOrigin, () => done(found)));
+}
+
 /** Encodes the facts of all members, for a node that joins. */
 export function encodeSnapshots(primitives: Primitives, snapshots: readonly OriginSnapshot[]): Uint8Array {
   const writer = new Writer(primitives.text);

@@ -64,7 +64,7 @@ export class GossipRounds {
    */
   *run(): Task {
     const { clock, intervalMs, peers } = this.#options;
-    this.#open(peers().seeds);
+    this.open(peers().seeds);
     for (;;) {
       this.#round();
       yield* sleep(clock, intervalMs, IDLE);
@@ -81,7 +81,7 @@ export class GossipRounds {
     this.#isSpreading = true;
     scope.after(SPREAD_DELAY_MS, () => {
       this.#isSpreading = false;
-      this.#open(choosePeers(rng, peers(), SPREAD_FANOUT));
+      this.open(choosePeers(rng, peers(), SPREAD_FANOUT));
     });
   }
 
@@ -122,12 +122,12 @@ export class GossipRounds {
     facts.gossip.beat();
     const disputed = clock.disputed.flatMap((instance) => addressOf(instance) ?? []);
     const chosen = [...new Set([...choosePeers(rng, peers()), ...disputed])];
-    this.#open(chosen);
+    this.open(chosen);
     for (const peer of chosen) onAsked(peer);
   }
 
   /** All get the same message, because making it takes time for each member of the cluster. */
-  #open(peers: readonly Address[]): void {
+  open(peers: readonly Address[]): void {
     if (peers.length === 0) return;
     const { calls, facts } = this.#options;
     const syn = this.#encode(facts.gossip.syn());

@@ -280,6 +280,21 @@ export class Membership {
     this.#rounds.spread();
   }
 
+  /** Opens a round of gossip with this address at once. */
+  gossipAt(address: Address): void {
+    this.#rounds.open([address]);
+  }
+
+  /** The address that this node publishes. */
+  get address(): Address {
+    return this.#addresses.address;
+  }
+
+  /** This node's address before this start, if it has changed. */
+  get formerAddress(): Address | undefined {
+    return this.#contact.former;
+  }
+
   /** The backlog that a member has reported; undefined if it has not reported one since its start. */
   backlogOf(name: string): facts.BacklogFact | undefined {
     const member = this.memberTable.member(name);

@@ -23,6 +23,12 @@ export const refusals = {
   copied: (name: string, proof = ""): string =>
     `${COPIED}another process is running, or was started later, as the same member ${name}; the data directory ` +
     `was copied or restored${proof && ` (${proof})`}`,
+  /** Nothing follows from the first words of this reason and the next. */
+  otherCopy: (name: string, address: string): string =>
+    `${name} at ${address} belongs to another copy of this cluster: the data directories were copied, and both copies ` +
+    "were started. A node's --seeds must name only members of its own copy",
+  stillConnected: (name: string, witness: string): string =>
+    `another process of ${name} is still connected to ${witness}; it keeps its place until it ends or stays silent`,
   /** The node finds this out itself, so it is never sent. */
   wentBack: (name: string, witness: string): string =>
     `the data directory of ${name} ${WENT_BACK}: ${witness} knows of later writes to it`,

@@ -9,7 +9,7 @@ import type { Primitives } from "../../base/primitives.js";
 import type { StartMark, Tick, TickMark } from "../../wire/start-messages.js";
 
 const HASH_BYTES = 16;
-const PROOF_BYTES = 4 + 6 + HASH_BYTES;
+export const PROOF_BYTES = 4 + 6 + HASH_BYTES;
 
 export interface StartProofOptions {
   readonly primitives: Primitives;
@@ -19,6 +19,8 @@ export interface StartProofOptions {
   readonly process: number;
   /** This start, after the earlier ones that no other member has confirmed. */
   readonly starts: readonly StartMark[];
+  /** The folder's latest starts, also the confirmed ones. */
+  readonly history?: readonly StartMark[];
 }
 
 export class StartProof {
@@ -40,12 +42,22 @@ export class StartProof {
    * started later or as often, or a process without the folder's key.
    */
   judge(mark: Uint8Array | undefined): "own" | "copy" | "forged" {
+    return this.#judge(mark, this.#options.starts);
+  }
+
+  /** Whether a process on a copy of this folder has made the mark, however often this folder was started since. */
+  isOfCopy(mark: Uint8Array): boolean {
+    const { starts, history = [] } = this.#options;
+    return this.#judge(mark, history.length > starts.length ? history : starts) === "copy";
+  }
+
+  #judge(mark: Uint8Array | undefined, starts: readonly StartMark[]): "own" | "copy" | "forged" {
     if (mark?.length !== PROOF_BYTES) return "forged";
     const reader = new Reader(this.#options.primitives.text, mark);
     const said: StartMark = { boot: reader.u32(), start: reader.u48() };
     if (!equalBytes(this.#sign(said), mark)) return "forged";
     if (said.start === this.#current.start) return "own";
-    const isTwin = this.#options.starts.some(({ boot, start }) => boot === said.boot && start !== said.start);
+    const isTwin = starts.some(({ boot, start }) => boot === said.boot && start !== said.start);
     return said.boot > this.#current.boot || isTwin ? "copy" : "own";
   }
 

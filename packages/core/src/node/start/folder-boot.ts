@@ -4,8 +4,10 @@ import { wait, type Task } from "../../base/task.js";
 import type { Faults } from "../../ports/faults.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import { Journal } from "../../receipts/journal.js";
+import type { StartMark } from "../../wire/start-messages.js";
 import type { Identity } from "../api/identity.js";
 import { startsToReport } from "../boot/boot.js";
+import { decodeStartHistory, encodeStartHistory, startHistoryMetaName } from "../boot/start-history.js";
 import { decodeOwnTicks, encodeOwnTicks, loadWitnessed, ownTicksMetaName } from "../boot/tick-records.js";
 import type { NodeOptions } from "../compose/node-options.js";
 import { Promises } from "../consensus/promises.js";
@@ -15,6 +17,7 @@ import { UNCOUNTED_LOSS } from "../links/link-losses.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
 import { wallMsOf } from "../membership/cluster-clock.js";
 import { FactStore } from "../membership/fact-store.js";
+import { addressesMetaName, decodeAddresses } from "../membership/original-addresses.js";
 import { StartProof } from "../membership/start-proof.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
 import { syncedMetaName, SyncedPartitions } from "../rebalancing/synced-partitions.js";
@@ -47,10 +50,19 @@ export interface FolderBootOptions extends Pick<
   readonly hasLosses: boolean;
 }
 
-type Counted = Pick<NodeOptions, "boot" | "start" | "journal" | "ticks">;
+type Counted = Pick<NodeOptions, "boot" | "start" | "journal" | "ticks"> & { readonly history: readonly StartMark[] };
 type Loaded = Pick<
   NodeOptions,
-  "synced" | "tags" | "hints" | "marks" | "assignments" | "checkpoints" | "promises" | "notes" | "witnessed"
+  | "synced"
+  | "tags"
+  | "hints"
+  | "marks"
+  | "assignments"
+  | "checkpoints"
+  | "promises"
+  | "notes"
+  | "witnessed"
+  | "addresses"
 >;
 
 /** Everything that was read from the data folder. */
@@ -81,6 +93,12 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
   const boot = nextBoot(last && { ...last, clean: last.clean && !hasLosses }, start, key);
   const ticks = yield* readMeta(options, ownTicksMetaName, decodeOwnTicks);
   const records = [encodeBoot(primitives, boot), encodeOwnTicks(primitives, [...ticks, { boot: boot.boot, tick: 0 }])];
+  const earlier = yield* readMeta(options, startHistoryMetaName, (_, outcome) =>
+    decodeStartHistory(primitives, outcome, boot.boot - 1),
+  );
+  const history = [...earlier, { boot: boot.boot, start }];
+  // All copies of a folder share its first start.
+  if (last !== undefined) records.push(encodeStartHistory(primitives, history));
   const meta = [...records, ...firstRecords];
 
   // The journal must note the losses before the store forgets them.
@@ -99,7 +117,7 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
   // number as this one, and the others would take the folder for a copy.
   const error =
     (yield* write(options, hasLosses ? { meta, heard: true } : { meta })) ?? (yield* write(options, { meta: records }));
-  if (error === undefined) return { boot, start, journal, ticks };
+  if (error === undefined) return { boot, start, journal, ticks, history };
   if (error !== "full" || meta.length > records.length) return diskFailed(error);
   options.storage.recordStartLater({ meta, reserve: "start" });
   log(
@@ -107,7 +125,7 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
     "the disk has no room to record this start: until it has, this member serves reads from its own copy only",
     {},
   );
-  return { boot, start, journal, ticks };
+  return { boot, start, journal, ticks, history };
 }
 
 /** It reads the machine's clock until the node gives it the cluster's. */
@@ -121,11 +139,11 @@ function newJournal(options: FolderBootOptions): Journal {
   return new Journal({ primitives, storage, clock, settings, partitions: identity.partitions });
 }
 
-function* loadFacts(options: FolderBootOptions, { boot, start }: Counted): Task<FactStore | StartFailure> {
+function* loadFacts(options: FolderBootOptions, { boot, start, history }: Counted): Task<FactStore | StartFailure> {
   const { storage, primitives, rng, log, clock, faults, identity, process } = options;
   const { key } = boot;
   assert(key !== undefined, "each start has the folder's key");
-  const proof = new StartProof({ primitives, key, process, starts: startsToReport(boot, start) });
+  const proof = new StartProof({ primitives, key, process, starts: startsToReport(boot, start), history });
   const wallMs = (): number => wallMsOf(clock);
   const given = { primitives, storage, rng, instance: identity.instance, boot: boot.boot, proof, wallMs, clock };
   const facts = yield* wait<FactStore>((done) => FactStore.load(given, done));
@@ -158,5 +176,6 @@ function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loade
     ? new Map()
     : yield* wait<Loaded["notes"]>((done) => loadNotes(primitives, storage, boot, done));
   const witnessed = yield* loadWitnessed(primitives, storage);
-  return { synced, tags, hints, marks, assignments, checkpoints, promises, notes, witnessed };
+  const addresses = yield* readMeta(options, addressesMetaName, decodeAddresses);
+  return { synced, tags, hints, marks, assignments, checkpoints, promises, notes, witnessed, addresses };
 }

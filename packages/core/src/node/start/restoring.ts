@@ -6,10 +6,12 @@
 import type { Primitives } from "../../base/primitives.js";
 import { run, wait, type Task } from "../../base/task.js";
 import { termAfter } from "../../consensus/ballot.js";
+import type { PublishedEntry } from "../../gossip/state.js";
 import type { MetaWrite, Storage, StorageError } from "../../ports/storage.js";
 import {
   clusterIdText,
   decodeIdentity,
+  disownedMetaName,
   encodeIdentity,
   encodeJoining,
   identityMetaName,
@@ -18,6 +20,14 @@ import {
 import { roundAt } from "../consensus/outbidding.js";
 import { Promises } from "../consensus/promises.js";
 import { AssignmentTable } from "../membership/assignment-table.js";
+import { readStored } from "../membership/fact-store.js";
+import { addressKey, decodeAddressFact } from "../membership/facts.js";
+import {
+  addressesMetaName,
+  decodeAddresses,
+  encodeAddresses,
+  type AddressRecord,
+} from "../membership/original-addresses.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
 import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";
 
@@ -59,6 +69,7 @@ function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<
   const identity = yield* readMeta(folder, identityMetaName, decodeIdentity);
   const boot = yield* readMeta(folder, bootMetaName, decodeBoot);
   if (typeof identity !== "object" || typeof boot !== "object") return "unreadable";
+  const { former } = yield* readMeta(folder, addressesMetaName, decodeAddresses);
   const renamed = renamedIdentity(primitives, identity, label);
   // After the copy was made, the member may have created further dots, which copies of other members contain. The new
   // dots differ from those because the boot number is much higher. It also exceeds the numbers that the other copies know.
@@ -66,10 +77,26 @@ function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<
   const meta = [
     encodeIdentity(primitives, renamed),
     encodeBoot(primitives, later),
+    encodeAddresses(primitives, { former, original: yield* originalMembers(folder, identity) }),
+    // The folder may have been refused as a copy. In the new cluster it is none.
+    { name: disownedMetaName, value: undefined },
     ...(yield* higherPromises(folder, identity, wallMs)),
     ...(yield* checkpointRemovals(folder)),
   ];
   return (yield* write(folder, { meta })) ?? { name: renamed.name, cluster: clusterIdText(renamed.clusterId) };
+}
+
+/** The members at the addresses that the copy has stored. */
+function* originalMembers({ primitives, storage }: Folder, identity: Identity): Task<AddressRecord["original"]> {
+  const published = yield* wait<PublishedEntry[]>((done) =>
+    readStored(primitives, storage, identity.instance, addressKey, done),
+  );
+  return published.flatMap(({ instance, value }) => {
+    const fact = decodeAddressFact(primitives, value);
+    if (fact === undefined) return [];
+    // Other copies may know a few later starts of the original.
+    return { instance, address: fact.address, restoredFrom: (fact.starts.at(-1)?.boot ?? 0) + BOOTS_BETWEEN / 2 };
+  });
 }
 
 /**

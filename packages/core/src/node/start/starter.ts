@@ -24,6 +24,7 @@ import {
   joiningMetaName,
   type Identity,
 } from "../api/identity.js";
+import { MARKS_PROTOCOL } from "../boot/copy-gate.js";
 import { Node } from "../node.js";
 import { bootMetaName } from "../replica/actors.js";
 import { WatchedStorage } from "../replica/watched-storage.js";
@@ -73,11 +74,18 @@ export class Starter implements NetworkHandler {
     }
     const greeting = { ...who, role: "member", instance: this.#identity.instance } as const;
     if (to === undefined) return greeting;
-    const proven: Hello = this.#access?.proofs?.greet(greeting, to) ?? greeting;
+    const marked = this.#withMarks(greeting, to);
+    const proven: Hello = this.#access?.proofs?.greet(marked, to) ?? marked;
     // The name travels in the credential, which the other side must not need.
     const hasRoom = proven.challenge !== undefined || this.#access?.isRequired !== true;
-    const sought = typeof to === "string" && hasRoom ? this.#node?.membership.nameAt(to) : undefined;
+    const sought = typeof to === "string" && hasRoom ? this.#node?.expectedAt(to) : undefined;
     return sought === undefined ? proven : { ...proven, sought };
+  }
+
+  #withMarks(greeting: Hello, to: Address | Hello): Hello {
+    const gate = this.#node?.copyGate;
+    const marks = typeof to === "string" ? gate?.marksFor(to) : gate?.answerTo(to);
+    return marks === undefined ? greeting : { ...greeting, protocol: MARKS_PROTOCOL, marks };
   }
 
   sought(hello: Hello): string | undefined {
@@ -87,7 +95,9 @@ export class Starter implements NetworkHandler {
   challenge(hello: Hello): Hello | undefined {
     // An old member could read no challenge, but it can read why it is refused.
     if (this.#node?.oldMemberRefusal(hello) !== undefined) return undefined;
-    return this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
+    const answer = this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
+    // A twin learns from the refusal of its proof that this node runs.
+    return answer && (hello.instance === answer.instance ? answer : this.#withMarks(answer, hello));
   }
 
   prove(own: Hello, answer: Hello): Proof | undefined {
@@ -122,15 +132,17 @@ export class Starter implements NetworkHandler {
         this.#node.whyAside() ??
         this.#access?.refusalOf(hello, certified, own, remote) ??
         this.#node.admit(hello) ??
-        this.#node.dispatcher.refusalOfUser(hello, certified, remote)
+        this.#node.dispatcher.refusalOfUser(hello, certified, remote) ??
+        this.#node.copyGate.admit(hello, remote)
       );
     // This node is waiting for its seeds. Another waiting node may connect, so that they can elect a founder.
     const isWaiting = this.#joining?.answer !== undefined && hello.role === "joiner";
     return isWaiting ? undefined : STILL_STARTING;
   }
 
-  doubt(hello: Hello, own?: Hello): string | undefined {
-    return this.#identity === undefined ? undefined : this.#access?.doubt(hello, own);
+  doubt(hello: Hello, own?: Hello, remote?: Remote): string | undefined {
+    if (this.#identity === undefined) return undefined;
+    return this.#access?.doubt(hello, own) ?? this.#node?.copyGate.doubt(hello, remote);
   }
 
   markers(): readonly Message[] | undefined {

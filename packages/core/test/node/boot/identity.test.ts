@@ -234,6 +234,7 @@ describe("a node that starts on an existing data folder", () => {
       cluster.stop("n2");
       cluster.restart("n2");
       cluster.settle();
+      cluster.timeline.until(() => cluster.node("n2").ready(), 100, "the others have answered");
       expect(cluster.node("n2").isSyncing(cluster.place("k").partition)).toBe(false);
       cluster.put("n2", "k", "w", { context: cluster.contextOf("n2", "k") });
       expect(actorOf()).toEqual([actor]);
@@ -305,7 +306,7 @@ describe("a node that starts on an existing data folder", () => {
       expect(actorOf()).not.toBe(before);
     });
 
-    it("is accepted, and the copy that was started in the meantime is refused", () => {
+    it("is accepted once the copy that was started in the meantime has stopped, which is then refused", () => {
       const cluster = TestCluster.of(3);
       cluster.stop("n2");
       const { storage } = cluster.member("n2");
@@ -317,8 +318,15 @@ describe("a node that starts on an existing data folder", () => {
       old.endpoint?.close(() => {});
       expect(reinstated(cluster, storage)).toMatchObject({ name: "n2" });
       const again = cluster.start("n2", storage);
-      cluster.timeline.until(() => copy.fatal !== undefined, 10_000, "the copy is refused");
-      expect([copy.fatal?.slice(0, 13), again.fatal]).toEqual(["copy: copied:", undefined]);
+      const addressOfN2 = (): string | undefined => cluster.node("n1").membership.memberTable.addressOf("n2")?.address;
+      cluster.timeline.run(30_000);
+      expect([copy.fatal, addressOfN2()]).toEqual([undefined, "elsewhere:7401"]);
+      copy.alive = false;
+      copy.endpoint?.close(() => {});
+      cluster.timeline.until(() => addressOfN2() === "n2:7401", 10_000, "the reinstated folder is accepted");
+      const late = cluster.launchAs("n2", "elsewhere:7401", copyOf(cluster, copy.storage), []);
+      cluster.timeline.until(() => late.fatal !== undefined, 10_000, "the copy is refused");
+      expect([late.fatal?.slice(0, 13), again.fatal]).toEqual(["copy: copied:", undefined]);
     });
 
     it("is reinstated also if it had not been refused, unless no member has used it", () => {

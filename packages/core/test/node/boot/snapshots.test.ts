@@ -29,9 +29,13 @@ function untilRefused(cluster: TestCluster, name = "n3"): string | undefined {
   return member.fatal;
 }
 
-/** Delays the messages that a member's node receives from now on by the time that `delayOf` gives. Infinity loses them. */
+/**
+ * Delays the messages that a member's node receives from now on by the time that `delayOf` gives. Infinity loses them.
+ * Its greetings no longer show what it knows, like those of release 0.5.
+ */
 function delay(cluster: TestCluster, name: string, delayOf: (message: Message, from: string) => number): void {
-  const { dispatcher } = cluster.node(name);
+  const { dispatcher, copyGate } = cluster.node(name);
+  copyGate.answerTo = () => undefined;
   const receive = dispatcher.receive.bind(dispatcher);
   dispatcher.receive = (envelope, link) => {
     const ms = delayOf(envelope.message, link.hello.name);

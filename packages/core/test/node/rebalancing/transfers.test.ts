@@ -68,7 +68,7 @@ describe("a member that receives its partitions from other owners", () => {
     cluster.settle();
     cluster.kill("n3");
     cluster.restart("n3");
-    cluster.timeline.run(10);
+    cluster.timeline.until(() => cluster.member("n3").node?.ready() === true, 20, "the others have answered", 1);
     expect(doubtful(cluster, "n3")).toBe(0);
     for (const key of keys) expect(cluster.values("n3", key, { local: true })).toEqual(["v"]);
   });

@@ -142,6 +142,7 @@ test("every member shows them, also after a power cut and while another is down,
   for (const name of names) cluster.cutPower(name);
   for (const name of names) cluster.restart(name);
   cluster.settle();
+  cluster.timeline.until(() => names.every((name) => cluster.node(name).ready()), 100, "all starts are confirmed");
   const down = cluster.owners("k").findLast((name) => name !== "n1") as string;
   cluster.kill(down);
   const living = names.filter((name) => name !== down);

@@ -7,24 +7,33 @@
  * To restore a whole cluster, all members' backups become a new cluster with their data.
  */
 import { getRandomValues } from "node:crypto";
-import { constants, copyFile, readdir, rename, rm } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { access, constants, copyFile, readdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { beginJoining, beginNewCluster, type CopyOf, type Log, type Primitives, type StorageError } from "@kvorum/core";
-import { isOrderFile, type LogStorage } from "@kvorum/store";
+import {
+  beginJoining,
+  beginNewCluster,
+  type CopyOf,
+  type Log,
+  type Primitives,
+  type Storage,
+  type StorageError,
+} from "@kvorum/core";
+import { isOrderFile } from "@kvorum/store";
+import type { Engine } from "../../config/engine.js";
 import { openDataFolder } from "../../storage/data-folder/data-folder.js";
+import { deniedIn } from "../../storage/data-folder/denied.js";
 import { DataFolderError } from "../../storage/data-folder/errors.js";
-import { FORMAT, markMigrating, readFormat } from "../../storage/data-folder/format-file.js";
+import { FORMAT, FORMAT_FILE, markMigrating, readFormat } from "../../storage/data-folder/format-file.js";
+import { holderOf } from "../../storage/data-folder/holder.js";
+import { lockFile } from "../../storage/data-folder/kernel-lock.js";
 import { keepOwner, makePrivateFolder } from "../../storage/data-folder/owner.js";
+import { LMDB_DATA_FILE, openLmdb } from "../../storage/lmdb-storage.js";
 import { migrateFolder } from "../../storage/migration/migrate-folder.js";
 import { openLogStorage } from "../../storage/open-log-storage.js";
+import { loadEngine } from "../../storage/open-storage.js";
 import { version } from "../../base/version.js";
-import {
-  createPrimitives,
-  LOG_FOLDER,
-  logFolderOf,
-  ownerOf,
-  refuseExisting,
-} from "../../storage/offline/log-folder.js";
+import { createPrimitives, logFolderOf, ownerOf, refuseExisting } from "../../storage/offline/log-folder.js";
 
 export interface RestoreOptions {
   /** The folder of the backup. */
@@ -48,12 +57,13 @@ export interface Restored extends CopyOf {
 
 export async function restoreFolder(options: RestoreOptions): Promise<Restored> {
   const { from, data, newCluster, move = false, log = () => {} } = options;
+  const { format = FORMAT, engine } = (await readFormat(resolve(from))) ?? {};
+  if (engine === "lmdb" && newCluster !== undefined) return await restoreLmdb(options, format);
   const source = await logFolderOf(from);
   const owner = await ownerOf(source, await createPrimitives());
   if (owner === undefined)
     throw new DataFolderError(`${resolve(from)} does not identify its member: use another backup`);
-  const format = (await readFormat(resolve(from)))?.format ?? FORMAT;
-  const restored = await makeFolder(data, owner, newCluster, async (to) => {
+  const restored = await makeFolder(data, "log", owner, newCluster, async (to) => {
     if (format < FORMAT) await markMigrating(resolve(data), format);
     await copyLog(source, to, move);
   });
@@ -62,25 +72,62 @@ export async function restoreFolder(options: RestoreOptions): Promise<Restored> 
   return restored;
 }
 
+/** LMDB changes its file in place, so a copy of it is only consistent while no node runs on the folder. */
+async function restoreLmdb(
+  { from, data, newCluster, log = () => {} }: RestoreOptions,
+  format: number,
+): Promise<Restored> {
+  const source = resolve(from);
+  await loadEngine("lmdb");
+  const denied = await deniedIn(join(source, "lmdb"), "r");
+  if (denied !== undefined) throw denied;
+  const file = join(source, "lmdb", LMDB_DATA_FILE);
+  if (!existsSync(file)) throw new DataFolderError(`${source} has no data: ${file} is missing`);
+  // The lock needs a file that can be written. No node can run on a snapshot that is mounted read-only.
+  const isWritable = await access(join(source, FORMAT_FILE), constants.W_OK).then(
+    () => true,
+    () => false,
+  );
+  const unlock = isWritable ? await lockFile(join(source, FORMAT_FILE)) : () => Promise.resolve();
+  if (unlock === undefined)
+    throw new DataFolderError(
+      `${source} is in use by ${await holderOf(source)}: stop it first, or name a snapshot of it`,
+    );
+  let restored: Restored;
+  try {
+    restored = await makeFolder(data, "lmdb", undefined, newCluster, async (to) => {
+      if (format < FORMAT) await markMigrating(resolve(data), format);
+      await makePrivateFolder(to);
+      await copyFile(file, join(to, LMDB_DATA_FILE), constants.COPYFILE_FICLONE);
+    });
+  } finally {
+    await unlock();
+  }
+  if (format < FORMAT) await migrateFolder(data, log, "lmdb");
+  return restored;
+}
+
 /** Makes an empty data folder with which a member comes back to its cluster. The others fill it. */
 export async function makeJoiningFolder(data: string, owner: CopyOf): Promise<Restored> {
-  return await makeFolder(data, owner, undefined, () => Promise.resolve());
+  return await makeFolder(data, "log", owner, undefined, () => Promise.resolve());
 }
 
 async function makeFolder(
   data: string,
-  owner: CopyOf,
+  engine: Engine,
+  owner: CopyOf | undefined,
   newCluster: string | undefined,
   fill: (storagePath: string) => Promise<void>,
 ): Promise<Restored> {
   const primitives = await createPrimitives();
   const target = resolve(data);
   await refuseExisting(target);
-  const folder = await openDataFolder(target, { engine: LOG_FOLDER, createdBy: `kvorum ${version}` });
+  const folder = await openDataFolder(target, { engine, createdBy: `kvorum ${version}` });
   let isDone = false;
   try {
     if (newCluster !== undefined) await fill(folder.storagePath);
-    const storage = await openLogStorage({ path: folder.storagePath, primitives });
+    const path = folder.storagePath;
+    const storage = engine === "log" ? await openLogStorage({ path, primitives }) : await openLmdb({ path });
     let restored: CopyOf;
     try {
       restored = await told(storage, primitives, owner, newCluster);
@@ -97,14 +144,14 @@ async function makeFolder(
 }
 
 async function told(
-  storage: LogStorage,
+  storage: Storage,
   primitives: Primitives,
-  owner: CopyOf,
+  owner: CopyOf | undefined,
   newCluster: string | undefined,
 ): Promise<CopyOf> {
   const result = await new Promise<CopyOf | StorageError | "unreadable">((done) => {
     if (newCluster !== undefined) return beginNewCluster(primitives, storage, newCluster, Date.now(), done);
-    beginJoining(primitives, storage, drawInstance(), (error) => done(error ?? owner));
+    beginJoining(primitives, storage, drawInstance(), (error) => done(error ?? owner ?? "unreadable"));
   });
   if (typeof result === "object") return result;
   if (result === "full") throw Object.assign(new Error("the disk is full"), { code: "ENOSPC" });
@@ -131,6 +178,6 @@ function drawInstance(): number {
   return getRandomValues(new Uint8Array(6)).reduce((number, byte) => number * 256 + byte, 0) || 1;
 }
 
-function closed(storage: LogStorage): Promise<void> {
+function closed(storage: Storage): Promise<void> {
   return new Promise((done) => storage.close(done));
 }

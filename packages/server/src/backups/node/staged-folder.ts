@@ -5,13 +5,13 @@
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rename, rm, rmdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { engines } from "../../config/engine.js";
 import { deniedBy } from "../../storage/data-folder/denied.js";
 import { DataFolderError } from "../../storage/data-folder/errors.js";
 import { FORMAT_FILE } from "../../storage/data-folder/format-file.js";
 import { keepOwner, makePrivateFolder } from "../../storage/data-folder/owner.js";
 import { syncFolder } from "../../storage/data-folder/sync-folder.js";
 import { isFull, unwritable } from "../../storage/data-folder/unwritable.js";
-import { LOG_FOLDER } from "../../storage/offline/log-folder.js";
 
 /** While it is there without a FORMAT file, no node starts on the target, and the next restore begins anew. */
 const STAGE = ".restoring";
@@ -31,7 +31,7 @@ class StagedFolder {
       const staged = new StagedFolder(target, !existsSync(target));
       await makePrivateFolder(target);
       const names = (await readdir(target)).filter((name) => name !== "lost+found");
-      const left = names.includes(STAGE) ? [LOG_FOLDER, STAGE] : [];
+      const left = names.includes(STAGE) ? [...engines, STAGE] : [];
       if (names.some((name) => !left.includes(name))) {
         throw new DataFolderError(`${target} already exists: name a new or an empty directory`);
       }
@@ -56,7 +56,8 @@ class StagedFolder {
   }
 
   async finish(): Promise<void> {
-    for (const name of [LOG_FOLDER, FORMAT_FILE]) {
+    const stores = engines.filter((engine) => existsSync(join(this.data, engine)));
+    for (const name of [...stores, FORMAT_FILE]) {
       await rename(join(this.data, name), join(this.target, name));
       await syncFolder(this.target);
     }

@@ -2,6 +2,8 @@
 import { join } from "node:path";
 import { restoredTokens, type RestoredToken } from "@kvorum/core";
 import { createPrimitives, factsOf, LOG_FOLDER } from "../../storage/offline/log-folder.js";
+import { readFormat } from "../../storage/data-folder/format-file.js";
+import { readMeta } from "../../storage/open-storage.js";
 import type { Restored } from "../../backups/node/restore-folder.js";
 import type { Cli } from "../cli.js";
 import { plural, printable } from "../output.js";
@@ -13,7 +15,10 @@ export async function tellTokens(cli: Cli, restored: readonly Restored[]): Promi
   const primitives = await createPrimitives();
   const metas = [];
   for (const { data } of restored) {
-    const meta = await factsOf(join(data, LOG_FOLDER), primitives);
+    const isLmdb = (await readFormat(data))?.engine === "lmdb";
+    const meta = await (isLmdb
+      ? readMeta("lmdb", join(data, "lmdb"), primitives)
+      : factsOf(join(data, LOG_FOLDER), primitives));
     if (meta !== "failed") metas.push(meta);
     else cli.say(`warning: the tokens in ${data} can't be read; check \`kvorum token list\` for revoked ones`);
   }

@@ -242,8 +242,8 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
     return this.#nameProblem(hello, certified) ?? this.#options.handler.admit(hello, certified, own, from);
   }
 
-  doubt(hello: Hello, certified?: Certified, own?: Hello): string | undefined {
-    return this.#nameProblem(hello, certified) ?? this.#options.handler.doubt?.(hello, own);
+  doubt(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined {
+    return this.#nameProblem(hello, certified) ?? this.#options.handler.doubt?.(hello, own, remote);
   }
 
   sought(hello: Hello, certified?: Certified): string | undefined {

@@ -1,6 +1,7 @@
 /** Brings a data folder of an earlier release to today's format, in place (decision 60). */
 import { createPrimitives } from "@kvorum/client/internal";
 import { sharedExpiryMeta, type Log, type Primitives } from "@kvorum/core";
+import type { Engine } from "../../config/engine.js";
 import { openDataFolder, type DataFolder } from "../data-folder/data-folder.js";
 import { DataFolderError } from "../data-folder/errors.js";
 import {
@@ -49,12 +50,12 @@ export async function openMigrated(
   }
 }
 
-/** Migrates an existing folder of the log engine on which no node runs. */
-export async function migrateFolder(data: string, log: Log): Promise<void> {
-  const folder = await openDataFolder(data, { engine: "log", createdBy: "" });
+/** Migrates an existing folder on which no node runs. */
+export async function migrateFolder(data: string, log: Log, engine: Engine = "log"): Promise<void> {
+  const folder = await openDataFolder(data, { engine, createdBy: "" });
   try {
     if (folder.format === FORMAT) return;
-    const { storage } = await openMigrated(folder, await loadEngine("log"), await createPrimitives(), log);
+    const { storage } = await openMigrated(folder, await loadEngine(engine), await createPrimitives(), log);
     await new Promise<void>((done) => storage.close(done));
   } finally {
     await folder.release();
