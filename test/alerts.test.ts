@@ -26,6 +26,7 @@ const HEALTHY: Series = {
   'kvorum_disk_bytes{space="free"}': 16,
   'kvorum_disk_bytes{space="size"}': 100,
   kvorum_disk_stalled_seconds: 1,
+  kvorum_memory_short: 0,
   kvorum_lost_records_total: 0,
   kvorum_hints_lost_total: 0,
   kvorum_damaged_records_total: 0,
@@ -106,6 +107,7 @@ const CASES: [string, object[], string[], number?, number?][] = [
     healthyBut({ 'kvorum_request_seconds_bucket{op="get",le="0.5"}': "0+980x200" }),
     ["KvorumRequestsSlow"],
   ],
+  ["memory is short", healthyBut({ kvorum_memory_short: 1 }), ["KvorumMemoryShort"]],
   ["a disk fills", healthyBut({ 'kvorum_disk_bytes{space="free"}': 14 }), ["KvorumDiskNearlyFull"]],
   ["a disk hangs", healthyBut({ kvorum_disk_stalled_seconds: 6 }), ["KvorumDiskStandsStill"]],
   ...Object.entries({

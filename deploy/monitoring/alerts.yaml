@@ -57,6 +57,13 @@ groups:
         annotations:
           summary: "The p99 latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "The log has a line for each slow request, with the replicas that were contacted and when each responded."
+      - alert: KvorumMemoryShort
+        expr: kvorum_memory_short > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} is close to its memory limit, and may refuse large requests"
+          description: "`kvorum status` shows where its memory goes. Give it more memory, lower its --memory, or add nodes."
       - alert: KvorumDiskNearlyFull
         expr: kvorum_disk_bytes{space="free"} / ignoring (space) kvorum_disk_bytes{space="size"} < 0.15
         for: 5m

@@ -96,6 +96,11 @@ export class LogStorage implements Storage {
     this.#damagedRecords = parts.report.damagedRecords;
   }
 
+  /** Frees the memory of the record cache. It fills again with later reads and writes. */
+  releaseCache(): void {
+    this.#parts.reader.releaseCache();
+  }
+
   /** What recovery found when the store was opened. */
   get report(): RecoveryReport {
     return this.#parts.report;

@@ -101,6 +101,13 @@ export class RecordCache {
     this.#old.clear();
   }
 
+  /** Forgets all records, and lets go of their memory. */
+  release(): void {
+    if (this.memoryBytes < FIRST_SLAB_BYTES) return;
+    this.#young = new Generation(this.generationBytes);
+    this.#old = new Generation(this.generationBytes);
+  }
+
   #rotate(): void {
     const emptied = this.#old;
     emptied.clear();

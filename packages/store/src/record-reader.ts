@@ -46,6 +46,10 @@ export class RecordReader {
     return this.#options.cache.memoryBytes;
   }
 
+  releaseCache(): void {
+    this.#options.cache.release();
+  }
+
   /**
    * The key's value if it is cached, valid until the next call; `absent` if there is no record; otherwise undefined. The checksum was verified when
    * the record was written or read, and need not be verified again.

@@ -264,6 +264,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How many patches or other functions of one key share a read and a write, and after how many bytes of values no further one joins them. */
     patchesSharedMax: 128,
     patchRoundBytesMax: 256 * 1024,
+    /** A node that is close to its memory limit refuses requests that write, read or merge more bytes. */
+    largeRequestBytes: 64 * 1024,
     /** Patches and merges of more bytes run in a worker process. Many siblings count as more than their size. */
     inlineWorkBytesMax: 64 * 1024,
     /**

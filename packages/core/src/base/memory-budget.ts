@@ -14,6 +14,8 @@ export type WaitsFor = "peer" | "node" | "nothing";
 const SLOW_BYTES_PER_MS = 64;
 /** Delays up to this are tolerated: they may come from the network. */
 const LATE_MS = 250;
+/** A connection that has been idle for less than this is probably about to bring its next request. */
+const IN_USE_MS = 1_000;
 /** When connections must be closed, at least this share of the limit is freed, so that the next request finds memory at once. */
 const FREED_SHARE = 1 / 32;
 
@@ -59,13 +61,15 @@ export class MemoryBudget {
     return account;
   }
 
-  /** Whether `account` may use `bytes` more. Closes other connections if that frees enough. */
-  hasRoom(account: MemoryAccount, bytes: number, nowMs: number): boolean {
+  /** Whether `account` may use `ownBytes` more, and leave `spareBytes`. Closes other connections if that frees enough. */
+  hasRoom(account: MemoryAccount, ownBytes: number, spareBytes: number, nowMs: number): boolean {
+    const bytes = ownBytes + spareBytes;
     if (this.#bytes + bytes <= this.bytesMax) return true;
-    const missing = this.#overdraw(account, bytes);
+    const isLarge = account.bytes + ownBytes > SMALL_BYTES;
+    const missing = this.#overdraw(account, bytes, isLarge);
     if (missing <= 0) return true;
-    this.#makeRoom(account, Math.max(missing, this.bytesMax * FREED_SHARE), nowMs);
-    return this.#overdraw(account, bytes) <= 0;
+    this.#makeRoom(account, Math.max(missing, this.bytesMax * FREED_SHARE), nowMs, isLarge);
+    return this.#overdraw(account, bytes, isLarge) <= 0;
   }
 
   /** Closes the connection that is needed least; returns false if all are in use. For limits other than memory. */
@@ -89,12 +93,13 @@ export class MemoryBudget {
   }
 
   /** Gives the overdraft to the largest connections until `bytes` more fit. Returns how many bytes are still missing. */
-  #overdraw(asking: MemoryAccount, bytes: number): number {
+  #overdraw(asking: MemoryAccount, bytes: number, isLarge: boolean): number {
     const beyondAll = this.#bytes + bytes - Math.max(this.bytesMax, this.overdraft.bytesMax);
     if (beyondAll > 0 || this.#overdrawn.has(asking)) return beyondAll;
     const sizeOf = (account: MemoryAccount): number => account.bytes + (account === asking ? bytes : 0);
     let missing = this.#bytes + bytes - this.bytesMax;
     for (const account of this.#overdrawn) missing -= account.bytes;
+    if (!isLarge) missing -= this.#lentBytes();
     while (missing > 0 && this.#overdrawn.size < this.overdraft.connections && !this.#overdrawn.has(asking)) {
       let largest = asking;
       for (const each of this.#accounts)
@@ -106,10 +111,19 @@ export class MemoryBudget {
     return missing;
   }
 
-  #makeRoom(asking: MemoryAccount, wantedBytes: number, nowMs: number): boolean {
+  /** How far small connections may exceed a limit that has an overdraft, so that large ones cannot keep them out (I1573). */
+  #lentBytes(): number {
+    let bytes = 0;
+    for (const each of this.#accounts) if (each.bytes > SMALL_BYTES && !this.#overdrawn.has(each)) bytes += each.bytes;
+    return Math.min(bytes, this.bytesMax);
+  }
+
+  /** `isLarge`: a large request gains little from the connection of a client that is between two requests, and leaves it open. */
+  #makeRoom(asking: MemoryAccount, wantedBytes: number, nowMs: number, isLarge = false): boolean {
     const untilBytes = this.#bytes - wantedBytes;
     for (const account of this.#dispensable(asking, nowMs)) {
       if (this.#bytes <= untilBytes) break;
+      if (isLarge && account.waitsFor === "nothing" && nowMs - account.sinceMs < IN_USE_MS) continue;
       this.cut++;
       account.close();
       account.cut();
@@ -173,7 +187,7 @@ export class MemoryAccount {
 
   /** Adds bytes that have arrived or are about to. Returns false unless they leave `spareBytes` of the memory free. */
   take(bytes: number, nowMs: number, spareBytes = 0): boolean {
-    if (!this.#isOpen || !this.#budget.hasRoom(this, bytes + spareBytes, nowMs)) return false;
+    if (!this.#isOpen || !this.#budget.hasRoom(this, bytes, spareBytes, nowMs)) return false;
     this.hold(bytes);
     return true;
   }

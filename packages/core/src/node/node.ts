@@ -261,7 +261,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
   }
 
   get(request: Request, command: GetCommand, reply: api.Reply<Got>): void {
-    this.#intake.take(request, reply, (answer) => this.#coordinator.get(request, command, answer));
+    this.#intake.take(request, reply, (answer) => this.#coordinator.get(request, command, answer), bytesOfGot);
   }
 
   getExpired(request: Request, reply: api.Reply<readonly Sibling[]>): void {
@@ -502,4 +502,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     this.#parts.copyGate.tried(address);
     this.#parts.calls.lost(address, sent, lastRead);
   }
+}
+
+function bytesOfGot({ body }: Got): number {
+  return body.length;
 }

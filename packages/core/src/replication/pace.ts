@@ -32,12 +32,16 @@ export class Pace {
     this.#answers++;
   }
 
-  /** Ends a window and sets the limit for the next one. */
-  turn(): void {
+  /** Ends a window and sets the limit for the next one. `isMemoryShort` halves it, as a slow window does. */
+  turn(isMemoryShort = false): void {
     const { backgroundBytesPerSecondMin: min, backgroundBytesPerSecondMax: max } = limits;
     const meanMs = this.#answers < ANSWERS_MIN ? undefined : this.#sumMs / this.#answers;
     this.#sumMs = 0;
     this.#answers = 0;
+    if (isMemoryShort) {
+      this.#bytesPerSecond = Math.max(min, this.#bytesPerSecond / 2);
+      return;
+    }
     if (meanMs === undefined) {
       this.#bytesPerSecond = Math.min(max, this.#bytesPerSecond * 2);
       return;

@@ -112,6 +112,8 @@ export interface RiskView {
   readonly membersCatchingUp?: readonly string[] | undefined;
   /** Members that answered, but respond much later than the others. They leave `ok` true. Absent if there is no such member. */
   readonly membersSlow?: readonly string[] | undefined;
+  /** Members that are close to their memory limit, if there are any. The HTTP API adds them. */
+  readonly membersShortOfMemory?: readonly string[] | undefined;
   /** Links that lag or have stopped, and what `ok` would be without them. Both are absent if there is no such link. */
   readonly linksAtRisk?: readonly string[] | undefined;
   readonly okWithoutLinks?: boolean | undefined;

@@ -67,3 +67,31 @@ describe("the memory budget for connections", () => {
     expect(cut.length).toBeGreaterThanOrEqual(2);
   });
 });
+
+describe("a small limit that large requests have filled (I1573)", () => {
+  function filled(): { budget: MemoryBudget; cut: string[] } {
+    const budget = new MemoryBudget(4096 * KIB, 4096 * KIB, { connections: 1, bytesMax: 16_384 * KIB });
+    const cut: string[] = [];
+    budget.open("a", 0, () => cut.push("idle")).wait("nothing", 0);
+    for (let i = 0; i < 5; i++) {
+      const large = budget.open("a", 0, () => cut.push("large"));
+      expect(large.take(1024 * KIB, 0)).toBe(true);
+      large.wait("node", 0);
+    }
+    return { budget, cut };
+  }
+
+  test("still takes a small one", () => {
+    const { budget, cut } = filled();
+    expect(budget.open("a", 0, () => {}).take(32 * KIB, 0)).toBe(true);
+    expect(cut).toEqual([]);
+  });
+
+  test("closes an idle connection for a large one only when its client has paused", () => {
+    const { budget, cut } = filled();
+    expect(budget.open("a", 100, () => {}).take(1024 * KIB, 100)).toBe(false);
+    expect(cut).toEqual([]);
+    budget.open("a", 2_000, () => {}).take(1024 * KIB, 2_000);
+    expect(cut).toEqual(["idle"]);
+  });
+});

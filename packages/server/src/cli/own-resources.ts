@@ -1,6 +1,6 @@
 /** The part of `status` that says where the memory and the disk of the answering node go. */
 import { memoryShares, type MemoryShare } from "@kvorum/core/checks";
-import type { OwnResources, StoreReport } from "../observability/memory-report.js";
+import type { MemoryReport, OwnResources, StoreReport } from "../observability/memory-report.js";
 import { formatBytes, plural, printable, type Colours } from "./output.js";
 import { columns } from "./table.js";
 
@@ -26,10 +26,21 @@ export function resourcesText(node: string, { memory, store }: OwnResources, col
       right("-"),
       "including Merkle trees; in addition to the budget",
     ],
-    ["resident", size(memory.residentBytes), size(memory.availableBytes), "the whole process, without workers"],
+    [
+      "resident",
+      size(memory.totalBytes ?? memory.residentBytes),
+      size(memory.availableBytes),
+      residentText(memory, colours),
+    ],
   ];
   const table = columns(colours, ["memory", right("used"), right("limit"), "what"], rows);
   return `\non ${printable(node)}:${store === undefined ? "" : ` ${diskText(store)}`}\n${table}`;
+}
+
+function residentText({ totalBytes, isShort }: MemoryReport, colours: Colours): string {
+  if (totalBytes === undefined) return "the whole process, without workers";
+  const shortage = isShort === true ? colours.yellow("; short of memory, so large requests may be refused") : "";
+  return `the whole process, with its workers${shortage}`;
 }
 
 function diskText({ diskBytes, order }: StoreReport): string {

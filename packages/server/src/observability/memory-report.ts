@@ -1,8 +1,9 @@
 /** Tells where a node's memory goes, for its status and its metrics (I583). */
-import { memoryShares, type MemoryPlan, type MemoryShare } from "@kvorum/core";
+import { memoryShares, type MemoryPlan, type MemoryShare, type RealMemory } from "@kvorum/core";
 import type { LogStats } from "@kvorum/store";
 
-export interface MemoryReport {
+/** Nodes before 0.6.0 send nothing of {@link RealMemory}. */
+export interface MemoryReport extends Partial<RealMemory> {
   readonly budgetBytes: number;
   readonly shares: Readonly<Record<MemoryShare, { readonly usedBytes: number; readonly limitBytes: number }>>;
   /** These two grow with the keys, and come on top of the budget. */
@@ -28,7 +29,12 @@ export interface OwnResources {
 /** The bytes that one part of the node holds now. */
 export type MemoryUse = Partial<Record<MemoryShare | "keyIndex" | "hashTrees", number>>;
 
-export function memoryReport(plan: MemoryPlan, availableBytes: number, parts: readonly MemoryUse[]): MemoryReport {
+export function memoryReport(
+  plan: MemoryPlan,
+  availableBytes: number,
+  real: RealMemory,
+  parts: readonly MemoryUse[],
+): MemoryReport {
   const used = (name: keyof MemoryUse): number => Math.round(parts.reduce((sum, part) => sum + (part[name] ?? 0), 0));
   const names = Object.keys(memoryShares) as MemoryShare[];
   const shares = names.map((name) => [name, { usedBytes: used(name), limitBytes: plan.shares[name] }]);
@@ -39,6 +45,7 @@ export function memoryReport(plan: MemoryPlan, availableBytes: number, parts: re
     hashTreeBytes: used("hashTrees"),
     residentBytes: process.memoryUsage.rss(),
     availableBytes,
+    ...real,
   };
 }
 

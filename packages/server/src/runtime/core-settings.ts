@@ -1,5 +1,5 @@
 /** Turns a node's configuration into the settings that the core takes. */
-import { limits, linkLimits, Starter, type MemoryLimits } from "@kvorum/core";
+import { limits, linkLimits, Starter, type MemoryGauge, type MemoryLimits } from "@kvorum/core";
 import { formatAddress } from "../config/address.js";
 import type { RunConfig } from "./running-node.js";
 
@@ -11,9 +11,11 @@ export function settingsOf(
   config: RunConfig,
   memory: MemoryLimits,
   diskBytes?: number,
+  memoryGauge?: MemoryGauge,
 ): ConstructorParameters<typeof Starter>[0]["settings"] {
   return {
     ...memory,
+    memoryGauge,
     zone: config.zone,
     changesZone: config.changesZone === true,
     weight: config.weight,

@@ -70,6 +70,9 @@ import { TcpNetwork } from "../network/tcp/tcp-network.js";
 import { transportMemory, type TcpNetworkOptions } from "../network/tcp/tcp-options.js";
 import { version } from "../base/version.js";
 import { hasPacedWork } from "../base/pacing.js";
+import { Gauge } from "./memory/gauge.js";
+import { ownMemory } from "./memory/resident.js";
+import { collectGarbage } from "./tune-v8.js";
 import { workerProgram } from "./workers/program.js";
 import { WebClients } from "../api/websocket/web-clients.js";
 import { createWorkers } from "./workers/worker.js";
@@ -125,12 +128,13 @@ export async function runNode(config: RunConfig, log: Log = () => {}): Promise<N
     // Before the store, because the snapshots of an earlier process may hold space that the store needs.
     const snapshots = config.engine === "log" ? await FolderSnapshots.open(folder.path, truncations) : undefined;
     const store = await openMigrated(folder, openStorage, primitives, log).catch(asStorageError);
-    const { storage, stats, snapshot } = store;
+    const { storage, stats, snapshot, releaseCache } = store;
     if (snapshots !== undefined) snapshots.ofLog = snapshot;
     const parts = {
       storage,
       stats,
       snapshot,
+      releaseCache,
       snapshots,
       certificates,
       memberKey,
@@ -160,7 +164,7 @@ async function startOn(
   config: RunConfig,
   folder: DataFolder,
   plainPrimitives: Primitives,
-  { storage, stats, snapshot, snapshots, certificates, memberKey, memory, availableBytes }: Opened,
+  { storage, stats, snapshot, releaseCache, snapshots, certificates, memberKey, memory, availableBytes }: Opened,
   plainLog: Log,
 ): Promise<NodeInProcess> {
   const { scratch } = config;
@@ -175,6 +179,11 @@ async function startOn(
     primitives: { ...plainPrimitives, onMistake },
     clock: systemClock,
     log,
+    gauge: { admits: (bytes) => gauge.admits(bytes), hasRoomFor: (bytes) => gauge.hasRoomFor(bytes) },
+  });
+  const gauge: Gauge = new Gauge({
+    ...{ limitBytes: availableBytes, clock: systemClock, log, workers, ownMemory, collectGarbage },
+    emptyCaches: () => releaseCache?.(),
   });
   const primitives = { ...plainPrimitives, onMistake, offload: workers.offload };
   const fatal = new Signal<Error>();
@@ -224,7 +233,7 @@ async function startOn(
   };
   const folderWatch = watchFolder(folder, onGone);
   const usage = watchUsage(folder.path, stats && (() => storeReport(stats()).diskBytes));
-  const watches = [folderWatch.end, watchDescriptors(faults), usage.end];
+  const watches = [folderWatch.end, watchDescriptors(faults), usage.end, gauge.watch()];
   const linkTransport = new LinkTransport({ clock: systemClock, faults, insecure: config.insecure });
   const catalog = new Catalog();
   const { dynamodbProvided: provided = [] } = config;
@@ -245,7 +254,7 @@ async function startOn(
     entropy: (count) => getRandomValues(new Uint8Array(count)),
     partitions: config.partitions,
     replicas: config.replicas,
-    settings: settingsOf(config, memory.limits, disk?.size),
+    settings: settingsOf(config, memory.limits, disk?.size, gauge),
     access: {
       ...{ isWanted: config.auth, joinToken: config.joinToken, memberKey },
       hmac: (key, text) => createHmac("sha256", key).update(text).digest(),
@@ -280,6 +289,7 @@ async function startOn(
   const server = new HttpServer({
     ...{ clock: systemClock, metrics, log, faults, logsRequests: config.logLevel === "debug" },
     isWorking: hasPacedWork,
+    memoryGauge: gauge,
     secure: certificates && ((listener) => secureServer(listener, certificates, new Obstacles(log, systemClock))),
     origins: {
       hosts: hostsOf(config),
@@ -350,7 +360,7 @@ async function startOn(
       restored: (...asked) => new RestoredTable(served, ...asked),
     };
     const memoryNow = (): MemoryReport =>
-      memoryReport(memory, availableBytes, [
+      memoryReport(memory, availableBytes, gauge.report(), [
         first.node.memoryUse(),
         server.memoryUse(),
         stats === undefined ? {} : memoryOfStore(stats()),

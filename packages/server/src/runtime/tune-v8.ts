@@ -1,5 +1,6 @@
 /** Settings of V8 for a process that runs one node and nothing else. An embedded node leaves those of its program alone. */
 import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 
 /** V8 reads each of these when it needs it, so they may be changed after its start. */
 const FLAGS = [
@@ -9,6 +10,8 @@ const FLAGS = [
   "--no-parallel-scavenge",
   // What a request holds while other members answer looks long-lived to V8, which would then allocate its like among the old objects.
   "--no-allocation-site-pretenuring",
+  // For collectGarbage. Only contexts that are created later get the function.
+  "--expose-gc",
 ];
 
 /** These save time and cost memory, for which a small budget has no room. */
@@ -26,4 +29,12 @@ export function tuneV8(budgetBytes: number): void {
   const given = process.execArgv.join(" ").replaceAll("_", "-");
   for (const flag of [...FLAGS, ...(budgetBytes < ROOMY_FROM_BYTES ? TIGHT : ROOMY)])
     if (!given.includes(flag.replace(/^--(no-)?|=.*/g, ""))) setFlagsFromString(flag);
+}
+
+let collect: (() => void) | undefined;
+
+/** Runs a full collection. In an embedded node it does nothing, unless the program was started with `--expose-gc`. */
+export function collectGarbage(): void {
+  collect ??= runInNewContext("globalThis.gc") as typeof collect;
+  collect?.();
 }

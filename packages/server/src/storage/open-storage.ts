@@ -13,6 +13,7 @@ export interface OpenedStorage {
   /** Statistics of the log. LMDB has none. */
   readonly stats?: (() => LogStats) | undefined;
   readonly snapshot?: (() => LogSnapshot) | undefined;
+  readonly releaseCache?: (() => void) | undefined;
   /** How often the log has cut one of its files. */
   readonly truncations?: (() => number) | undefined;
 }
@@ -36,6 +37,7 @@ export async function loadEngine(engine: Engine, memory = ampleMemory): Promise<
           storage,
           stats: () => storage.stats(),
           snapshot: () => storage.snapshot(),
+          releaseCache: () => storage.releaseCache(),
           truncations: () => truncations,
         };
       };

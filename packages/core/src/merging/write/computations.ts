@@ -12,3 +12,6 @@ export const patchComputations: readonly Computation<unknown, unknown>[] = [
   EDIT_DOCUMENT,
   FIND_DISCARDS,
 ];
+
+/** A write goes on if one of these fails, and then keeps less about its changes. So they are not refused for memory. */
+export const recordComputations: readonly Computation<unknown, unknown>[] = [RECORD_CHANGES, FIND_DISCARDS];

@@ -89,6 +89,8 @@ export interface PageItem extends ItemNames {
   readonly value: Uint8Array | undefined;
   /** What a read of this item would answer. */
   readonly got: Got;
+  /** The size of its id and its stored state. */
+  readonly bytes: number;
   /** In the answer to an {@link IndexQuery}: where the item stands in the index. */
   readonly position?: Uint8Array | undefined;
 }

@@ -2,6 +2,7 @@
 import { limits } from "../../base/limits.js";
 import { ampleMemory, type MemoryLimits } from "../../base/memory-shares.js";
 import { linkLimits } from "../../links/limits.js";
+import type { MemoryGauge } from "../../ports/memory-gauge.js";
 
 /** The addresses (`host:port`) at which others reach a node. They may differ from those on which it listens. */
 export interface AdvertisedAddresses {
@@ -15,6 +16,8 @@ export interface AdvertisedAddresses {
 }
 
 export interface NodeSettings extends MemoryLimits {
+  /** Undefined in the simulator. */
+  readonly memoryGauge?: MemoryGauge | undefined;
   readonly zone: string;
   /** Move this member to `zone` if it has joined in another. */
   readonly changesZone?: boolean;

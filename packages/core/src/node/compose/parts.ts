@@ -164,7 +164,7 @@ export class NodeParts {
 
     // rpc
     this.deadlines = new Deadlines(clock);
-    this.budget = new Budget(clock, this.jobs.scope("budget of background work"));
+    this.budget = new Budget(clock, this.jobs.scope("budget of background work"), environment.settings.memoryGauge);
     this.epochs = new InFlightEpochs(settings.messageLifeMs, clock.monotonicMs());
     const original = (this.original = new OriginalAddresses({
       primitives,

@@ -13,7 +13,7 @@ import type { Intake } from "../requests/intake.js";
 import { PageRead, type PageOrder, type PageReadParts } from "./page-read.js";
 
 export interface PageIntakeParts extends PageReadParts {
-  readonly intake: Pick<Intake, "takeTimed">;
+  readonly intake: Pick<Intake, "takeValues">;
   readonly buckets: Pick<Buckets, "kindOf" | "configOf">;
 }
 
@@ -39,7 +39,7 @@ const TOO_MANY_PAGES = fail(
 export function takePage(
   parts: PageIntakeParts,
   query: Query,
-  { timeoutMs, hangup }: RequestOptions,
+  options: RequestOptions,
   reply: Reply<ItemPage>,
   reading: PageReader,
 ): void {
@@ -47,8 +47,11 @@ export function takePage(
   const problem = problemOf(query, environment.identity.replicas);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
   // A node that has just started knows the bucket's kind only when the intake lets the request pass.
-  intake.takeTimed(timeoutMs, reply, (leftMs, answer) =>
-    beginPage(parts, query, { timeoutMs: leftMs, hangup }, answer, reading),
+  intake.takeValues(
+    options,
+    reply,
+    (leftMs, answer) => beginPage(parts, query, { timeoutMs: leftMs, hangup: options.hangup }, answer, reading),
+    ({ items }) => items.reduce((sum, { bytes }) => sum + bytes, 0),
   );
 }
 

@@ -6,10 +6,11 @@ import { fail, type Failure, type Outcome, ok, WAYS_OUT } from "../../base/failu
 import { limits } from "../../base/limits.js";
 import { isWrite, valueBytesOf } from "../../base/transaction.js";
 import type { Faults } from "../../ports/faults.js";
+import { MEMORY_SHORT, type MemoryGauge } from "../../ports/memory-gauge.js";
 import type { ClientPuts } from "../../wire/client-messages.js";
-import type { Transact } from "../../wire/messages.js";
+import type { Transact, Transacted } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
-import { isInFrame, Request, type RequestObserver, type RequestOptions } from "../api/request.js";
+import { isInFrame, Request, type RequestObserver, type RequestOptions, type RequestSource } from "../api/request.js";
 import type { NodeSettings } from "../api/settings.js";
 import type { Boot } from "../boot/boot.js";
 import type { CatchUp } from "../membership/catch-up.js";
@@ -20,6 +21,7 @@ import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage
 import type { Budget } from "../rpc/budget.js";
 import { isUnconfirmed } from "./unconfirmed-refusals.js";
 import { InFlight } from "./in-flight.js";
+import { PAGE_RETRY_MS, PageTurns } from "./page-turns.js";
 import type { RequestLog } from "./request-log.js";
 
 export interface IntakeOptions {
@@ -38,10 +40,8 @@ export interface IntakeOptions {
   readonly hasLeft: () => boolean;
 }
 
-const PAGE_RETRY_MS = 1_000;
-const PAGE_TOO_LATE = fail("overloaded", "other lists took all of this one's time; try again", "none", {
-  retryAfterMs: PAGE_RETRY_MS,
-});
+/** What a read of many values may take before their size is known: the first reads of a page, with the largest values. */
+const VALUES_READ_BYTES = 24 * 1024 * 1024;
 const TOO_MANY_BYTES = fail(
   "overloaded",
   "this node works on too many bytes of writes for its --memory; try again shortly, or ask another node",
@@ -58,14 +58,18 @@ export class Intake {
   readonly #onOver: (request: Request) => void;
   /** The values of the writes from the peer port that are not answered. */
   #writeBytes = 0;
-  /** The number of pages that are being collected, and those that wait. */
-  #pages = 0;
-  readonly #waitingPages: (() => void)[] = [];
+  readonly #lists: PageTurns;
+  readonly #valueReads: PageTurns;
 
   constructor(options: IntakeOptions) {
     this.#options = options;
     this.#inFlight = new InFlight(options.settings.requestsInFlightMax, options.clock);
     this.#onOver = (request) => options.requestLog.over(request);
+    this.#lists = new PageTurns(options.clock, (running) => running < limits.pagesAtOnceMax);
+    this.#valueReads = new PageTurns(
+      options.clock,
+      (running) => running === 0 || options.settings.memoryGauge?.hasRoomFor(running * VALUES_READ_BYTES) !== false,
+    );
   }
 
   get writeBytes(): number {
@@ -91,9 +95,17 @@ export class Intake {
     return request;
   }
 
-  /** Starts a read or a write unless it is refused. `begin` gets the function that answers it. */
-  take<T extends object>(request: Request, reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
-    const answering = this.#answering(request, reply);
+  /**
+   * Starts a read or a write unless it is refused. `begin` gets the function that answers it. `bytesOf` gives the size of
+   * a read's result.
+   */
+  take<T extends object>(
+    request: Request,
+    reply: Reply<T>,
+    begin: (answer: Reply<T>) => void,
+    bytesOf?: (result: T) => number,
+  ): void {
+    const answering = this.#answering(request, reply, bytesOf);
     const refusal = this.#options.refusal();
     if (refusal !== undefined) return answering(refusal);
     this.#inFlight.enterInTurn(answering, (answer) => {
@@ -126,15 +138,15 @@ export class Intake {
   }
 
   /** The same for a transaction. */
-  takeTransaction<T>(
+  takeTransaction(
     { operations }: Transact,
-    { via, timeoutMs }: RequestOptions,
-    reply: Reply<T>,
-    begin: (leftMs: number, answer: Reply<T>) => void,
+    options: RequestOptions,
+    reply: Reply<Transacted>,
+    begin: (leftMs: number, answer: Reply<Transacted>) => void,
   ): void {
-    const held = isInFrame(via) ? valueBytesOf(operations) : 0;
-    if (operations.some(isWrite)) this.takeWrites(held, timeoutMs, reply, begin);
-    else this.takeTimed(timeoutMs, reply, begin);
+    const held = isInFrame(options.via) ? valueBytesOf(operations) : 0;
+    if (operations.some(isWrite)) this.takeWrites(held, options.timeoutMs, reply, begin);
+    else this.takeValues(options, reply, begin, ({ results }) => valueBytesOf(results));
   }
 
   /** Like {@link takeTimed}, for writes of which this node holds so many bytes. */
@@ -153,7 +165,21 @@ export class Intake {
     if (this.#options.storage.isBacklogged) return DISK_BACKLOGGED;
     // A write that is larger than the limit runs alone.
     const fits = this.#writeBytes === 0 || this.#writeBytes + bytes <= this.#options.settings.peerWritesBytesMax;
-    return fits ? undefined : TOO_MANY_BYTES;
+    if (!fits) return TOO_MANY_BYTES;
+    return this.#options.settings.memoryGauge?.admits(bytes) === false ? MEMORY_SHORT : undefined;
+  }
+
+  /**
+   * Turns the large result of a client's read into a refusal while memory is short (I1571). Its size is not known
+   * earlier, and most of its cost comes later: it is converted, and kept until the client has read it.
+   */
+  #unlessShort<T>(via: RequestSource, outcome: Outcome<T>, bytesOf: (result: T) => number): Outcome<T> {
+    return outcome.ok && this.#gaugeFor(via)?.admits(bytesOf(outcome.value)) === false ? MEMORY_SHORT : outcome;
+  }
+
+  /** The node's own reads are never refused for memory, and an embedding program is in charge of its own. */
+  #gaugeFor(via: RequestSource): MemoryGauge | undefined {
+    return via === "node" || via === "embedded" ? undefined : this.#options.settings.memoryGauge;
   }
 
   /** Counts the bytes until the returned function answers their request. */
@@ -165,48 +191,30 @@ export class Intake {
     };
   }
 
-  /**
-   * Starts a request for a page of keys or conflicts. A page takes much more memory and time than the message that asks for it. So only a few are collected at
-   * once, some wait their turn, and further ones are refused.
-   */
+  /** Starts a request for a page of keys or conflicts. Only a few are collected at once, some wait their turn, and further ones are refused. */
   takePage<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
-    const { clock } = this.#options;
-    if (this.#pages >= limits.pagesAtOnceMax && this.#waitingPages.length >= limits.pagesWaitingMax) {
-      const detail = `${this.#pages + this.#waitingPages.length} lists are collected or wait already; try again shortly, or ask another node`;
+    const { running, waiting } = this.#lists;
+    if (running >= limits.pagesAtOnceMax && waiting >= limits.pagesWaitingMax) {
+      const detail = `${running + waiting} lists are collected or wait already; try again shortly, or ask another node`;
       return reply(fail("overloaded", detail, "none", { retryAfterMs: PAGE_RETRY_MS }));
     }
-    this.takeTimed(timeoutMs, reply, (leftMs, answer) => {
-      const untilMs = clock.monotonicMs() + leftMs;
-      const end: Reply<T> = (outcome) => {
-        this.#pages--;
-        answer(outcome);
-        // In a turn of its own, so that reads and writes come between two pages.
-        if (this.#waitingPages.length > 0) clock.after(0, () => this.#nextPage());
-      };
-      let cancel: (() => void) | undefined;
-      const run = (): void => {
-        cancel?.();
-        const nowMs = clock.monotonicMs();
-        if (nowMs < untilMs) begin(untilMs - nowMs, end);
-        else end(PAGE_TOO_LATE);
-      };
-      this.#waitingPages.push(run);
-      this.#nextPage();
-      if (!this.#waitingPages.includes(run)) return;
-      // The pages before it may have much more time than this one.
-      cancel = clock.after(leftMs, () => {
-        this.#waitingPages.splice(this.#waitingPages.indexOf(run), 1);
-        answer(PAGE_TOO_LATE);
-      });
-    });
+    this.takeTimed(timeoutMs, reply, (leftMs, answer) => this.#lists.take(leftMs, answer, begin));
   }
 
-  #nextPage(): void {
-    if (this.#pages >= limits.pagesAtOnceMax) return;
-    const next = this.#waitingPages.shift();
-    if (next === undefined) return;
-    this.#pages++;
-    next();
+  /**
+   * Starts a read of many values, such as a range. Their size shows only when they arrive, so a client's read waits while
+   * the node lacks the memory for the largest ones. `bytesOf` gives the size of the result.
+   */
+  takeValues<T>(
+    { via, timeoutMs }: RequestOptions,
+    reply: Reply<T>,
+    begin: (leftMs: number, answer: Reply<T>) => void,
+    bytesOf: (result: T) => number,
+  ): void {
+    if (this.#gaugeFor(via) === undefined) return this.takeTimed(timeoutMs, reply, begin);
+    this.takeTimed(timeoutMs, reply, (leftMs, answer) =>
+      this.#valueReads.take<T>(leftMs, (outcome) => answer(this.#unlessShort(via, outcome, bytesOf)), begin),
+    );
   }
 
   /** Starts a request that is not about one key. `begin` also gets the remaining time. */
@@ -249,11 +257,12 @@ export class Intake {
   }
 
   /** Client latency throttles background work. Failed requests are excluded: they measure the client's timeout, not this node's load. */
-  #answering<T extends object>(request: Request, reply: Reply<T>): Reply<T> {
+  #answering<T extends object>(request: Request, reply: Reply<T>, bytesOf?: (result: T) => number): Reply<T> {
     const { clock, budget, requestLog } = this.#options;
     request.onTrace = this.observer?.(request);
     const answer = request.isExplained ? requestLog.explaining(request, reply) : reply;
-    return (outcome) => {
+    return (found) => {
+      const outcome = bytesOf === undefined ? found : this.#unlessShort(request.via, found, bytesOf);
       if (request.answeredAtMs === 0) request.answeredAtMs = clock.monotonicMs();
       if (outcome.ok) budget.answered(request.answeredAtMs - request.startedAtMs);
       else request.failure = outcome.failure.code;

@@ -7,6 +7,7 @@ import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { sleep } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
+import type { MemoryGauge } from "../../ports/memory-gauge.js";
 import { Pace } from "../../replication/pace.js";
 
 export const backgroundKinds = ["hints", "transfers", "repair", "reaping"] as const;
@@ -35,6 +36,7 @@ export class Budget {
   constructor(
     readonly clock: Clock,
     private readonly scope: Scope,
+    private readonly memoryGauge?: Pick<MemoryGauge, "isNear">,
   ) {
     this.#filledAtMs = clock.monotonicMs();
     this.#windowAtMs = this.#filledAtMs;
@@ -111,7 +113,7 @@ export class Budget {
   #turnWindow(now: number): void {
     if (now - this.#windowAtMs < limits.backgroundWindowMs) return;
     this.#windowAtMs = now;
-    this.pace.turn();
+    this.pace.turn(this.memoryGauge?.isNear);
   }
 
   #wait(): void {

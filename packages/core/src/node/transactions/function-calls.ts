@@ -79,12 +79,12 @@ export class FunctionCalls implements Functions {
 
   read(request: Request, reply: Reply<Seen>): void {
     const { intake, registers } = this.#options;
-    intake.take(request, reply, (answer) => readCommitted(registers, request, answer));
+    intake.take(request, reply, (answer) => readCommitted(registers, request, answer), bytesOfSeen);
   }
 
   readVersions(request: Request, reply: Reply<VersionsRead>): void {
     const { intake, coordinator } = this.#options;
-    intake.take(request, reply, (answer) => coordinator.readVersions(request, answer));
+    intake.take(request, reply, (answer) => coordinator.readVersions(request, answer), bytesOfVersions);
   }
 
   /** Runs what another member has forwarded. @throws MalformedError */
@@ -141,7 +141,7 @@ export class FunctionCalls implements Functions {
 
   readTogether(ids: readonly Uint8Array[], bytesMax: number, options: RequestOptions, reply: Reply<Values>): void {
     const reads = ids.map((id) => ({ id, argument: GET }));
-    this.#options.intake.takeTimed(options.timeoutMs, reply, (leftMs, answer) => {
+    const begin = (leftMs: number, answer: Reply<Values>): void => {
       const deadlineAtMs = this.#deadlineAfter(leftMs);
       const end: Reply<Findings> = (read) =>
         answer(read.ok ? valuesIn(read.value, bytesMax) : { ok: false, failure: { ...read.failure, effect: "none" } });
@@ -154,7 +154,8 @@ export class FunctionCalls implements Functions {
         });
       };
       snapshot(SNAPSHOTS_MAX);
-    });
+    };
+    this.#options.intake.takeValues(options, reply, begin, bytesOfValues);
   }
 
   /** Writers could come between the reads of a snapshot for ever. Intents keep them out. */
@@ -234,4 +235,16 @@ function valuesIn(findings: Findings, bytesMax: number): Outcome<Values> {
   const values = (findings as readonly Found[]).map((found) => found?.value?.bytes);
   const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
   return bytes > bytesMax ? fail("too-large", `the values are more than ${bytesMax} bytes`) : ok(values);
+}
+
+function bytesOfValues(values: Values): number {
+  return values.reduce((bytes, value) => bytes + (value?.length ?? 0), 0);
+}
+
+function bytesOfSeen({ content }: Seen): number {
+  return content.value?.bytes.length ?? 0;
+}
+
+function bytesOfVersions({ state }: VersionsRead): number {
+  return state.siblings.reduce((bytes, { value }) => bytes + (value?.length ?? 0), 0);
 }

@@ -8,6 +8,7 @@ import { refuseWrongPort } from "../../network/http/wrong-port.js";
 import { forgetBucket } from "../../conflicts/deleted-bucket.js";
 import { NodeKeys } from "../../conflicts/node-keys.js";
 import { addApiMetrics } from "../../observability/metrics/api-metrics.js";
+import { MEMORY_TOPIC } from "../../observability/memory-risk.js";
 import { STATED_TOPIC } from "../../dynamodb/catalog/unprovided.js";
 import { backupRoutes } from "./backups/routes.js";
 import { batchRoutes } from "./batches/routes.js";
@@ -104,6 +105,7 @@ export function createRestApi(http: HttpContext, options: RestApiOptions): RestA
     const { certificate, usage, tables } = options;
     if (topic === STATED_TOPIC) return tables && JSON.stringify(tables.stated);
     if (topic === CERTIFICATE_TOPIC) return certificate && JSON.stringify(certificate());
+    if (topic === MEMORY_TOPIC) return JSON.stringify(options.resources?.().memory);
     if (topic === USAGE_TOPIC)
       return usage && JSON.stringify({ ...usage(), ...options.resources?.(), keys: node.stats().liveKeys });
     return traffic.report(topic);

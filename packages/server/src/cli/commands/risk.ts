@@ -22,7 +22,8 @@ export function addRiskCommand(program: Command, cli: Cli): void {
         const risk = await api.risk();
         const passes = risk.ok || (options.ignoreLinks === true && risk.okWithoutLinks === true);
         const exit = options.check === true && !passes ? exitCodes.failed : exitCodes.done;
-        const colour = risk.ok && risk.membersSlow === undefined ? cli.colours.green : cli.colours.yellow;
+        const isFine = risk.ok && risk.membersSlow === undefined && risk.membersShortOfMemory === undefined;
+        const colour = isFine ? cli.colours.green : cli.colours.yellow;
         const verdict =
           risk.ok || risk.verdict === undefined ? [] : [`${risk.verdict.summary}. ${risk.verdict.advice}`.trim()];
         if (options.json === true) await cli.printJson(risk);

@@ -1,5 +1,5 @@
 /** What the requests of all APIs over HTTP share. */
-import type { Clock, Faults, Log } from "@kvorum/core";
+import type { Clock, Faults, Log, MemoryGauge } from "@kvorum/core";
 import type { NodeMetrics } from "../../observability/metrics/node-metrics.js";
 import type { Connections } from "./connections.js";
 import type { Origins } from "./origins.js";
@@ -17,6 +17,7 @@ export interface HttpContext {
   readonly connections: Connections;
   readonly reads: ReadRoom;
   readonly bodies: Room;
+  readonly memoryGauge?: MemoryGauge | undefined;
   readonly groups: RequestGroups;
   readonly origins: Origins;
   readonly log: Log;

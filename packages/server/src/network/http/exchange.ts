@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { pipeline, type Readable } from "node:stream";
-import type { NodeApi, Requester } from "@kvorum/core";
+import { MEMORY_SHORT, type NodeApi, type Requester } from "@kvorum/core";
 import type { Operation } from "../../observability/metrics/node-metrics.js";
 import { isTooLate, requestQueue, WAITED_TOO_LONG, type Waiter } from "../../base/request-queue.js";
 import type { Connection } from "./connections.js";
@@ -244,18 +244,23 @@ export abstract class HttpExchange<Api extends HttpContext = HttpContext> implem
    */
   inTurn(bytes: number, step: () => void): void {
     const { bodies, limits } = this.api;
-    if (bytes <= limits.valueBytesMax) return this.run(step);
+    if (bytes <= limits.valueBytesMax) return this.#runIfAdmitted(bytes, step);
     // A compressed body has had a turn already.
     this.#turn?.release();
     this.#turn = new Reservation(bodies, {
       wantedBytes: () => bytes,
       decided: (isAdmitted) => {
         if (this.request.socket.destroyed) this.abandon();
-        else if (isAdmitted) this.run(step);
+        else if (isAdmitted) this.#runIfAdmitted(bytes, step);
         else this.fail(NO_TURN);
       },
     });
     this.#turn.apply(limits.httpBodyWaitMs);
+  }
+
+  #runIfAdmitted(bytes: number, step: () => void): void {
+    if (this.api.memoryGauge?.admits(bytes) === false) this.fail({ ...MEMORY_SHORT.failure, code: "overloaded" });
+    else this.run(step);
   }
 
   /** Counts the values that the request reads as used memory, until it is answered. A request calls this once at most. */

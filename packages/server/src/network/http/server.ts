@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { Faults, type Clock, type Log } from "@kvorum/core";
+import { Faults, type Clock, type Log, type MemoryGauge } from "@kvorum/core";
 import { LISTEN_BACKLOG, requestQueue } from "../../base/request-queue.js";
 import { wildcardProblem } from "../../config/allowed-origins.js";
 import { answerBrokenRequest } from "./broken-request.js";
@@ -26,6 +26,7 @@ export interface HttpServerOptions {
   readonly limits?: Partial<HttpLimits>;
   readonly log?: Log;
   readonly faults?: Faults;
+  readonly memoryGauge?: MemoryGauge;
   /** Writes a line to the log for each request. */
   readonly logsRequests?: boolean;
   /** While this says so, large bodies keep their turns. */
@@ -64,7 +65,20 @@ export class HttpServer {
     const groups = new RequestGroups();
     const reads = new ReadRoom(limits.httpReadsBytesMax, clock);
     const bodies = new Room(limits.httpBodiesBytesMax, clock, options.isWorking);
-    this.context = { clock, metrics, limits, connections, reads, bodies, groups, origins, log, faults, logsRequests };
+    this.context = {
+      clock,
+      metrics,
+      limits,
+      connections,
+      reads,
+      bodies,
+      groups,
+      origins,
+      log,
+      faults,
+      logsRequests,
+      memoryGauge: options.memoryGauge,
+    };
     this.#secure = options.secure;
   }
 

@@ -1,5 +1,5 @@
 /** Metrics of the budget of memory and its shares. */
-import { Gauge, type Registry } from "prom-client";
+import { Counter, Gauge, type Registry } from "prom-client";
 import type { MemoryReport } from "../memory-report.js";
 import { addGauges } from "./readings.js";
 
@@ -20,7 +20,22 @@ export function addMemoryMetrics(registry: Registry, report: () => MemoryReport)
       },
     });
   }
+  new Counter({
+    name: "kvorum_memory_refusals_total",
+    help: "Large requests that were refused because the node was close to its memory limit",
+    registers: [registry],
+    collect() {
+      this.reset();
+      this.inc(report().refusals ?? 0);
+    },
+  });
   addGauges(registry, report, [
+    ["kvorum_memory_resident_bytes", "Resident memory of the node and its workers", (now) => now.totalBytes ?? 0],
+    [
+      "kvorum_memory_short",
+      "1 if the node is close to its memory limit, or has refused a request for that reason in the last minute",
+      (now) => Number(now.isShort === true),
+    ],
     ["kvorum_memory_budget_bytes", "The memory budget for all caches and buffers (--memory)", (now) => now.budgetBytes],
     [
       "kvorum_memory_available_bytes",

@@ -5,10 +5,11 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { setImmediate } from "node:timers";
-import { ampleMemory, computedHere, fail, limits, NOT_COMPUTED } from "@kvorum/core";
-import type { Clock, Computation, Log, MemoryLimits, Offload, Outcome, Primitives } from "@kvorum/core";
+import { ampleMemory, computedHere, fail, limits, MEMORY_SHORT, NOT_COMPUTED, recordComputations } from "@kvorum/core";
+import type { Clock, Computation, Log, MemoryGauge, MemoryLimits, Offload, Outcome, Primitives } from "@kvorum/core";
 import { paced } from "../../base/pacing.js";
 import { version } from "../../base/version.js";
+import { residentBytesOf } from "../memory/resident.js";
 import { writeComputations } from "./computations.js";
 import { WORKER_ARGUMENT, type Order, type Report } from "./messages.js";
 
@@ -18,6 +19,7 @@ export interface WorkerOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly memory: Pick<MemoryLimits, "workerHeapBytes" | "workerQueueBytesMax">;
+  readonly gauge?: Pick<MemoryGauge, "admits" | "hasRoomFor">;
 }
 
 interface Task {
@@ -32,34 +34,54 @@ interface Task {
 const GRACE_MS = 1_000;
 /** Many siblings weigh far more than their memory. */
 const TASK_WEIGHT_MAX = limits.siblingsBytesMax;
+/** What a process takes beside its heap: Node.js, young objects, and the messages. */
+const BESIDE_HEAP_BYTES = 80 * 2 ** 20;
 const GIVEN_UP = { ok: false, failure: NOT_COMPUTED } as const;
 
 export interface Workers {
   readonly offload: Offload;
   /** The resident memory of the processes after their last work, and the values that wait. */
   memoryBytes(): number;
+  /** The resident memory of the processes now. Without `/proc`, it is that after their last work. */
+  residentBytes(): number;
+  /** Ends the processes that have no work. */
+  endIdle(): void;
+  /** Ends the processes, and refuses all work that runs or waits. Later work starts a new one. */
+  endAll(): void;
   close(): void;
 }
 
 /**
  * Keys wait for their patches and updates, so these never wait for other work, such as a long view of a conflict. The
- * second process starts only when both kinds of work meet.
+ * second process starts only when both kinds of work meet, and if the node has the memory for two full ones.
  */
 export function createWorkers(options: WorkerOptions): Workers {
   const both = [new Worker(options), new Worker(options)] as const;
+  const residentBytes = (): number => both[0].residentBytes + both[1].residentBytes;
+  const hasRoomForBoth = (): boolean =>
+    options.gauge?.hasRoomFor(2 * (options.memory.workerHeapBytes + BESIDE_HEAP_BYTES) - residentBytes()) !== false;
   return {
     offload: (computation, input, done) => {
       const kind = kindOf(computation);
-      const worker = both.find((each) => each.busyWith === kind) ?? both[both[0].busyWith === undefined ? 0 : 1];
+      const worker =
+        both.find((each) => each.busyWith === kind) ?? both[both[0].busyWith !== undefined && hasRoomForBoth() ? 1 : 0];
       return worker.run(computation, input, done as Task["done"]);
     },
     memoryBytes: () => both[0].memoryBytes + both[1].memoryBytes,
+    residentBytes,
+    endIdle: () => both.forEach((each) => each.busyWith === undefined && each.giveUp(GIVEN_UP)),
+    endAll: () => both.forEach((each) => each.giveUp(MEMORY_SHORT)),
     close: () => both.forEach((each) => each.close()),
   };
 }
 
 function kindOf(computation: Task["computation"]): "writes" | "others" {
   return writeComputations.includes(computation) ? "writes" : "others";
+}
+
+/** A small patch of a large document shows its cost only here. Views follow a read or a write that was admitted already. */
+function isRefusable(computation: Task["computation"]): boolean {
+  return kindOf(computation) === "writes" && !recordComputations.includes(computation);
 }
 
 class Worker {
@@ -81,8 +103,17 @@ class Worker {
     return task && kindOf(task.computation);
   }
 
+  get residentBytes(): number {
+    const pid = this.#child?.pid;
+    return pid === undefined ? 0 : (residentBytesOf(pid) ?? this.#residentBytes);
+  }
+
   get memoryBytes(): number {
     return this.#residentBytes + this.#waitingWeight;
+  }
+
+  get #isSmall(): boolean {
+    return this.options.memory.workerHeapBytes < ampleMemory.workerHeapBytes;
   }
 
   get #heapMiB(): number {
@@ -92,6 +123,7 @@ class Worker {
   run(computation: Task["computation"], input: unknown, done: Task["done"]): () => void {
     const task = { computation, input, done, weight: Math.min(computation.weightOf(input), TASK_WEIGHT_MAX) };
     if (this.#isClosed || this.#waitingWeight > this.options.memory.workerQueueBytesMax) answer(task, GIVEN_UP);
+    else if (isRefusable(computation) && this.options.gauge?.admits(task.weight) === false) answer(task, MEMORY_SHORT);
     else {
       this.#waiting.add(task);
       this.#waitingWeight += task.weight;
@@ -106,9 +138,15 @@ class Worker {
 
   close(): void {
     this.#isClosed = true;
-    for (const task of this.#waiting) answer(task, GIVEN_UP);
+    this.giveUp(GIVEN_UP);
+  }
+
+  /** Ends the process, and all its tasks with this outcome. */
+  giveUp(outcome: Outcome<never>): void {
+    for (const task of this.#waiting) answer(task, outcome);
     this.#waiting.clear();
-    this.#end(GIVEN_UP);
+    this.#waitingWeight = 0;
+    this.#end(outcome);
   }
 
   #remove(task: Task): void {
@@ -138,7 +176,7 @@ class Worker {
       if (!existsSync(program)) throw new Error(`${program.href} is missing`);
       // Without the flags and the environment of the program, it neither loads the modules that these name nor gets tokens.
       const child = fork(program, [WORKER_ARGUMENT], {
-        execArgv: [`--max-old-space-size=${this.#heapMiB}`],
+        execArgv: [`--max-old-space-size=${this.#heapMiB}`, ...(this.#isSmall ? ["--max-semi-space-size=4"] : [])],
         env: { LD_LIBRARY_PATH: process.env["LD_LIBRARY_PATH"] },
         serialization: "advanced",
         stdio: ["ignore", "ignore", "ignore", "ipc"],
@@ -174,8 +212,7 @@ class Worker {
       log("warn", "no worker process starts, so large patches and merges delay other requests", { why });
       this.#startsFromMs = clock.monotonicMs() + limits.workerIdleMs;
     }
-    const isSmall = this.options.memory.workerHeapBytes < ampleMemory.workerHeapBytes;
-    const heap = isSmall ? `the ${this.#heapMiB} MB that this node's --memory allows` : `${this.#heapMiB} MB`;
+    const heap = this.#isSmall ? `the ${this.#heapMiB} MB that this node's --memory allows` : `${this.#heapMiB} MB`;
     // V8 ends a process with one of these when its heap is full.
     this.#end(why === "SIGABRT" || why === "SIGTRAP" ? this.#tooLarge(heap) : GIVEN_UP);
   }

@@ -11,6 +11,12 @@ export const ownResources = {
       hashTreeBytes: count.meta({ description: "Comes on top of the budget" }),
       residentBytes: count.meta({ description: "Of the node's process, without its workers" }),
       availableBytes: count.meta({ description: "The container's memory limit, or the machine's memory" }),
+      totalBytes: count.optional().meta({ description: "The resident memory of the node and its workers" }),
+      isShort: z
+        .boolean()
+        .optional()
+        .meta({ description: "Whether that is near the limit, or has caused a refusal in the last minute" }),
+      refusals: count.optional().meta({ description: "How many large requests that has refused since the start" }),
     })
     .optional()
     .meta({ description: "Where this node's memory goes" }),

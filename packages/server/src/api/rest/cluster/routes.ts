@@ -12,6 +12,7 @@ import {
 } from "@kvorum/core";
 import { asked } from "../../../base/node-failure.js";
 import { STATED_TOPIC, statedLines } from "../../../dynamodb/catalog/unprovided.js";
+import { MEMORY_TOPIC, memoryLines } from "../../../observability/memory-risk.js";
 import type { Exchange } from "../exchange.js";
 import { work } from "../keys/key-work.js";
 import { checkedNames, keyNamesOf, onlyTimeoutOf, timeoutOf } from "../parameters.js";
@@ -92,16 +93,21 @@ function digests(exchange: Exchange, { query }: Target): void {
 function risk(exchange: Exchange, { query }: Target): void {
   const { node, tables } = exchange.api;
   const timeoutMs = timeoutOf(exchange, parseQuery(query, ["timeout"]));
+  const reportsOn = (topic: string): Promise<ReadonlyMap<string, string>> =>
+    asked((reply) => node.apiReports.ask(topic, timeoutMs, reply));
   const answers = Promise.all([
     asked<RiskView>((reply) => node.risk(timeoutMs, reply, (bucket) => exchange.caller.may("list", bucket))),
-    tables && asked<ReadonlyMap<string, string>>((reply) => node.apiReports.ask(STATED_TOPIC, timeoutMs, reply)),
+    tables && reportsOn(STATED_TOPIC),
+    reportsOn(MEMORY_TOPIC),
   ]);
-  work(exchange, answers, ([view, reports]) => {
-    if (tables === undefined || reports === undefined) return view;
+  work(exchange, answers, ([view, stated, memory]) => {
+    const short = memoryLines(memory);
     const up = node.cluster().members.flatMap(({ name }) => (view.membersDown.includes(name) ? [] : name));
     // These lines leave `ok` alone, for which rolling restarts wait. The line about conflicts stays the last.
     const at = view.lines.length - (view.conflicts ? 1 : 0);
-    return { ...view, lines: view.lines.toSpliced(at, 0, ...statedLines(tables.catalog, up, reports)) };
+    const notes = [...short.values(), ...(tables && stated ? statedLines(tables.catalog, up, stated) : [])];
+    const lines = view.lines.toSpliced(at, 0, ...notes);
+    return { ...view, lines, ...(short.size > 0 && { membersShortOfMemory: [...short.keys()] }) };
   });
 }
 

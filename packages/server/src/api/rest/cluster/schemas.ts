@@ -132,6 +132,9 @@ export const risk = z.object({
   membersSlow: z.array(name).optional().meta({
     description: "Members that respond much later than the others, if there are any. They do not make `ok` false",
   }),
+  membersShortOfMemory: z.array(name).optional().meta({
+    description: "Members that are close to their memory limit, if there are any. They do not make `ok` false",
+  }),
   waitingFor,
   wrongClocks: z
     .array(z.object({ name, aheadMs: z.int() }))

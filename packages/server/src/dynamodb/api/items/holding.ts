@@ -2,7 +2,7 @@
  * Holds a request through a failover or contention. An SDK uses up its retries within 0.2 s, which is before a dead
  * member is noticed. So the API repeats the call itself, until the request's deadline.
  */
-import type { Failure, FailureCode, Outcome, Reply } from "@kvorum/core";
+import { MEMORY_SHORT, type Failure, type FailureCode, type Outcome, type Reply } from "@kvorum/core";
 import { noSuchIndex, noSuchTable } from "../../model/errors.js";
 import { type Index, isGlobal, type Table } from "../../model/table.js";
 import { NodeFailure } from "../../../base/node-failure.js";
@@ -58,6 +58,8 @@ export function held<T>(context: Pick<Context, "clock" | "deadlineAtMs" | "obsta
       // The owners may know of the deletion before this member does.
       if (failure.code === "kind-fixed" && failure.effect === "none") return reject(noSuchTable());
       mayHaveRun ||= failure.effect === "unknown";
+      // Another attempt would read the large item again, which is what the node lacks the memory for.
+      if (failure === MEMORY_SHORT.failure) return failed(failure);
       const waitMs = Math.max(failure.retryAfterMs ?? 0, pauseMs * Math.random());
       if (!PASSING.includes(failure.code) || clock.monotonicMs() + waitMs + pauseMs >= deadlineAtMs)
         return failed(failure);

@@ -1,0 +1,63 @@
+/** Lets pages wait their turn. A page takes much more memory and time than the message that asks for it. */
+import { fail } from "../../base/failure.js";
+import type { Clock } from "../../ports/clock.js";
+import type { Reply } from "../api/api.js";
+
+export const PAGE_RETRY_MS = 1_000;
+const PAGE_TOO_LATE = fail("overloaded", "other lists took all of this one's time; try again", "none", {
+  retryAfterMs: PAGE_RETRY_MS,
+});
+
+export class PageTurns {
+  #running = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  /** `mayBegin`: whether another page may be collected beside so many. */
+  constructor(
+    private readonly clock: Pick<Clock, "monotonicMs" | "after">,
+    private readonly mayBegin: (running: number) => boolean,
+  ) {}
+
+  get running(): number {
+    return this.#running;
+  }
+
+  get waiting(): number {
+    return this.#waiting.length;
+  }
+
+  /** Calls `begin` in the page's turn, or refuses the page when `leftMs` have passed. */
+  take<T>(leftMs: number, answer: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
+    const { clock } = this;
+    const untilMs = clock.monotonicMs() + leftMs;
+    const end: Reply<T> = (outcome) => {
+      this.#running--;
+      answer(outcome);
+      // In a turn of its own, so that reads and writes come between two pages.
+      if (this.#waiting.length > 0) clock.after(0, () => this.#next());
+    };
+    let cancel: (() => void) | undefined;
+    const run = (): void => {
+      cancel?.();
+      const nowMs = clock.monotonicMs();
+      if (nowMs < untilMs) begin(untilMs - nowMs, end);
+      else end(PAGE_TOO_LATE);
+    };
+    this.#waiting.push(run);
+    this.#next();
+    if (!this.#waiting.includes(run)) return;
+    // The pages before it may have much more time than this one.
+    cancel = clock.after(leftMs, () => {
+      this.#waiting.splice(this.#waiting.indexOf(run), 1);
+      answer(PAGE_TOO_LATE);
+    });
+  }
+
+  #next(): void {
+    if (!this.mayBegin(this.#running)) return;
+    const next = this.#waiting.shift();
+    if (next === undefined) return;
+    this.#running++;
+    next();
+  }
+}

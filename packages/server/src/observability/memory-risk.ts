@@ -1,0 +1,31 @@
+/** The members that are short of memory, for the risk report (I1572). Members of earlier releases send no report. */
+import { z } from "zod";
+
+export const MEMORY_TOPIC = "memory";
+
+const MIB = 1024 * 1024;
+const short = z.object({ isShort: z.literal(true), totalBytes: z.number(), availableBytes: z.number() });
+
+/** The line of each such member, by its name. `reports`: by member, the JSON of its `MemoryReport`. */
+export function memoryLines(reports: ReadonlyMap<string, string>): Map<string, string> {
+  const lines = new Map<string, string>();
+  for (const [name, json] of reports) {
+    const report = shortageIn(json);
+    if (report === undefined) continue;
+    const [used, limit] = [report.totalBytes, report.availableBytes].map((bytes) => Math.round(bytes / MIB));
+    lines.set(
+      name,
+      `${name} is short of memory, and may refuse large requests: it uses ${used} of ${limit} MiB with its workers; ` +
+        "give it more memory, lower its --memory, or add members",
+    );
+  }
+  return lines;
+}
+
+function shortageIn(json: string): z.infer<typeof short> | undefined {
+  try {
+    return short.parse(JSON.parse(json));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * Measures the real memory of a node and its workers against its limit (decision 105, I1570). Near the limit it frees
+ * what it can, and admits fewer and fewer large requests.
+ */
+import { limits, type Clock, type Log, type MemoryGauge, type RealMemory } from "@kvorum/core";
+import type { OwnMemory } from "./resident.js";
+
+const MIB = 1024 * 1024;
+
+/** Node.js and one worker alone need nearly so much. Below it, no large request would ever be admitted. */
+const LIMIT_BYTES_MIN = 256 * MIB;
+/** The margin below the limit, in which the memory counts as near it. */
+const MARGIN = { share: 0.3, bytesMax: 600 * MIB } as const;
+/** How many margins are left when each step begins. */
+const LEFT = { collect: 1.3, near: 1, free: 0.7, refuse: 0.4, endWorkers: 0.15 } as const;
+/**
+ * A worker cannot use what the node's allocator has kept. So this much counts for the workers even while none runs, as far as
+ * the limit is above its minimum.
+ */
+const WORKER = { bytes: 80 * MIB, shareAboveMin: 0.3 } as const;
+/** Parsed, copied and sent to the replicas, a request takes about so many times its size. Two thirds of it are buffers. */
+const COST = { times: 6, buffers: 2 / 3 } as const;
+/** After this time, the measurement is taken to include the cost of an admitted request. */
+const PROMISED_MS = 250;
+/** The time between measurements while no large request comes, and for `BUSY_MS` after one. */
+const LOOK_MS = { calm: 500, busy: 20 } as const;
+const BUSY_MS = 2_000;
+/** Memory is freed again when it has grown by so many margins: near the limit, and before that. */
+const GROWTH = { near: 1 / 8, before: 1 / 4 } as const;
+/** Refusals alone cause one collection in this time. */
+const FREE_AGAIN_MS = 1_000;
+/** Reports show a shortage for so long after the last refusal, because the memory rises and falls within a second. */
+const SHOWN_MS = 60_000;
+
+export interface GaugeOptions {
+  readonly limitBytes: number;
+  readonly clock: Pick<Clock, "monotonicMs" | "after">;
+  readonly log: Log;
+  readonly ownMemory: () => OwnMemory;
+  readonly workers: { residentBytes(): number; endIdle(): void; endAll(): void };
+  readonly emptyCaches: () => void;
+  readonly collectGarbage: () => void;
+}
+
+interface Reading extends OwnMemory {
+  /** With the workers. */
+  readonly totalBytes: number;
+  readonly atMs: number;
+}
+
+export class Gauge implements MemoryGauge {
+  readonly #options: GaugeOptions;
+  readonly #limitBytes: number;
+  readonly #marginBytes: number;
+  readonly #workerBytes: number;
+  #now: Reading;
+  /** The lowest values since memory was last freed. */
+  #lowest = { totalBytes: 0, bufferBytes: 0 };
+  /** The size of the requests since the last reading. */
+  #unmeasuredBytes = 0;
+  /** The cost of the requests that were admitted near the limit since `#promisedAtMs`. */
+  #promisedBytes = 0;
+  #promisedAtMs = -Infinity;
+  #freedAtMs = -Infinity;
+  #askedAtMs = -Infinity;
+  #refusedAtMs = -Infinity;
+  #refusals = 0;
+  #cancel = (): void => {};
+
+  constructor(options: GaugeOptions) {
+    this.#options = options;
+    this.#limitBytes = Math.max(options.limitBytes, LIMIT_BYTES_MIN);
+    this.#marginBytes = Math.min(this.#limitBytes * MARGIN.share, MARGIN.bytesMax);
+    this.#workerBytes = Math.min(WORKER.bytes, (this.#limitBytes - LIMIT_BYTES_MIN) * WORKER.shareAboveMin);
+    this.#now = this.#read();
+  }
+
+  /** Memory that the allocator has kept does not count here, or a node would seem short for ever after one flood. */
+  get isNear(): boolean {
+    const { atMs, reusableBytes } = this.#now;
+    return this.#isBeyond(LEFT.near, -reusableBytes) || atMs - this.#refusedAtMs < BUSY_MS;
+  }
+
+  get #isBusy(): boolean {
+    return this.#now.atMs - this.#askedAtMs < BUSY_MS;
+  }
+
+  /** Measures from now on. The returned function ends that. */
+  watch(): () => void {
+    this.#look();
+    return () => this.#cancel();
+  }
+
+  admits(bytes: number): boolean {
+    if (bytes <= limits.largeRequestBytes) return true;
+    const nowMs = (this.#askedAtMs = this.#options.clock.monotonicMs());
+    if (this.#unmeasuredBytes >= MIB || nowMs - this.#now.atMs >= LOOK_MS.busy) this.#measure();
+    this.#unmeasuredBytes += bytes;
+    if (nowMs - this.#promisedAtMs >= PROMISED_MS) [this.#promisedBytes, this.#promisedAtMs] = [0, nowMs];
+    const fits = (): boolean => {
+      const costBytes = this.#promisedBytes + bytes * COST.times;
+      return this.hasRoomFor(costBytes - Math.min(this.#now.reusableBytes, costBytes * COST.buffers));
+    };
+    if (!fits() && nowMs - this.#freedAtMs >= FREE_AGAIN_MS) this.#free(true);
+    if (!fits()) return this.#refuse(nowMs);
+    if (this.#isBeyond(LEFT.near)) this.#promisedBytes += bytes * COST.times;
+    return true;
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return !this.#isBeyond(LEFT.refuse, bytes);
+  }
+
+  report(): RealMemory {
+    const { totalBytes, atMs } = this.#read();
+    return { totalBytes, isShort: this.isNear || atMs - this.#refusedAtMs < SHOWN_MS, refusals: this.#refusals };
+  }
+
+  #refuse(nowMs: number): false {
+    if (nowMs - this.#refusedAtMs >= SHOWN_MS) {
+      const about = { usedBytes: this.#now.totalBytes, limitBytes: this.#options.limitBytes };
+      this.#options.log("warn", "this node is close to its memory limit, and refuses large requests", about);
+    }
+    this.#refusedAtMs = nowMs;
+    this.#refusals++;
+    return false;
+  }
+
+  #look(): void {
+    this.#measure();
+    const isWatchful = this.#isBusy && this.#isBeyond(LEFT.collect);
+    this.#cancel = this.#options.clock.after(isWatchful ? LOOK_MS.busy : LOOK_MS.calm, () => this.#look());
+  }
+
+  /**
+   * Growing buffers count even while the resident memory stays the same. They fill what the allocator has kept, and if
+   * they were collected only after that, each round would take a little more from the system.
+   */
+  #measure(): void {
+    const { totalBytes, bufferBytes, atMs } = (this.#now = this.#read());
+    const lowest = this.#lowest;
+    this.#unmeasuredBytes = 0;
+    lowest.totalBytes = Math.min(lowest.totalBytes, totalBytes);
+    lowest.bufferBytes = Math.min(lowest.bufferBytes, bufferBytes);
+    const growth = Math.max(totalBytes - lowest.totalBytes, bufferBytes - lowest.bufferBytes) / this.#marginBytes;
+    const isDue = this.#isBeyond(LEFT.near)
+      ? growth >= GROWTH.near
+      : growth >= GROWTH.before && this.#isBusy && this.#isBeyond(LEFT.collect);
+    // Without new requests, V8 may keep garbage for long.
+    const isStale = atMs - this.#freedAtMs >= SHOWN_MS && this.isNear;
+    if (isDue || isStale) this.#free(this.#isBeyond(LEFT.free));
+    const leftBytes = this.#limitBytes - this.#now.totalBytes;
+    if (leftBytes < this.#marginBytes * LEFT.endWorkers) this.#options.workers.endAll();
+  }
+
+  /** `isAll`: also what takes time to get back. */
+  #free(isAll: boolean): void {
+    const { workers, emptyCaches, collectGarbage } = this.#options;
+    if (isAll) {
+      workers.endIdle();
+      emptyCaches();
+    }
+    collectGarbage();
+    const { totalBytes, bufferBytes, atMs } = (this.#now = this.#read());
+    this.#lowest = { totalBytes, bufferBytes };
+    this.#freedAtMs = atMs;
+  }
+
+  #read(): Reading {
+    const { clock, ownMemory, workers } = this.#options;
+    const own = ownMemory();
+    return { ...own, totalBytes: own.residentBytes + workers.residentBytes(), atMs: clock.monotonicMs() };
+  }
+
+  /** Whether fewer than so many margins would be left with `moreBytes` in use. */
+  #isBeyond(margins: number, moreBytes = 0): boolean {
+    const { totalBytes, residentBytes } = this.#now;
+    const usedBytes = Math.max(totalBytes, residentBytes + this.#workerBytes);
+    return this.#limitBytes - usedBytes - moreBytes < this.#marginBytes * margins;
+  }
+}

@@ -1,0 +1,34 @@
+/** Reads how much memory a process has in RAM. */
+import { readFileSync } from "node:fs";
+
+/** Mapped files count up to the size of Node.js itself. The rest is LMDB's file, whose pages the system can drop. */
+const FILES_KIB_MAX = 64 * 1024;
+/** What Node.js takes beside its heap and its buffers. */
+const NODE_BYTES = 96 * 1024 * 1024;
+
+/** In bytes. Undefined if the system has no `/proc`, or the process has ended. */
+export function residentBytesOf(pid: number | "self"): number | undefined {
+  try {
+    const status = readFileSync(`/proc/${pid}/status`, "latin1");
+    const [, all] = /^VmRSS:\s*(\d+)/m.exec(status) ?? [];
+    const [, files = 0] = /^RssFile:\s*(\d+)/m.exec(status) ?? [];
+    return all === undefined ? undefined : 1024 * (Number(all) - Math.max(0, Number(files) - FILES_KIB_MAX));
+  } catch {
+    return undefined;
+  }
+}
+
+export interface OwnMemory {
+  readonly residentBytes: number;
+  /** All buffers, with those that are garbage. */
+  readonly bufferBytes: number;
+  /** An estimate of the resident memory that the allocator has kept from freed buffers, and gives to new ones. */
+  readonly reusableBytes: number;
+}
+
+export function ownMemory(): OwnMemory {
+  const { rss, heapTotal, external, arrayBuffers } = process.memoryUsage();
+  const residentBytes = residentBytesOf("self") ?? rss;
+  const reusableBytes = Math.max(0, residentBytes - heapTotal - external - NODE_BYTES);
+  return { residentBytes, bufferBytes: arrayBuffers, reusableBytes };
+}
