@@ -1,6 +1,7 @@
 /**
  * `npm run keep-release [-- NAME CHECKOUT]`: stores a build for the tests of later ones, by default this one under its version.
  * `releases/NAME.json.br` gets its command (without the console and LMDB), its client, and the programs that were written for it.
+ * `releases/NAME.manual.json.br` gets its manual and its packages.
  * `releases/NAME.types.json.br` gets its declarations. Its public face is added to `public-face.txt`.
  */
 import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -12,6 +13,7 @@ import { answersOf } from "./face/answers.js";
 import { commandsOf } from "./face/commands.js";
 import { declarationsOf } from "./face/declarations.js";
 import { typesOf } from "./face/types.js";
+import { keepManual } from "./manual/keep.js";
 import type { Version } from "./releases.js";
 
 const root = resolve(process.argv[3] ?? ".");
@@ -78,6 +80,7 @@ writeFileSync(
   `test/upgrade/releases/${name}.types.json.br`,
   brotliCompressSync(JSON.stringify(declarationsOf(root)), { params }),
 );
+keepManual(root, name);
 writeFileSync(list, `${face.join("\n")}\n`);
 
 const table = "test/upgrade/versions.json";

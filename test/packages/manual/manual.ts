@@ -44,7 +44,10 @@ export function describeManual(tarball: string, installed: () => Installed): voi
       };
       dev = new Dev(["--port-base", String(base), "--gossip-interval", "200ms"], following);
       [reader, clientReader] = [new Reader(withKvorum, base, following), new Reader(withClient, base, following)];
-      complaints = [await reader.compile(paths.map(readPage)), await clientReader.compile([readPage(CLIENT)])];
+      complaints = [
+        await reader.compile(paths.map((path) => readPage(path))),
+        await clientReader.compile([readPage(CLIENT)]),
+      ];
       await dev.ready();
       // On a busy machine, `dev` stops waiting for this, and then has not told later commands the members. `status` does that too.
       const status = () => kvorum(["status", "--url", `http://${reader.addressOf("7400")}`], following);

@@ -56,16 +56,16 @@ export interface Page {
   readonly steps: string;
 }
 
-export function pagePaths(): string[] {
-  const guides = readdirSync(join(root, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
+export function pagePaths(checkout = root): string[] {
+  const guides = readdirSync(join(checkout, "docs/guide")).filter((name) => !(name in TESTED_ELSEWHERE));
   const paths = ["README.md", "packages/server/README.md", ...guides.sort().map((name) => `docs/guide/${name}`)];
   const details = ["http-details", "inbox", "merging", "testing-details", "tracing"];
   paths.push(...details.map((name) => `docs/reference/${name}.md`));
-  return paths.filter((path) => readFileSync(join(root, path), "utf8").includes("```"));
+  return paths.filter((path) => readFileSync(join(checkout, path), "utf8").includes("```"));
 }
 
-export function readPage(path: string): Page {
-  const text = readFileSync(join(root, path), "utf8");
+export function readPage(path: string, checkout = root): Page {
+  const text = readFileSync(join(checkout, path), "utf8");
   return parsePage(path, ADAPTED[path]?.(text) ?? text);
 }
 
