@@ -4,7 +4,7 @@ import { mkdir } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Result } from "axe-core";
-import { chromium, type Browser, type BrowserContextOptions, type Page } from "playwright-core";
+import { chromium, type Browser, type BrowserContext, type BrowserContextOptions, type Page } from "playwright-core";
 import { afterAll, expect } from "vitest";
 import type { KvorumNode } from "./node.js";
 
@@ -52,8 +52,8 @@ export async function openPage(url: string, look: BrowserContextOptions): Promis
   const mistakes: string[] = [];
   page.on("pageerror", (error) => mistakes.push(String(error.stack)));
   page.on("console", (message) => {
-    // The browser reports each answer with an error status; the console shows those itself.
-    if (message.type() === "error" && !message.text().startsWith("Failed to load resource"))
+    // The browser reports each answer with an error status, and each connection while a test has set it offline. The page shows those itself.
+    if (message.type() === "error" && !/^Failed to load resource|ERR_INTERNET_DISCONNECTED$/.test(message.text()))
       mistakes.push(message.text());
   });
   page.on("request", (request) => {
@@ -76,6 +76,13 @@ export async function openPage(url: string, look: BrowserContextOptions): Promis
       await page.screenshot({ path: join(folder, `${name}.png`) });
     },
   };
+}
+
+/** Starts a browser of its own, which keeps its data in this folder. Closing the context ends the browser. */
+export async function openProfile(folder: string): Promise<BrowserContext> {
+  const context = await chromium.launchPersistentContext(folder, { executablePath: BROWSER, args: FLAGS });
+  context.setDefaultTimeout(PATIENCE_MS);
+  return context;
 }
 
 /** Closes the browser after the tests of the calling file. */

@@ -33,6 +33,7 @@ export class Watching {
     let [cursor, failures] = ["", 0];
     while (!signal.aborted) {
       try {
+        if (!this.isLive) LocalData.of(transport)?.noteWaiting();
         const waitMs = this.isLive ? sharedLimits.watchWaitMs : 0;
         const age = new Age();
         const page = await nextPage(transport, { bucket, key, prefix: sort, cursor, waitMs }, signal);

@@ -43,7 +43,13 @@ export class LocalData {
   /** The cluster has responded. `isBack`: for the first time, or after an outage. */
   noteReached(isBack: boolean): void {
     this.device.noteReached();
+    this.outbox.isCutOff = false;
     this.outbox.search(isBack);
+  }
+
+  /** A watch begins, or begins again after an error. */
+  noteWaiting(): void {
+    this.outbox.isCutOff = true;
   }
 
   async erase(): Promise<void> {

@@ -41,6 +41,8 @@ const GRACE_MS = 200;
 const SEARCH_MS = 5_000;
 
 export class Outbox {
+  /** Set while a watch waits for the cluster. */
+  isCutOff = false;
   readonly #owned = new Map<string, Owned>();
   /** The records of other tabs, until those let go of them. */
   readonly #awaited = new Map<string, Promise<void>>();
@@ -153,7 +155,7 @@ export class Outbox {
       if (release !== undefined) return this.#adopt(key, release);
       const adopted = device.locks
         .take(key, closed)
-        .then((late) => late && device.track(this.#adopt(key, late)))
+        .then((late) => late && this.#adoptLate(key, late))
         .catch(() => {})
         .then(() => {
           this.#awaited.delete(key);
@@ -162,6 +164,16 @@ export class Outbox {
       this.#awaited.set(key, adopted);
     };
     await Promise.all(keys.filter((key) => !this.#owned.has(key) && !this.#awaited.has(key)).map(adopt));
+  }
+
+  /**
+   * Another tab has let go of a record. If this client can neither show nor send it, the record stays free: that tab may be reloading,
+   * and would otherwise come back without its user's changes.
+   */
+  async #adoptLate(key: string, release: Release): Promise<void> {
+    if (!this.isCutOff || this.#takers > 0) return this.device.track(this.#adopt(key, release));
+    release();
+    this.#searchedMs = -Infinity;
   }
 
   /** The record is read under its lock: its last owner may have saved it meanwhile. */
