@@ -47,6 +47,18 @@ test("another user's change of that field replaces the input", async () => {
   expect(editor.value.title).toBe("Sell");
 });
 
+test("a space and a new line stay at the end of a text while another user changes its first line", async () => {
+  await kv.configure("notes", { merge: { "/text": "text" } });
+  const { editor, enter, other, stored } = await editing({ text: z.string().trim() }, { text: "0\n\nBuy" });
+  for (const [at, typed] of [" ", "milk", "\n", "and", " ", "tea"].entries()) {
+    enter({ text: editor.value.text + typed });
+    if (at < 3) await editor.flush();
+    await other((old) => ({ text: old.text.replace(/^\d/, at + 1) }));
+  }
+  await editor.flush();
+  expect((await stored()).text).toBe("6\n\nBuy milk\nand tea");
+});
+
 test("the input stays in its card while another user moves that", async () => {
   const card = z.object({ id: z.string(), text: z.string().trim() });
   const cards = ["a", "b"].map((id) => ({ id, text: id }));

@@ -15,12 +15,24 @@ import { fieldsFrom, hasFields, isList, member, namesIn, same } from "./trees.js
 export function withInput(input: unknown, output: unknown, latest: unknown): unknown {
   if (input === undefined || same(input, output)) return latest;
   if (isList(input) && isList(output) && isList(latest)) return listWithInput(input, output, latest);
+  if (typeof input === "string" && typeof output === "string" && typeof latest === "string")
+    return textWithInput(input, output, latest);
   if (!hasFields(input) || !hasFields(output) || !hasFields(latest)) return same(output, latest) ? input : latest;
   // A field that the schema drops, as it may drop an empty one, stays too.
   const fields = fieldsFrom(namesIn(latest, input), (name) =>
     withInput(member(input, name), member(output, name), member(latest, name)),
   );
   return withOriginOf(latest, fields);
+}
+
+/** What a schema has trimmed off a text stays while other users change only its other lines. */
+function textWithInput(input: string, output: string, latest: string): string {
+  const start = input.indexOf(output);
+  if (output === latest || start < 0) return output === latest ? input : latest;
+  const [before, after] = [output.split("\n"), latest.split("\n")];
+  const head = before[0] === after[0] ? input.slice(0, start) : "";
+  const tail = before.at(-1) === after.at(-1) ? input.slice(start + output.length) : "";
+  return head + latest + tail;
 }
 
 function listWithInput(input: readonly unknown[], output: readonly unknown[], latest: readonly unknown[]): unknown[] {
