@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 
 const CHART = join("deploy", "helm", "Chart.yaml");
 const FRAME = "packages/core/src/wire/frame.ts";
+const PYTHON = "clients/python/src/kvorum/__init__.py";
 const VERSIONS = "test/upgrade/versions.json";
 const { values: flags, positionals } = parseArgs({
   options: { later: { type: "boolean" }, current: { type: "boolean" } },
@@ -61,6 +62,8 @@ if (existsSync(CHART)) {
   writeFileSync(CHART, chart.replace(/^appVersion: .*$/m, `appVersion: ${version}`));
 }
 if (existsSync(FRAME)) writeFileSync(FRAME, read(FRAME).replace(/(?<=const RELEASE = ").*(?=")/, version));
+// pip reads 1.0.0-rc.1 as its own 1.0.0rc1.
+if (existsSync(PYTHON)) writeFileSync(PYTHON, read(PYTHON).replace(/(?<=^__version__ = ").*(?=")/m, version));
 if (existsSync(VERSIONS)) {
   const rows = JSON.parse(read(VERSIONS));
   const { folderFormat, protocol } = rows.at(-1);

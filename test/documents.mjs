@@ -47,7 +47,7 @@ function pathsOf(enforcedBy) {
   for (const [, token] of enforcedBy.matchAll(/`([\w./-]+)`/g)) {
     const isPath = token.includes("/") || /\.(ts|mjs|json)$/.test(token);
     if (!isPath) continue;
-    if (/^(test|deploy|release)\//.test(token)) paths.push(token);
+    if (/^(test|clients|deploy|release)\//.test(token)) paths.push(token);
     else if (token.includes("/")) paths.push(join("packages", token));
     else paths.push(join(dirname(paths.at(-1) ?? "packages"), token));
   }

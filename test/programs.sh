@@ -7,13 +7,15 @@ set -euo pipefail
 declare -A packages=(
   [chromium-headless-shell]="chromium-headless-shell fonts-liberation"
   [strace]=strace [unshare]=util-linux [nsenter]=util-linux [setpriv]=util-linux
-  [ip]=iproute2 [curl]=curl [jq]=jq [dash]=dash [go]=golang-go
+  [ip]=iproute2 [curl]=curl [jq]=jq [dash]=dash [go]=golang-go [git]=git [flock]=util-linux
 )
 missing=()
 for program in "${!packages[@]}"; do
   command -v "$program" >/dev/null || read -ra missing <<<"${missing[*]} ${packages[$program]}"
 done
 python3 -c 'import boto3' 2>/dev/null || /usr/bin/python3 -c 'import boto3' 2>/dev/null || missing+=(python3-boto3)
+# The Python client's tools are installed into a virtual environment.
+python3 -c 'import ensurepip' 2>/dev/null || /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
 ((${#missing[@]} > 0)) || exit 0
 
 if ! command -v apt-get >/dev/null; then

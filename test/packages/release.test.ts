@@ -80,12 +80,15 @@ it("npm run release gives all packages one version, and the changelog a heading"
 
   // A change of the protocol raises the version long before the release.
   const [frame, table] = ["packages/core/src/wire/frame.ts", "test/upgrade/versions.json"];
-  for (const file of [frame, table]) {
+  const python = "clients/python/src/kvorum/__init__.py";
+  expect(read(root, python)).toContain(`__version__ = "${String(before)}"`);
+  for (const file of [frame, table, python]) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     copyFileSync(join(root, file), join(folder, file));
   }
   expect((await release("9.2.0 --later")).status).toBe(0);
   expect(read(folder, frame)).toContain('RELEASE = "9.2.0"');
+  expect(read(folder, python)).toContain('__version__ = "9.2.0"');
   expect(JSON.parse(read(folder, table)).at(-1).version).toBe("9.2.0");
   expect(read(folder, "CHANGELOG.md")).not.toContain("9.2.0");
   writeFileSync(join(folder, "CHANGELOG.md"), "## [Unreleased]\n- Another thing.\n");

@@ -11,6 +11,7 @@ export const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   "links.md": "test/guide-operators.test.ts",
   "operating.md": "test/guide-operators.test.ts",
   "deployment.md": "test/guide-kubernetes.test.ts",
+  "python.md": "test/python/package.test.ts",
   "tutorial.md": "test/packages/manual/tutorial.ts",
   "yjs.md": "test/guide-yjs.test.ts",
 };

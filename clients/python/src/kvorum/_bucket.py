@@ -1,0 +1,102 @@
+"""Values whose concurrent versions (siblings) the program resolves in a way that it chooses."""
+
+from collections.abc import Callable
+from typing import Any, Literal
+
+from ._arguments import OMITTED, Duration, Omitted, context_header, ttl_header
+from ._cluster import Cluster
+from ._codecs import Codec, checked_codec, decode, encode, kept_expiry
+from ._declaration import Declaration
+from ._errors import ConflictError, ValidationError, bad_parameter
+from ._keyspace import Change, Json, Keyspace, Quorum
+from ._results import Resolved, conflicts_in
+
+Resolve = Callable[[list[Any]], Any] | Literal["merge", "newest"]
+
+
+class Bucket(Keyspace[Resolved]):
+    """Create it with `kv.bucket`."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        name: str,
+        declaration: Declaration,
+        codec: Codec,
+        resolve: Resolve | None,
+        r: Quorum | None,
+        w: Quorum | None,
+    ) -> None:
+        if not callable(resolve) and resolve not in ("merge", "newest", None):
+            raise bad_parameter(f'resolve is "merge", "newest", a function or None, not {resolve!r}')
+        if resolve == "merge" and codec == "bytes":
+            raise bad_parameter('resolve="merge" needs the codec "json" or "text"')
+        super().__init__(cluster, name, declaration, r, w)
+        self._codec = checked_codec(codec)
+        self._resolve = resolve
+        self._siblings = "merge" if resolve == "merge" else None
+
+    async def put(
+        self,
+        key: str,
+        value: Any,
+        *,
+        context: str | Omitted | None = OMITTED,
+        ttl: Duration | None = None,
+        idempotency_key: str | None = None,
+        timeout: Duration | None = None,
+    ) -> Resolved:
+        """Replaces the versions that `context` covers, or with "current" all that exist now.
+
+        Without a context it replaces nothing, so an existing value stays as a sibling of the new one.
+        """
+        with self._cluster.call(timeout) as call:
+            headers, body = encode(self._codec, value)
+            headers |= ttl_header(ttl) | ({} if context is OMITTED else context_header(context))
+            reply = await self._write(call, "PUT", key, headers, body, idempotency_key=idempotency_key)
+            return Resolved(*self._names(key), value, reply.response.headers.get("Kvorum-Context", ""), 1)
+
+    async def update(
+        self, key: str, change: Change, *, ttl: Duration | None = None, timeout: Duration | None = None
+    ) -> Resolved:
+        """Calls `change` once with the resolved value, or with None, and replaces the versions that it has read."""
+        with self._cluster.call(timeout) as call:
+            await self._declaration.ensure(call, writes=True)
+            async with self._cluster.turn(call, self._path_and_sort(key)):
+                item = await self._read(call, key)
+                old = (await self._found(item)).value if item["siblings"] else None
+                value = await self._changed(call, change, old)
+                headers, body = encode(self._codec, value)
+                headers |= context_header(item["context"]) | (ttl_header(ttl) or kept_expiry(item["siblings"]))
+                reply = await self._write(call, "PUT", key, headers, body)
+            return Resolved(*self._names(key), value, reply.response.headers.get("Kvorum-Context", ""), 1)
+
+    async def delete(
+        self,
+        key: str,
+        *,
+        context: str | None = "current",
+        idempotency_key: str | None = None,
+        timeout: Duration | None = None,
+    ) -> None:
+        """Deletes the current versions, or only those that the `context` of a read covers."""
+        with self._cluster.call(timeout) as call:
+            await self._write(call, "DELETE", key, context_header(context), idempotency_key=idempotency_key)
+
+    async def _found(self, item: Json) -> Resolved:
+        key, context = item["key"], item.get("context") or ""
+        values = [decode(self._codec, key, sibling) for sibling in item["siblings"]]
+        if len(values) == 1 or self._resolve == "newest":
+            value = values[-1]
+        elif callable(self._resolve):
+            value = await self._cluster.io.result(self._resolve(values))
+            if value is None:
+                raise ValidationError("resolver-failed", f"resolve returned None for the siblings of {key!r}")
+        elif self._resolve == "merge" and not item["paths"] and "unmerged" not in item:
+            value = item["merged"]
+        else:
+            why = "that cannot be merged" if self._resolve == "merge" else "and the bucket was opened without resolve"
+            error = ConflictError("conflict", f"{key!r} has {len(values)} concurrent values (siblings) {why}")
+            error.siblings, error.context, error.conflicts = values, context, conflicts_in(item)
+            raise error
+        return Resolved(key, item.get("sort"), value, context, len(item["siblings"]))

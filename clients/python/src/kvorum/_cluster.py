@@ -1,0 +1,316 @@
+"""Sends a request to the cluster: one deadline, retries of the identical request, and failover between nodes."""
+
+import random
+import ssl
+import sys
+import threading
+import time
+import warnings
+from collections.abc import AsyncIterator, Collection, Mapping
+from contextlib import aclosing, asynccontextmanager
+from dataclasses import dataclass, field
+from typing import Any
+from urllib.parse import quote
+from weakref import WeakValueDictionary
+
+import httpx
+
+from ._arguments import Duration, text_of, timeout_of
+from ._errors import KvorumError, KvorumWarning, ValidationError, bad_parameter
+from ._io import IO, REQUESTS_MAX, Semaphore
+from ._json import loads
+
+_INVALID = {"bad-parameter", "bad-context", "kind-fixed", "too-large", "idempotency-mismatch", "unpatchable"}
+
+
+class Call:
+    """One call of the program, which may take several requests. As a context manager, it sets an error's effect."""
+
+    def __init__(self, timeout: float) -> None:
+        self.timeout = timeout
+        self.may_have_written = False
+        self._deadline = time.monotonic() + timeout
+        self._pause = 0.005
+
+    def left(self) -> float:
+        return max(0.0, self._deadline - time.monotonic())
+
+    def next_pause(self) -> float:
+        """Exponential backoff with jitter."""
+        self._pause = min(2 * self._pause, 0.5)
+        return min(self.left(), self._pause * random.uniform(0.5, 1))
+
+    def timed_out(self, why: str) -> KvorumError:
+        return KvorumError("timeout", f"the call did not finish within {self.timeout:g} s: {why}")
+
+    def __enter__(self) -> "Call":
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if isinstance(error, KvorumError) and self.may_have_written:
+            error.effect = "unknown"
+
+
+@dataclass
+class Request:
+    method: str
+    path: str
+    query: Mapping[str, object] = field(default_factory=dict)
+    """Parameters that are None are left out."""
+    headers: Mapping[str, str] = field(default_factory=dict)
+    body: bytes | None = None
+    expected: Collection[int] = (200,)
+    """Every other status is an error."""
+    writes: bool = False
+    """Whether this is the write that the program has asked for, and so decides an error's effect."""
+    is_timed: bool = True
+    """Whether the route takes the parameter `timeout`."""
+    is_stream: bool = False
+    """Whether the caller reads the body of a successful response itself."""
+
+
+@dataclass
+class Reply:
+    node: str
+    response: httpx.Response
+    body: bytes
+    timeouts: dict[str, float]
+    """httpx looks up the timeout for a stream's body here, when the caller begins to read it."""
+
+    def json(self) -> dict[str, Any]:
+        try:
+            document = loads(self.body)
+        except ValueError:
+            document = None
+        if not isinstance(document, dict):
+            raise self._foreign()
+        return document
+
+    def error(self) -> KvorumError:
+        """The error that the response reports, as a problem document (RFC 9457)."""
+        if b'"urn:kvorum:' not in self.body:
+            return self._foreign()
+        problem = self.json()
+        code = problem["type"].removeprefix("urn:kvorum:")
+        kind = ValidationError if code in _INVALID else KvorumError
+        return kind(code, problem["detail"])
+
+    def _foreign(self) -> KvorumError:
+        said = f"status {self.response.status_code}, {self.body[:200]!r}"
+        return KvorumError("protocol", f"the response of {self.node} is not from Kvorum's HTTP API: {said}")
+
+
+class _Failover(Exception):
+    """An attempt has failed, and another node may do better. `is_lasting`: waiting for this node will not help."""
+
+    def __init__(self, error: KvorumError, is_lasting: bool = False) -> None:
+        self.error = error
+        self.is_lasting = is_lasting
+
+
+class Cluster:
+    """What all calls of one client share."""
+
+    def __init__(self, io: IO, urls: list[str], headers: dict[str, str], timeout: float, discover: bool) -> None:
+        self.io = io
+        self._seeds = urls
+        self._nodes = urls
+        self._current = urls[0]
+        self._greeted: set[str] = set()
+        self._headers = headers
+        self._timeout = timeout
+        self._discover = discover
+        self._is_closed = False
+        self._slots = io.semaphore(REQUESTS_MAX)
+        self._turns: WeakValueDictionary[object, Semaphore] = WeakValueDictionary()
+        self._warned: set[str] = set()
+        self._lock = threading.Lock()
+
+    def call(self, timeout: Duration | None) -> Call:
+        return Call(self._timeout if timeout is None else timeout_of(timeout))
+
+    async def request(self, call: Call, request: Request) -> Reply:
+        """Repeats the request, on one node after the other, until it has a definite result or the call's time is up."""
+        # A hung node accepts connections, so only this limit on an attempt leaves time for another node.
+        patience = min(max(call.timeout / 4, 0.25), 2)
+        failures: dict[str, _Failover] = {}
+        while True:
+            if self._is_closed:
+                raise KvorumError("closed", "the client is closed")
+            # Waiting here, and not in httpx's pool, keeps a long queue from looking like a hung node.
+            if call.left() == 0 or not await self._slots.acquire(call.left()):
+                raise _summary(failures) if failures else call.timed_out("no time was left to send its next request")
+            node, begun = self._current, time.monotonic()
+            try:
+                if node not in self._greeted:
+                    await self._greet(call, node, min(patience, call.left()))
+                return await self._attempt(call, node, request, min(patience, call.left()))
+            except _Failover as failure:
+                # The last attempt is cut short by the deadline, so an earlier one tells more about the node.
+                if call.left() > 0.01 or node not in failures:
+                    failures[node] = failure
+            finally:
+                self._slots.release()
+            self.leave(node)
+            if all(each in failures and failures[each].is_lasting for each in self._nodes):
+                raise _summary(failures)
+            if time.monotonic() - begun > patience / 2:
+                patience *= 2
+            if self._current in failures:
+                await self.io.sleep(call.next_pause())
+
+    def leave(self, node: str) -> None:
+        """Sends all further requests to the next node, unless another call has moved on already."""
+        with self._lock:
+            self._greeted.discard(node)
+            if self._current == node:
+                following = self._nodes.index(node) + 1 if node in self._nodes else 0
+                self._current = self._nodes[following % len(self._nodes)]
+
+    async def _greet(self, call: Call, node: str, seconds: float) -> None:
+        """Learns the other nodes' URLs. No write goes to an address before it has responded like a node."""
+        reply = await self._attempt(
+            call, node, Request("GET", "/v1/nodes", expected=range(500), is_timed=False), seconds
+        )
+        status = reply.response.status_code
+        try:
+            if status != 200:
+                raise reply.error()
+            urls = [each["url"] for each in reply.json()["nodes"]]
+        except (KvorumError, KeyError, TypeError) as problem:
+            code = problem.code if isinstance(problem, KvorumError) else "protocol"
+            if code == "unauthorized":
+                raise
+            # A grant may not list the nodes.
+            if code != "forbidden":
+                # Such a node would store the body of a save, with its base, as the document.
+                why = "runs a release before 0.6" if code == "no-such-route" else "is not a node's HTTP address"
+                raise _Failover(KvorumError("protocol", f"{node} {why} (status {status})"), True) from None
+            urls = []
+        # If the node knows itself under another URL, a proxy or a tunnel is in between. From here, the URLs that it
+        # lists might then lead to another cluster.
+        if self._discover and {node, node.replace("//localhost:", "//127.0.0.1:")} & set(urls):
+            with self._lock:
+                self._nodes = list(dict.fromkeys(self._seeds + urls))
+        self._greeted.add(node)
+
+    async def _attempt(self, call: Call, node: str, request: Request, seconds: float) -> Reply:
+        if seconds < 0.002:
+            raise _Failover(call.timed_out(f"no time was left to ask {node}"))
+        try:
+            reply = await self._exchange(node, request, seconds)
+        except httpx.TransportError as cause:
+            was_sent = not isinstance(cause, httpx.ConnectError | httpx.ConnectTimeout)
+            call.may_have_written |= request.writes and was_sent
+            raise _failure_of(node, cause, seconds) from cause
+        status = reply.response.status_code
+        if status in request.expected:
+            call.may_have_written |= request.writes and status < 300
+            for text in reply.response.headers.get_list("Kvorum-Warning"):
+                self.warn(text)
+            return reply
+        error = reply.error()
+        # A proxy that responds itself may have passed the request on before it failed.
+        is_harmless = error.code not in ("protocol", "outcome-unknown") and reply.json().get("effect") == "none"
+        call.may_have_written |= request.writes and not is_harmless
+        # `members` says that the quorum is larger than the cluster.
+        is_passing = status in (408, 429, 502, 503, 504) and b'"members":' not in reply.body
+        if is_passing or error.code == "transaction-conflict":
+            raise _Failover(error)
+        raise error
+
+    async def _exchange(self, node: str, request: Request, seconds: float) -> Reply:
+        query = dict(request.query)
+        if request.is_timed:
+            # The node gives up a little earlier than the client, so that it can still say why.
+            query["timeout"] = min(int(seconds * 900), 120_000)
+        pairs = [f"{name}={_parameter_of(name, value)}" for name, value in query.items() if value is not None]
+        timeouts = dict.fromkeys(("connect", "write", "read", "pool"), seconds)
+        end = time.monotonic() + seconds
+        try:
+            outgoing = httpx.Request(
+                request.method,
+                node + request.path + ("?" + "&".join(pairs) if pairs else ""),
+                # With Kvorum-Path, the node notices if a proxy has rewritten the path into that of another key.
+                headers={**self._headers, "Kvorum-Path": request.path, **request.headers},
+                content=request.body,
+                extensions={"timeout": timeouts},
+            )
+        except httpx.InvalidURL as error:
+            raise bad_parameter(f"the key or the address {node} does not fit into a URL: {error}") from None
+        reply = Reply(node, await self.io.send(outgoing), b"", timeouts)
+        if request.is_stream and reply.response.status_code in request.expected:
+            return reply
+        chunks: list[bytes] = []
+        try:
+            timeouts["read"] = max(end - time.monotonic(), 0.05)
+            async with aclosing(self.io.chunks(reply.response)) as body:
+                async for chunk in body:
+                    # httpx limits each read, but not their sum.
+                    if chunks and time.monotonic() > end:
+                        raise httpx.ReadTimeout("the response arrives too slowly")
+                    chunks.append(chunk)
+        finally:
+            await self.io.discard(reply.response)
+        reply.body = b"".join(chunks)
+        return reply
+
+    @asynccontextmanager
+    async def turn(self, call: Call, name: object) -> AsyncIterator[None]:
+        """Lets this client's calls with the same `name` run one at a time, so that they do not compete at the nodes."""
+        with self._lock:
+            turn = self._turns.setdefault(name, self.io.semaphore(1))
+        if not await turn.acquire(call.left()):
+            raise call.timed_out("it waited for an earlier call of this client on the same key or bucket")
+        try:
+            yield
+        finally:
+            turn.release()
+
+    def warn(self, text: str) -> None:
+        """Warns once for each text, at the line of the program that has made the call."""
+        with self._lock:
+            if text in self._warned:
+                return
+            self._warned.add(text)
+        frame, level = sys._getframe(), 1
+        while frame.f_back and frame.f_globals.get("__package__") == __package__:
+            frame, level = frame.f_back, level + 1
+        warnings.warn(text, KvorumWarning, stacklevel=level)
+
+    async def close(self) -> None:
+        self._is_closed = True
+        await self.io.close()
+
+
+def _parameter_of(name: str, value: object) -> str:
+    if name in ("timeout", "limit", "r", "w"):
+        value = str(value)
+    return quote(text_of(value, name), safe="")
+
+
+def _failure_of(node: str, cause: httpx.TransportError, seconds: float) -> _Failover:
+    if isinstance(cause, httpx.TimeoutException):
+        return _Failover(KvorumError("timeout", f"{node} did not respond within {seconds:.2g} s"))
+    root: BaseException = cause
+    while inner := root.__cause__ or root.__context__:
+        root = inner
+        if isinstance(root, OSError):
+            break
+    if isinstance(root, ssl.SSLCertVerificationError):
+        why = f"the TLS certificate of {node} is not trusted ({root.verify_message}): pass the cluster's CA as tls"
+        return _Failover(KvorumError("unreachable", why), True)
+    if isinstance(cause, httpx.ConnectError):
+        if type(root) is ssl.SSLError:
+            why = f"the TLS handshake with {node} failed ({root}): if the node has no TLS, use http://"
+            return _Failover(KvorumError("unreachable", why), True)
+        return _Failover(KvorumError("unreachable", f"cannot connect to {node}: {root}"))
+    advice = "if that persists, check that this is the node's HTTP port, not its TCP port, and whether it uses TLS"
+    return _Failover(KvorumError("unreachable", f"the connection to {node} broke ({root!r}); {advice}"))
+
+
+def _summary(failures: dict[str, _Failover]) -> KvorumError:
+    """One error with what each node did. A node's own code says more than a timeout or a failed connection."""
+    errors = [failure.error for failure in failures.values()]
+    errors.sort(key=lambda error: {"unreachable": 3, "protocol": 2, "timeout": 1}.get(error.code, 0))
+    return KvorumError(errors[0].code, "; ".join(dict.fromkeys(error.message for error in errors)))

@@ -1,0 +1,83 @@
+"""What a program declares where it opens a bucket. The first call adds what the bucket lacks, and removes nothing."""
+
+from typing import Any
+
+from ._cluster import Call, Cluster, Request
+from ._errors import KvorumError, bad_parameter
+from ._json import dumps, loads
+
+_PARTS = ("merge", "indexes")
+
+
+class Declaration:
+    def __init__(self, cluster: Cluster, bucket: str, declared: str) -> None:
+        """`bucket` is encoded for a path, and `declared` is JSON in the format of a bucket's settings."""
+        self._cluster = cluster
+        self._bucket = bucket
+        self._declared: dict[str, Any] = loads(declared)
+        self._settings: dict[str, Any] | None = None
+
+    async def ensure(self, call: Call, *, writes: bool = False, index: str | None = None) -> None:
+        """Returns once the bucket has what the call needs: a write the merge rules, and a query its index."""
+        if not self._declared or self._is_ready(writes, index):
+            return
+        async with self._cluster.turn(call, self):
+            if self._is_ready(writes, index):
+                return
+            self._settings = settings = await self._add_missing(call)
+        if obstacle := self._obstacle(settings, writes, index):
+            raise obstacle
+
+    def forget(self) -> None:
+        self._settings = None
+
+    def _is_ready(self, writes: bool, index: str | None) -> bool:
+        settings = self._settings
+        return settings is not None and self._obstacle(settings, writes, index) is None
+
+    async def _add_missing(self, call: Call) -> dict[str, Any]:
+        path = f"/v1/buckets/{self._bucket}"
+        settings = (await self._cluster.request(call, Request("GET", path, is_timed=False))).json()
+        if missing := self._missing(settings):
+            change = Request("PATCH", path, body=dumps(missing).encode(), is_timed=False)
+            try:
+                settings = (await self._cluster.request(call, change)).json()
+            except KvorumError as error:
+                if error.code != "forbidden":
+                    error.message = f"cannot add {dumps(missing)} to the bucket {self._bucket}: {error.message}"
+                    raise
+                self._cluster.warn(self._forbidden(missing).message)
+        for pointer, rule in self._declared.get("merge", {}).items():
+            if (actual := settings.get("merge", {}).get(pointer, rule)) != rule:
+                declared = f"the bucket {self._bucket} is declared with the rule {rule} for {pointer}"
+                self._cluster.warn(f"{declared}, but its rule {actual} applies")
+        return settings
+
+    def _missing(self, settings: dict[str, Any]) -> dict[str, Any]:
+        missing = {}
+        for name, declared in self._declared.items():
+            if name in _PARTS:
+                if parts := {key: part for key, part in declared.items() if key not in settings.get(name, {})}:
+                    missing[name] = parts
+            elif settings.get(name) != declared:
+                missing[name] = declared
+        return missing
+
+    def _obstacle(self, settings: dict[str, Any], writes: bool, index: str | None) -> KvorumError | None:
+        missing = self._missing(settings)
+        lacks_kind = "consistency" in missing or "ordered" in missing
+        if lacks_kind or (writes and "merge" in missing) or index in missing.get("indexes", {}):
+            return self._forbidden(missing)
+        if index in self._declared.get("indexes", {}):
+            declared, actual = _shape_of(self._declared["indexes"][index]), _shape_of(settings["indexes"][index])
+            if declared != actual:
+                return bad_parameter(f"the index {index} is declared with the paths {declared}, but has {actual}")
+        return None
+
+    def _forbidden(self, missing: dict[str, Any]) -> KvorumError:
+        why = "adding that takes a token with the configure permission"
+        return KvorumError("forbidden", f"the bucket {self._bucket} lacks {dumps(missing)}: {why}")
+
+
+def _shape_of(index: dict[str, Any]) -> str:
+    return dumps(index.get("paths")) + (" (local)" if index.get("local") else "")

@@ -1,0 +1,54 @@
+"""The exceptions and the warning of the client."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Literal
+
+if TYPE_CHECKING:
+    from ._results import Conflict
+
+Effect = Literal["none", "unknown"]
+
+
+class KvorumError(Exception):
+    """A call has failed. `code` never changes between releases, but the message may.
+
+    `effect` is "none" if the call has written nothing, and "unknown" if its write may have been applied, or may
+    still be. It covers all attempts of the call.
+    """
+
+    unreadable: Sequence[tuple[str, str | None, KvorumError]] = ()
+    """At the end of a list: the key, the sort key and the error of the first 100 items that were left out."""
+
+    def __init__(self, code: str, message: str, effect: Effect = "none") -> None:
+        super().__init__(code, message)
+        self.code = code
+        self.message = message
+        self.effect = effect
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class ValidationError(KvorumError, ValueError):
+    """An argument or a value is invalid, so repeating the call cannot help."""
+
+
+class ConflictError(KvorumError):
+    """A key of `kv.bucket` has concurrent values (siblings) that were not resolved."""
+
+    siblings: Sequence[Any] = ()
+    """The values, oldest first."""
+    context: str = ""
+    """A `put` with this context replaces all of them."""
+    conflicts: Sequence[Conflict] = ()
+    """With `resolve="merge"`: the paths that the node could not merge."""
+
+
+class KvorumWarning(UserWarning):
+    """A bucket is not as the program has declared it, or a merge rule does not apply to a value."""
+
+
+def bad_parameter(message: str) -> ValidationError:
+    return ValidationError("bad-parameter", message)

@@ -1,0 +1,110 @@
+"""What reads, writes and watches return."""
+
+from dataclasses import dataclass, field
+from typing import Any, Generic, Literal, TypeVar
+
+from ._errors import KvorumError
+
+Found = TypeVar("Found")
+
+
+@dataclass(frozen=True)
+class Candidate:
+    """One of the conflicting values at a path."""
+
+    value: Any
+    deleted: bool
+    """The writer has removed the field or the document. `value` is then None."""
+    timestamp: int
+    """When the value was set, in milliseconds since the Unix epoch."""
+    writer: str | None
+    """The `name` that its client gave to `connect`."""
+
+
+@dataclass(frozen=True)
+class Conflict:
+    """A path that concurrent writers have changed in different ways."""
+
+    path: str
+    """A JSON Pointer. The empty path is the whole document."""
+    candidates: list[Candidate]
+    """Oldest first."""
+    ancestor: Any
+    """The value that the writers started from, or None if there was none or it is not known."""
+
+
+def conflicts_in(item: dict[str, Any]) -> list[Conflict]:
+    return [
+        Conflict(
+            path=each["path"],
+            candidates=[
+                Candidate(one.get("value"), "value" not in one, one["timestamp"], one.get("writer"))
+                for one in each["candidates"]
+            ],
+            ancestor=each.get("ancestor", {}).get("value"),
+        )
+        for each in item.get("paths", [])
+    ]
+
+
+@dataclass(frozen=True)
+class Item:
+    key: str
+    sort: str | None
+    """The sort key, in an ordered bucket."""
+    value: Any
+
+
+@dataclass(frozen=True)
+class Snapshot(Item):
+    """A version of a document. Pass it to `put` as `base`, to save an edit of it."""
+
+    context: str
+    """The causal context: an opaque string that identifies this version."""
+    json: str = field(repr=False, compare=False)
+    """The value as it was read or written, even if the program has modified `value` since."""
+
+
+@dataclass(frozen=True)
+class Document(Snapshot):
+    """A document with all concurrent changes merged. At a path with a conflict, `value` has the newest value."""
+
+    conflicts: list[Conflict]
+
+
+@dataclass(frozen=True)
+class Resolved(Item):
+    """The value of a key in `kv.bucket`."""
+
+    context: str
+    """A `put` with this context replaces the versions that `value` was made from."""
+    siblings: int
+    """How many versions that were."""
+
+
+@dataclass(frozen=True)
+class Versioned(Item):
+    """The value of a key in a strongly consistent bucket."""
+
+    version: str
+    """What `if_version` takes."""
+
+
+@dataclass(frozen=True)
+class Event(Generic[Found]):
+    """An event of a watch. After a `reset`, changes may have been missed, so read the data again."""
+
+    type: Literal["ready", "change", "reset", "unreadable"]
+    cursor: str
+    """Pass it to `watch` to resume after this event, also in another process."""
+    key: str = ""
+    sort: str | None = None
+    deleted: bool = False
+    found: Found | None = None
+    """For a change that is not a delete: what `get` would return."""
+    error: KvorumError | None = None
+    """Why the value is unreadable."""
+
+    @property
+    def value(self) -> Any:
+        return self.found.value if isinstance(self.found, Item) else None

@@ -1,0 +1,100 @@
+/** The steps of the stories, once with the TypeScript client and once with the Python client, in a process of its own. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { isDeepStrictEqual } from "node:util";
+import { connect, type Document } from "../../packages/client/src/index.js";
+import type { KvorumNode } from "../support/node.js";
+import { clientFolder, tool } from "./tools.js";
+
+export type Counts = Record<string, number>;
+export type Value = Record<string, unknown>;
+
+export interface Model {
+  readonly initial?: Counts;
+  readonly merge?: Record<string, "sum">;
+}
+
+/** clients/python/tests/writer.py has the same steps. */
+export interface Writer {
+  /** The further steps use this bucket. */
+  open(bucket: string, model: Model): Promise<void>;
+  /** Reads a document, and keeps it as the base of `save`. Each conflict is its path, and its writers with their values. */
+  read(key: string): Promise<{ value: Value; conflicts: unknown[] } | null>;
+  save(key: string, value: Value): Promise<void>;
+  update(key: string, field: string, by: number): Promise<void>;
+  increment(key: string, field: string, by: number): Promise<void>;
+  decide(key: string, path: string, value: unknown): Promise<void>;
+  delete(key: string): Promise<void>;
+  /** Returns when the watch is ready. */
+  watch(): Promise<void>;
+  /** Follows the watch until the key has this value, and returns the last value of each key so far, or null for a deleted one. */
+  follow(key: string, value: Value | null): Promise<Record<string, Value | null>>;
+  close(): Promise<void>;
+}
+
+export type Language = keyof typeof writers;
+const TIMEOUT_SECONDS = 60;
+
+async function inTypeScript(nodes: readonly KvorumNode[], name: string): Promise<Writer> {
+  const seeds = nodes.map(({ peer }) => peer);
+  const kv = await connect(seeds, { name, timeout: TIMEOUT_SECONDS * 1000 });
+  let documents = kv.documents<Value>("none");
+  let events: ReturnType<typeof documents.watch>;
+  let base: Document<Value> | undefined;
+  const seen: Record<string, Value | null> = {};
+  return {
+    open: async (bucket, model) => {
+      documents = kv.documents<Value>(bucket, model);
+      await documents.get("none");
+    },
+    read: async (key) => {
+      base = await documents.get(key);
+      if (base === undefined) return null;
+      const conflicts = base.questions.map(({ path, candidates }) => [
+        path,
+        Object.fromEntries(candidates.map(({ writer, value }) => [writer, value])),
+      ]);
+      return { value: base.value, conflicts };
+    },
+    save: async (key, value) => void (await documents.put(key, value, { context: base?.context ?? null })),
+    update: async (key, field, by) =>
+      void (await documents.update(key, (old) => ({ ...old, [field]: Number(old?.[field] ?? 0) + by }))),
+    increment: async (key, field, by) => void (await documents.patch(key, { increment: { [`/${field}`]: by } })),
+    decide: async (key, path, value) => void (await documents.decide(key, { [path]: value })),
+    delete: async (key) => void (await documents.delete(key)),
+    watch: async () => void (await (events = documents.watch()).next()),
+    follow: async (key, value) => {
+      while (!isDeepStrictEqual(seen[key], value)) {
+        const { value: event } = await events.next();
+        if (event?.type !== "change") throw new Error(`the watch has reported ${event?.type}`);
+        seen[event.key] = event.deleted ? null : event.value;
+      }
+      return seen;
+    },
+    close: () => kv.close(),
+  };
+}
+
+/** It gets only the first node's URL, so it must learn the others to fail over. */
+async function inPython(nodes: readonly KvorumNode[], name: string): Promise<Writer> {
+  const args = [join(clientFolder, "tests/writer.py"), String(nodes[0]?.http.url), name, String(TIMEOUT_SECONDS)];
+  const env = { ...process.env, PYTHONPATH: join(clientFolder, "src") };
+  const child = spawn(await tool("python"), args, { env, stdio: ["pipe", "pipe", "inherit"] });
+  const ended = once(child, "exit");
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const step =
+    (method: keyof Writer) =>
+    async (...parameters: unknown[]) => {
+      child.stdin.write(`${JSON.stringify([method, ...parameters])}\n`);
+      const line = await lines.next();
+      if (line.done === true) throw new Error(`the Python writer has ended in ${method}`);
+      return JSON.parse(line.value);
+    };
+  const steps = ["open", "read", "save", "update", "increment", "decide", "delete", "watch", "follow"] as const;
+  const close = async (): Promise<void> => void (child.kill(), await ended);
+  return { ...(Object.fromEntries(steps.map((each) => [each, step(each)])) as Omit<Writer, "close">), close };
+}
+
+export const writers = { typescript: inTypeScript, python: inPython };
