@@ -1,5 +1,5 @@
 // tier: more
-/** `npm run board` in Chromium, used by Ada and Bob as its page suggests. With KVORUM_SCREENSHOTS=examples, it writes the README's picture. */
+/** `npm run board` in Chromium, used by Ada and Bob as its page suggests. With KVORUM_SCREENSHOTS=FOLDER, it writes pictures, of which `board.png` is the README's. */
 import { spawn, type ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
@@ -11,6 +11,8 @@ const main = fileURLToPath(new URL("../examples/dist/board/main.js", import.meta
 const MARKUP = '<img src=x onerror="alert(1)"> <b>bold</b>';
 const OFFLINE = "Offline, kept on this device";
 const NOT_KEPT = "Offline, not saved yet";
+const SENT = "Issues and settings are saved";
+const WAITING = "Changes not sent yet, kept on this device";
 const TIMEOUT_MS = 300_000;
 
 useBrowser();
@@ -29,6 +31,8 @@ const click = (page: Page, name: string) => page.getByRole("button", { name, exa
 const visit = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).click();
 const titles = (page: Page) => texts(page, ".title");
 const status = (page: Page) => texts(page, ".notes .status");
+const summary = (page: Page) => texts(page, ".summary .status");
+const issue = (page: Page, title: string) => page.getByRole("listitem").filter({ hasText: title });
 const check = (...pages: ConsolePage[]) =>
   within("axe has checked the pages", Promise.all(pages.map((each) => each.check())));
 
@@ -61,6 +65,24 @@ const asksBeforeLeaving = (page: Page) =>
 async function reload(page: Page): Promise<void> {
   await asksBeforeLeaving(page).toBe(false);
   await page.reload();
+}
+
+/** The reload ends the page's connections, and takes the page from the service worker. */
+async function goOffline(page: Page): Promise<void> {
+  await soon("the service worker", () => page.evaluate(() => navigator.serviceWorker.controller !== null)).toBe(true);
+  await page.context().setOffline(true);
+  await reload(page);
+}
+
+async function edit(page: Page, title: string): Promise<void> {
+  await issue(page, title).getByRole("button", { name: "Edit" }).click();
+}
+
+async function rename(page: Page, from: string, to: string): Promise<void> {
+  await edit(page, from);
+  await page.getByLabel("Title").fill(to);
+  await click(page, "Save");
+  await titles(page).toContain(to);
 }
 
 /** Stands for a slow disk: later writes of Ada's notes wait behind this transaction, until the returned function is called. */
@@ -130,20 +152,17 @@ it(
     await texts(ada, ".votes").toEqual(["2"]);
     await click(ada, "Open");
 
-    // Both rename one issue.
+    // Both rename one issue, Ada while she is offline.
     const renames = [[ada, "Write the release notes for 2.0"] as const, [bob, "Publish the release notes"] as const];
-    for (const [page] of renames) {
+    for (const [page] of renames)
       await titles(page).toSatisfy(([first]: string[]) => first === "Write the release notes");
-      await click(page, "Rename");
-    }
-    for (const [page, title] of renames) {
-      await page.getByLabel("Title").fill(title);
-      await click(page, "Save");
-      await titles(page).toContain(title);
-    }
+    await goOffline(ada);
+    for (const [page, title] of renames) await rename(page, "Write the release notes", title);
+    await summary(bob).toEqual([SENT]);
+    await ada.context().setOffline(false);
     await texts(ada, ".candidate").toEqual([
-      expect.stringMatching(/^ Ada.*notes for 2\.0/s),
       expect.stringMatching(/^ Bob.*Publish the release notes/s),
+      expect.stringMatching(/^ Ada.*notes for 2\.0/s),
     ]);
     await bob.getByRole("group", { name: "Conflict" }).waitFor();
 
@@ -160,6 +179,89 @@ it(
     }
   },
 );
+
+it(
+  "I1653: a user creates, edits, ticks and deletes issues offline, sees what is not sent, and returns",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    await summary(ada).toEqual([SENT]);
+    await goOffline(ada);
+    await texts(ada, "[role=alert]").toEqual(["Kvorum cannot be reached."]);
+    await ada.getByLabel("New issue").fill("Test on a train");
+    await click(ada, "Add");
+    await rename(ada, "Search ignores accents", "Search ignores all accents");
+    await issue(ada, "Search").getByTitle("Vote").click();
+    await issue(ada, "date picker").getByLabel("Done").click();
+    for (const title of ["invoices", "Dark mode"]) {
+      await edit(ada, title);
+      await click(ada, "Delete");
+    }
+    await ada.getByLabel("Goal").fill("Ship it");
+    for (const title of ["Search", "Dark mode"]) await issue(bob, title).getByTitle("Vote").click();
+    await summary(bob).toEqual([SENT]);
+
+    await reload(ada);
+    await texts(ada, "li:has(.unsent) .title").toEqual(["Test on a train", "Search ignores all accents"]);
+    await titles(ada).toSatisfy((all: string[]) => !/invoices|Dark mode|date picker/.test(all.join()));
+    await summary(ada).toEqual([WAITING]);
+    await check(light);
+    await light.picture("board-offline");
+    await visit(ada, "Ada’s list");
+    await texts(ada, ".empty").toEqual(["No issues here."]);
+    await texts(ada, "nav a:has(.unsent)").toEqual(["Web shop"]);
+    await visit(ada, "Web shop");
+
+    await click(ada, "Sign out");
+    await texts(ada, "dialog p strong").toEqual(["Your changes to 6 issues or projects are not sent yet."]);
+    await click(ada, "Erase them and sign out");
+    await texts(ada, "dialog [role=alert]").toEqual(["You are still signed in."]);
+    await check(light);
+    await light.picture("board-sign-out");
+    await click(ada, "Stay signed in");
+
+    // Bob has voted for an issue that Ada has deleted, so it stays until one of them chooses.
+    await ada.context().setOffline(false);
+    await summary(ada).toEqual([SENT]);
+    await texts(bob, ".conflict > p strong").toEqual(["One person deleted this while another changed it."]);
+    await dark.picture("board-deleted");
+    await click(bob, "Keep Ada’s version");
+    for (const page of [ada, bob]) {
+      await titles(page).toEqual(
+        [/train/, /release notes/, /all accents/, /Password/, /images/].map((title) => expect.stringMatching(title)),
+      );
+      await texts(page, ".votes").toEqual(["0", "0", "6", "1", "0"]);
+      await soon("the goal", () => page.getByLabel("Goal").inputValue()).toBe("Ship it");
+    }
+  },
+);
+
+it("I1653: an issue whose save is in doubt asks its user, and holds up no other", { timeout: TIMEOUT_MS }, async () => {
+  await goOffline(ada);
+  await issue(ada, "images").getByTitle("Vote").click();
+  await asksBeforeLeaving(ada).toBe(false);
+  // As after a full disk: the device cannot vouch that the vote was never sent (docs/formats/offline.md).
+  await ada.evaluate(async () => {
+    const opening = indexedDB.open("board/Ada");
+    await new Promise((resolve) => opening.addEventListener("success", resolve));
+    const transaction = opening.result.transaction("kvorum", "readwrite");
+    transaction.objectStore("kvorum").delete(IDBKeyRange.bound("kvorum/trust/", "kvorum/trust/~"));
+    await new Promise((resolve) => transaction.addEventListener("complete", resolve));
+  });
+  await issue(bob, "images").getByTitle("Vote").click();
+  await summary(bob).toEqual([SENT]);
+  await reload(ada);
+  await issue(ada, "train").getByTitle("Vote").click();
+  await ada.context().setOffline(false);
+  await texts(ada, "li:first-child :is(.title, [role=alert])").toEqual([
+    expect.stringContaining("images"),
+    "Send your changes again?",
+  ]);
+  await texts(bob, ".votes").toEqual(["1", "0", "6", "1", "1"]);
+  await check(light);
+  await light.picture("board-in-doubt");
+  await click(ada, "Send them again");
+  await texts(bob, ".votes").toEqual(["1", "0", "6", "1", "2"]);
+});
 
 it(
   "I1299: a new project is refused to another user until it is shared, and both then edit its settings",
@@ -307,6 +409,32 @@ it(
     await notes(bob).toMatch(/^full slow unsent >abc/);
     await status(ada).toEqual(["Saved"]);
     await asksBeforeLeaving(ada).toBe(false);
+  },
+);
+
+it(
+  "I1653: signing out erases the local copy, with the changes that the user gives up",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    await summary(ada).toEqual([SENT]);
+    // The board's server responds, but the nodes do not.
+    await ada.routeWebSocket(/./, (socket) => socket.close());
+    await reload(ada);
+    await rename(ada, "Buy a cake", "Bake a cake");
+    await asksBeforeLeaving(ada).toBe(false);
+    await click(ada, "Sign out");
+    await texts(ada, "dialog p strong").toEqual(["Your changes to 1 issue or project are not sent yet."]);
+    await click(ada, "Erase them and sign out");
+    await ada.getByRole("button", { name: "Sign in as Ada" }).waitFor();
+    await titles(bob).toEqual(["Buy a cake"]);
+    const kept = await ada.evaluate(async () => {
+      const opening = indexedDB.open("board/Ada");
+      await new Promise((resolve) => opening.addEventListener("success", resolve));
+      const keys = opening.result.transaction("kvorum").objectStore("kvorum").getAllKeys();
+      await new Promise((resolve) => keys.addEventListener("success", resolve));
+      return [...keys.result, ...Object.keys(localStorage).filter((name) => name.startsWith("Ada/"))];
+    });
+    expect(kept).toEqual([]);
   },
 );
 

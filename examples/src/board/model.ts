@@ -1,4 +1,4 @@
-/** What the server and the page share: the users, and the buckets with their schemas, merge rules and indexes. */
+/** What the server and the page share: the users, and the buckets with their schemas and merge rules. */
 import type { Kvorum } from "@kvorum/client";
 import { z } from "zod";
 
@@ -26,17 +26,7 @@ export type Issue = z.output<typeof Issue>;
 
 /** The sort key of an issue is its id. */
 export const issuesOf = (kv: Kvorum, project: string) =>
-  kv
-    .documents("issues", {
-      schema: Issue,
-      ordered: true,
-      merge: { "/votes": "sum" },
-      indexes: {
-        byState: { paths: ["/done", "/created"], local: true },
-        byOwner: { paths: ["/owner", "/done", "/created"], local: true },
-      },
-    })
-    .collection(project);
+  kv.documents("issues", { schema: Issue, ordered: true, merge: { "/votes": "sum" } }).collection(project);
 
 /** Who belongs to which project, stored under the key of each. Pages may read this bucket, but only the server writes it. */
 const memberships = (kv: Kvorum) =>

@@ -23,6 +23,7 @@ export async function boardApp(options: Options): Promise<Express> {
     bundle: true,
     minify: true,
     format: "esm",
+    define: { KVORUM_URLS: JSON.stringify(options.urls) },
     write: false,
   });
   const sockets = options.urls.join(" ").replaceAll("http", "ws");
@@ -55,7 +56,7 @@ function routesOf(user: string, { kv, grantKey, urls }: Options): Router {
       })
       .post("/sign-out", (request, response) => {
         sessions.delete(sessionIn(request.headers.cookie));
-        response.redirect(303, "/");
+        response.sendStatus(204);
       })
       .use((request, response, next) => {
         if (sessions.has(sessionIn(request.headers.cookie))) next();

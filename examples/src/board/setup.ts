@@ -1,4 +1,4 @@
-/** What an administrator does once: the key for grants, and some data to look at. Its first writes also add the buckets' rules and indexes, which a page may not. */
+/** What an administrator does once: the key for grants, and some data to look at. Its first writes also add the buckets' rules, which a page may not. */
 import type { Kvorum } from "@kvorum/client";
 import { KvorumProvider } from "@kvorum/client/yjs";
 import type { LocalCluster } from "kvorum/testing";

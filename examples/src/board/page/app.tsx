@@ -1,12 +1,12 @@
-/** The frame of the page: the user's projects, and the one that the address names. It shows what it remembers until it has connected. */
-import type { Kvorum } from "@kvorum/client";
+/** The frame of the page: the user's projects, and the one that the address names. */
 import { useLive } from "@kvorum/client/react";
-import { StrictMode, useSyncExternalStore } from "react";
+import { StrictMode, useState, useSyncExternalStore } from "react";
 import { createRoot } from "react-dom/client";
-import { listOf, projectsOf, projectsOfUser, USERS } from "../model.js";
-import { Avatar, Problem, TitleForm, useWrite } from "./parts.js";
-import { ForeignProject, ProjectView } from "./project.js";
-import { connectPatiently, forget, post, user, useRemembered } from "./session.js";
+import { listOf, projectsOfUser, USERS } from "../model.js";
+import { Avatar, isOutage, Problem, TitleForm, useWrite } from "./parts.js";
+import { ForeignProject, ProjectEntry } from "./project.js";
+import { kv, post, user, useRemembered } from "./session.js";
+import { SignOut } from "./sign-out.js";
 
 const OTHER = USERS.find((name) => name !== user);
 
@@ -15,9 +15,12 @@ function onHashChange(notify: () => void): () => void {
   return () => removeEventListener("hashchange", notify);
 }
 
-function App({ kv, error }: { kv?: Kvorum; error?: Error }) {
-  const projects = useRemembered("projects", useLive(kv && projectsOfUser(kv, user), listOf).value);
+function App() {
+  const { value, error } = useLive(projectsOfUser(kv, user), listOf);
+  const projects = useRemembered("projects", value);
   const project = useSyncExternalStore(onHashChange, () => location.hash.slice(1)) || projects?.[0];
+  const isMember = project !== undefined && projects?.includes(project);
+  const [main, setMain] = useState<Element | null>(null);
   return (
     <>
       <header>
@@ -28,39 +31,31 @@ function App({ kv, error }: { kv?: Kvorum; error?: Error }) {
         <strong>
           <Avatar name={user} /> {user}
         </strong>
-        <form method="post" action="sign-out" onSubmit={() => forget(user)}>
-          <button className="quiet">Sign out</button>
-        </form>
+        <SignOut />
       </header>
       <div className="frame">
         <nav aria-label="Projects">
           <div className="links">
             {projects?.map((each) => (
-              <ProjectLink key={each} kv={kv} project={each} isCurrent={each === project} />
+              <ProjectEntry key={each} project={each} main={each === project ? main : null} />
             ))}
           </div>
           <NewProject />
         </nav>
-        <main key={project}>
-          {project !== undefined && projects?.includes(project) ? (
-            <ProjectView kv={kv} project={project} error={error} />
-          ) : (
-            <ForeignProject kv={kv} project={project} error={error} />
-          )}
-        </main>
+        {isMember ? (
+          <main key="project" ref={setMain} />
+        ) : (
+          <main>
+            {isOutage(error) ? (
+              <Problem error={error} headline="The board is offline." />
+            ) : (
+              <ForeignProject project={project} />
+            )}
+          </main>
+        )}
         <Tips />
       </div>
     </>
-  );
-}
-
-function ProjectLink({ kv, project, isCurrent }: { kv: Kvorum | undefined; project: string; isCurrent: boolean }) {
-  const { value } = useLive(kv && projectsOf(kv), (projects) => projects.get(project), { key: project });
-  const name = useRemembered(`name/${project}`, value?.value.name);
-  return (
-    <a href={`#${project}`} aria-current={isCurrent}>
-      {name === undefined ? "…" : name.trim() || "Untitled"}
-    </a>
   );
 }
 
@@ -74,7 +69,7 @@ function NewProject() {
   return (
     <>
       <TitleForm label="New project" action="Create" maxLength={60} isBusy={isBusy} onSave={create} />
-      <Problem error={error} />
+      <Problem error={error} headline="The project was not created." />
     </>
   );
 }
@@ -83,11 +78,14 @@ function Tips() {
   return (
     <aside>
       <p>
-        <strong>Type together</strong> Open a tab as {OTHER}, and write in the same line of the notes. Go offline,
-        reload, and keep typing.
+        <strong>Type together</strong> Open a tab as {OTHER}, and write in the same line of the notes.
       </p>
       <p>
-        <strong>Make a conflict</strong> Click Rename on one issue in both tabs, then save a different title in each.
+        <strong>Work offline</strong> Go offline in the developer tools. Add, tick and delete issues, reload, and
+        return.
+      </p>
+      <p>
+        <strong>Make a conflict</strong> While one tab is offline, give an issue a different title in each.
       </p>
       <p>
         <strong>Share a project</strong> Create one. Kvorum refuses it to {OTHER} until you share it.
@@ -96,16 +94,11 @@ function Tips() {
   );
 }
 
-const root = createRoot(document.querySelector("#app") as Element);
-const render = (props: Parameters<typeof App>[0]): void =>
-  root.render(
-    <StrictMode>
-      <App {...props} />
-    </StrictMode>,
-  );
-
 document.title = `${user} · Board`;
 // Browsers offer service workers only over HTTPS and on localhost.
 void navigator.serviceWorker?.register("/offline.js").catch(console.warn);
-render({});
-render({ kv: await connectPatiently((error) => render({ error })) });
+createRoot(document.querySelector("#app") as Element).render(
+  <StrictMode>
+    <App />
+  </StrictMode>,
+);

@@ -1,67 +1,69 @@
-/** A project's issues: one page of a local index, which is read again whenever an issue changes. */
-import type { Document } from "@kvorum/client";
-import { useLive } from "@kvorum/client/react";
+/** A project's issues. The page has all of them, so it filters and sorts them itself, with or without a network. */
+import type { ListItem } from "@kvorum/client";
+import type { ListEditorState } from "@kvorum/client/react";
 import { useState } from "react";
 import { issuesOf, type Issue } from "../model.js";
-import { Avatar, Conflicts, Problem, Time, TitleForm, useWrite } from "./parts.js";
-import type { ProjectProps } from "./project.js";
-import { user } from "./session.js";
+import { Avatar, Conflicts, isOutage, Problem, Time, TitleForm, Unsent } from "./parts.js";
+import { kv, user } from "./session.js";
 
-type Collection = ReturnType<typeof issuesOf>;
-type Found = Document<Issue> & { readonly sort: string };
-
-const PAGE = 5;
-const VIEWS = ["Open", "Mine", "Done"];
-
-/** Newest first, with one issue more than a page, which tells that there is a next page. */
-function findPage(issues: Collection, view: string, cursor: string | undefined) {
-  // Another member's page can store anything. An invalid issue must not hide the others.
-  const page = { reverse: true, limit: PAGE + 1, cursor, onUnreadable: console.warn };
-  return view === "Mine"
-    ? issues.find("byOwner", { ...page, equal: [user, false] }).toArray()
-    : issues.find("byState", { ...page, equal: [view === "Done"] }).toArray();
+interface IssuesProps {
+  project: string;
+  issues: ListEditorState<Issue>;
+  members: string[];
 }
 
-export function Issues(props: ProjectProps & { members: string[]; connectError: Error | undefined }) {
-  const { kv, project, members, connectError } = props;
-  const issues = kv && issuesOf(kv, project);
-  const [{ view, cursors }, show] = useState({ view: "Open", cursors: [] as string[] });
-  const cursor = cursors.at(-1);
-  const {
-    value: found,
-    error,
-    isLoading,
-  } = useLive(issues, (issues) => findPage(issues, view, cursor), { deps: [view, cursor], keepPrevious: true });
+const PAGE = 5;
+const VIEWS = {
+  Open: ({ done }: Issue) => !done,
+  Mine: ({ done, owner }: Issue) => !done && owner === user,
+  Done: ({ done }: Issue) => done,
+};
+type View = keyof typeof VIEWS;
 
-  const next = found?.[PAGE] && found[PAGE - 1]?.cursor;
+export function Issues(props: IssuesProps) {
+  const { items, status, error, set } = props.issues;
+  const [{ view, wanted }, show] = useState({ view: "Open" as View, wanted: 0 });
+  // An issue that waits for the user's choice comes first, in every view.
+  const asks = (item: ListItem<Issue>): boolean => item.error?.code === "outcome-unknown";
+  const found = items
+    .filter((item) => asks(item) || VIEWS[view](item.value))
+    .sort((a, b) => Number(asks(b)) - Number(asks(a)) || b.value.created - a.value.created);
+  const last = Math.max(0, Math.ceil(found.length / PAGE) - 1);
+  const page = Math.min(wanted, last);
+  const shown = found.slice(page * PAGE, (page + 1) * PAGE);
+
+  const add = (title: string, clear: () => void): void => {
+    set(crypto.randomUUID(), { title, owner: user, created: Date.now(), done: false, votes: 0 });
+    show({ view: view === "Done" ? "Open" : view, wanted: 0 });
+    clear();
+  };
   return (
     <section className="issues">
       <div className="heading">
         <h2>Issues</h2>
         <div className="views">
-          {VIEWS.map((name) => (
-            <button key={name} aria-pressed={name === view} onClick={() => show({ view: name, cursors: [] })}>
+          {(Object.keys(VIEWS) as View[]).map((name) => (
+            <button key={name} aria-pressed={name === view} onClick={() => show({ view: name, wanted: 0 })}>
               {name}
             </button>
           ))}
         </div>
       </div>
-      <Problem error={connectError} headline="The board is offline." note="The issues return with the connection." />
-      <Problem error={error} note={found && "This list may be outdated. The page keeps trying."} />
-      {issues && <NewIssue issues={issues} />}
-      <ul aria-busy={isLoading}>
-        {issues &&
-          found
-            ?.slice(0, PAGE)
-            .map((issue) => <Row key={issue.sort} issues={issues} issue={issue} members={members} />)}
+      {!isOutage(error) && !shown.some((item) => item.error === error) && <Problem error={error} />}
+      <TitleForm label="New issue" action="Add" maxLength={200} onSave={add} />
+      <ul>
+        {shown.map((item) => (
+          <Row key={item.sort} {...props} item={item} />
+        ))}
       </ul>
-      {found?.length === 0 && <p className="empty">No issues here.</p>}
-      <div className="pages" hidden={!next && cursors.length === 0}>
-        <button disabled={cursors.length === 0} onClick={() => show({ view, cursors: cursors.slice(0, -1) })}>
+      {status !== "loading" && found.length === 0 && <p className="empty">No issues here.</p>}
+      {status === "loading" && error && <p className="empty">This device has no copy of the issues yet.</p>}
+      <div className="pages" hidden={last === 0}>
+        <button disabled={page === 0} onClick={() => show({ view, wanted: page - 1 })}>
           Newer
         </button>
-        Page {cursors.length + 1}
-        <button disabled={!next || isLoading} onClick={() => show({ view, cursors: [...cursors, next as string] })}>
+        Page {page + 1} of {last + 1}
+        <button disabled={page === last} onClick={() => show({ view, wanted: page + 1 })}>
           Older
         </button>
       </div>
@@ -69,75 +71,61 @@ export function Issues(props: ProjectProps & { members: string[]; connectError: 
   );
 }
 
-function NewIssue({ issues }: { issues: Collection }) {
-  // The id stays until the write has succeeded, so trying again after a timeout cannot add the issue twice.
-  const [id, setId] = useState(() => crypto.randomUUID());
-  const { write, isBusy, error } = useWrite();
-  const add = (title: string, clear: () => void) =>
-    write(async () => {
-      await issues.put(id, { title, owner: user, created: Date.now() });
-      setId(crypto.randomUUID());
-      clear();
-    });
-  return (
-    <>
-      <TitleForm label="New issue" action="Add" maxLength={200} isBusy={isBusy} onSave={add} />
-      <Problem error={error} />
-    </>
-  );
-}
-
-function Row({ issues, issue, members }: { issues: Collection; issue: Found; members: string[] }) {
-  const { sort, value, context } = issue;
-  const { write, isBusy, error } = useWrite();
-  const patch = (change: Parameters<Collection["patch"]>[1]) => write(() => issues.patch(sort, change));
-
-  // The form saves with the context from when it was opened. So Kvorum can tell that a rename in between was not seen.
-  const [opened, open] = useState<Found | undefined>(undefined);
-  const rename = async (title: string, from: Found) => {
-    await issues.put(sort, { ...from.value, title }, { context: from.context });
+function Row({ project, issues, members, item }: IssuesProps & { item: ListItem<Issue> }) {
+  const { sort, value, status, stored } = item;
+  const change = (fields: Partial<Issue>): void => issues.set(sort, { ...value, ...fields });
+  // The title from when the form was opened.
+  const [opened, open] = useState<string>();
+  const rename = (title: string): void => {
+    if (title !== opened) change({ title });
     open(undefined);
   };
 
   return (
-    <li aria-busy={isBusy}>
-      {opened ? (
-        <TitleForm
-          label="Title"
-          action="Save"
-          title={opened.value.title}
-          maxLength={200}
-          isBusy={isBusy}
-          onSave={(title) => write(() => rename(title, opened))}
-          onCancel={() => open(undefined)}
-        />
-      ) : (
+    <li>
+      {opened === undefined ? (
         <div className="row">
-          <input type="checkbox" aria-label="Done" checked={value.done} onChange={() => patch({ done: !value.done })} />
+          <input
+            type="checkbox"
+            aria-label="Done"
+            checked={value.done}
+            onChange={() => change({ done: !value.done })}
+          />
           <p>
             <span className="title">{value.title}</span>
             <Time ms={value.created} />
+            {status === "unsaved" && <span className="status unsent">Not sent yet</span>}
           </p>
           <div className="actions">
-            <button className="votes" title="Vote" onClick={() => patch({ increment: { "/votes": 1 } })}>
+            <button className="votes" title="Vote" onClick={() => change({ votes: value.votes + 1 })}>
               {value.votes}
             </button>
             <label className="owner" hidden={members.length < 2}>
               <Avatar name={value.owner} />
-              <select aria-label="Owner" value={value.owner} onChange={(event) => patch({ owner: event.target.value })}>
+              <select aria-label="Owner" value={value.owner} onChange={({ target }) => change({ owner: target.value })}>
                 {members.map((name) => (
                   <option key={name}>{name}</option>
                 ))}
               </select>
             </label>
-            <button className="quiet" onClick={() => open(issue)}>
-              Rename
+            <button className="quiet" onClick={() => open(value.title)}>
+              Edit
             </button>
           </div>
         </div>
+      ) : (
+        <>
+          <TitleForm label="Title" action="Save" title={opened} maxLength={200} onSave={rename}>
+            <input type="button" value="Cancel" onClick={() => open(undefined)} />
+            <input type="button" value="Delete" className="danger" onClick={() => issues.delete(sort)} />
+          </TitleForm>
+          {value.title !== opened && <p className="hint">Meanwhile, this issue was renamed to “{value.title}”.</p>}
+        </>
       )}
-      <Problem error={error} />
-      <Conflicts document={issue} decide={(answers) => issues.decide(sort, answers, { context })} />
+      <Unsent {...item} saveAgain={() => issues.saveAgain(sort)} discard={() => issues.discard(sort)} />
+      {stored && (
+        <Conflicts document={stored} decide={(answers) => issuesOf(kv, project).decide(sort, answers, stored)} />
+      )}
     </li>
   );
 }

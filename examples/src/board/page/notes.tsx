@@ -8,15 +8,15 @@ import { Awareness } from "y-protocols/awareness";
 import * as Y from "yjs";
 import { USERS } from "../model.js";
 import { LocalCopy } from "./local-copy.js";
-import { Problem, Status } from "./parts.js";
-import type { ProjectProps } from "./project.js";
-import { user } from "./session.js";
+import { isOutage, Problem, Status } from "./parts.js";
+import { kv, user } from "./session.js";
 
 /** As those of the avatars. */
 const COLORS = ["#b03a7e", "#0b7285", "#5f6b00"];
 const OFFLINE = "Offline";
+const CONNECTING = "Connecting…";
 
-export function Notes({ kv, project, isOffline }: ProjectProps & { isOffline: boolean }) {
+export function Notes({ project, isOffline }: { project: string; isOffline: boolean }) {
   const parent = useRef<HTMLDivElement>(null);
   const [awareness, setAwareness] = useState<Awareness>();
   const [copy, setCopy] = useState<LocalCopy>();
@@ -47,19 +47,20 @@ export function Notes({ kv, project, isOffline }: ProjectProps & { isOffline: bo
     };
   }, [project]);
 
-  const { status, error } = useProvider({ kv, project }, awareness);
+  const { status, error } = useProvider(project, awareness);
   const subscribe = copy?.subscribe ?? noChanges;
   const isKept = useSyncExternalStore(subscribe, () => copy?.isComplete ?? true);
   const copyError = useSyncExternalStore(subscribe, () => copy?.error);
   useAskBeforeLeaving(!isKept && status !== "Saved");
+  const isAway = status === OFFLINE || (isOffline && status === CONNECTING);
   const offline = isKept ? "Offline, kept on this device" : "Offline, not saved yet";
   return (
     <section className="notes">
       <div className="heading">
         <h2>Notes</h2>
-        <Status text={isOffline || status === OFFLINE ? offline : status} isGood={status === "Saved"} />
+        <Status text={isAway ? offline : status} isGood={status === "Saved"} />
       </div>
-      <Problem error={error} />
+      {!isOutage(error) && <Problem error={error} />}
       <Problem error={copyError} headline="This browser cannot keep a copy of the notes." />
       <div className="editor" ref={parent} />
     </section>
@@ -78,10 +79,10 @@ function useAskBeforeLeaving(isNeeded: boolean): void {
 }
 
 /** Connects the document to Kvorum, which also uploads what was typed offline. */
-function useProvider({ kv, project }: ProjectProps, awareness: Awareness | undefined) {
-  const [state, setState] = useState<{ status: string; error?: Error | undefined }>({ status: "Connecting…" });
+function useProvider(project: string, awareness: Awareness | undefined) {
+  const [state, setState] = useState<{ status: string; error?: Error | undefined }>({ status: CONNECTING });
   useEffect(() => {
-    if (kv === undefined || awareness === undefined) return;
+    if (awareness === undefined) return;
     const provider = new KvorumProvider(kv, "notes", project, awareness.doc, { awareness });
     const show = (): void => {
       const status = !provider.synced ? OFFLINE : provider.saved ? "Saved" : "Saving…";
@@ -91,6 +92,6 @@ function useProvider({ kv, project }: ProjectProps, awareness: Awareness | undef
     provider.on("saved", show);
     provider.on("error", (error) => setState((state) => ({ ...state, error })));
     return () => void provider.destroy();
-  }, [kv, project, awareness]);
+  }, [project, awareness]);
   return state;
 }

@@ -1,7 +1,9 @@
 /** What the parts of the page share: conflicts, errors, a form, and small things. */
 import { KvorumError, type Answers, type Document } from "@kvorum/client";
 import { diffWordsWithSpace } from "diff";
-import { useState, type SubmitEvent } from "react";
+import { useState, type ReactNode, type SubmitEvent } from "react";
+
+const DELETED = "One person deleted this while another changed it.";
 
 /** Each conflict of a document, with who wrote what. A click resolves it for all users. */
 export function Conflicts<T>(props: { document: Document<T>; decide: (answers: Answers<T>) => Promise<unknown> }) {
@@ -9,14 +11,17 @@ export function Conflicts<T>(props: { document: Document<T>; decide: (answers: A
   return (props.document as Document<unknown>).questions.map(({ path, candidates }) => (
     <div key={path} className="conflict" role="group" aria-label="Conflict">
       <p role="status">
-        <strong>Two people changed the {path.slice(1)} at once.</strong> Kvorum keeps both until one of you chooses.
+        <strong>{path === "" ? DELETED : `Two people changed the ${path.slice(1)} at once.`}</strong> Kvorum keeps both
+        until one of you chooses.
       </p>
       {candidates.map(({ value, writer = "Unknown", timestamp }, at) => (
         <div key={at} className="candidate">
           <p>
             <Avatar name={writer} /> <strong>{writer}</strong> <Time ms={timestamp} />
           </p>
-          <blockquote>{difference(value, candidates.at(at - 1)?.value)}</blockquote>
+          <blockquote>
+            {path === "" ? (value ? "Changed it" : "Deleted it") : difference(value, candidates.at(at - 1)?.value)}
+          </blockquote>
           <button disabled={isBusy} onClick={() => write(() => props.decide({ [path]: value } as Answers<T>))}>
             Keep {writer}’s version
           </button>
@@ -40,12 +45,13 @@ interface TitleFormProps {
   maxLength: number;
   /** The text to start with. */
   title?: string;
-  isBusy: boolean;
+  isBusy?: boolean;
   onSave: (title: string, clear: () => void) => void;
-  onCancel?: () => void;
+  /** Further buttons. */
+  children?: ReactNode;
 }
 
-export function TitleForm({ label, action, maxLength, title, isBusy, onSave, onCancel }: TitleFormProps) {
+export function TitleForm({ label, action, maxLength, title, isBusy, onSave, children }: TitleFormProps) {
   const [typed, setTyped] = useState(title ?? "");
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -64,7 +70,7 @@ export function TitleForm({ label, action, maxLength, title, isBusy, onSave, onC
       <button className="primary" disabled={isBusy}>
         {action}
       </button>
-      {onCancel && <input type="button" value="Cancel" onClick={onCancel} />}
+      {children}
     </form>
   );
 }
@@ -88,16 +94,47 @@ const HEADLINES: Partial<Record<KvorumError["code"], string>> = {
   unreachable: "Kvorum cannot be reached.",
   timeout: "Kvorum does not respond.",
   "quorum-not-met": "Too few of Kvorum’s nodes respond.",
+  "storage-failed": "Your changes cannot be stored.",
 };
 
-export function Problem(props: { error: Error | undefined; headline?: string; note?: string | undefined }) {
-  const { error, headline, note } = props;
+/** The editors outlast these errors, so the page reports them once, and not as a problem. */
+export function isOutage(error: Error | undefined): boolean {
+  return error instanceof KvorumError && ["unreachable", "timeout", "quorum-not-met"].includes(error.code);
+}
+
+interface UnsentProps {
+  error: Error | undefined;
+  stored: object | undefined;
+  saveAgain: () => void;
+  discard: () => void;
+}
+
+/** Why an editor's changes are not sent, unless that is an outage. Only `outcome-unknown` needs the user. */
+export function Unsent({ error, stored, saveAgain, discard }: UnsentProps) {
+  if (isOutage(error)) return null;
+  if (!(error instanceof KvorumError) || error.code !== "outcome-unknown") return <Problem error={error} />;
+  const note = stored
+    ? "It is not known whether they have arrived. If they have, a vote would count twice."
+    : "This was deleted meanwhile, and your changes would bring it back.";
+  return (
+    <Problem error={error} headline="Send your changes again?" note={note}>
+      <p className="choice">
+        <button onClick={saveAgain}>Send them again</button>
+        <button onClick={discard}>Discard them</button>
+      </p>
+    </Problem>
+  );
+}
+
+export function Problem(props: { error: Error | undefined; headline?: string; note?: string; children?: ReactNode }) {
+  const { error, headline, note, children } = props;
   if (error === undefined) return null;
   const known = error instanceof KvorumError ? error : undefined;
   return (
     <div className="problem">
       <strong role="alert">{headline ?? (known && HEADLINES[known.code]) ?? "Something went wrong."}</strong>
       {note ?? (known?.effect === "unknown" && "Your change may or may not have been saved.")}
+      {children}
       <details>
         <summary>Details</summary>
         <code>{error.message}</code>

@@ -1,65 +1,76 @@
 /** One project: its settings, which are saved while the user types, its members, its issues and its notes. */
-import type { Kvorum } from "@kvorum/client";
-import { useEditor, useLive } from "@kvorum/client/react";
-import { listOf, membersOf, projectsOf, USERS } from "../model.js";
+import { useEditor, useListEditor, useLive, type EditorState } from "@kvorum/client/react";
+import { createPortal } from "react-dom";
+import { issuesOf, listOf, membersOf, projectsOf, USERS, type Project } from "../model.js";
 import { Issues } from "./issues.js";
 import { Notes } from "./notes.js";
-import { Avatar, Conflicts, Problem, Status, useWrite } from "./parts.js";
-import { post, useRemembered } from "./session.js";
+import { Avatar, Conflicts, isOutage, Problem, Status, Unsent, useWrite } from "./parts.js";
+import { kv, post, useRemembered } from "./session.js";
 
-export interface ProjectProps {
-  /** Undefined until the page has connected. */
-  kv: Kvorum | undefined;
-  project: string;
-}
-
-/** `error`: why the page has not connected yet. */
-export function ProjectView({ kv, project, error }: ProjectProps & { error: Error | undefined }) {
-  const members = useRemembered(`members/${project}`, useLive(kv && membersOf(kv, project), listOf).value) ?? [];
-  return (
+/**
+ * A project's link, and its view in `main` if it is the current one. The editors of all projects stay open, so each has a copy on this
+ * device, and its link can tell that changes are not sent yet.
+ */
+export function ProjectEntry({ project, main }: { project: string; main: Element | null }) {
+  const settings = useEditor(projectsOf(kv), project);
+  const issues = useListEditor(issuesOf(kv, project));
+  const members = useRemembered(`members/${project}`, useLive(membersOf(kv, project), listOf).value) ?? [];
+  const isOffline = isOutage(issues.error) || isOutage(settings.error);
+  const isUnsent = settings.status === "unsaved" || issues.status === "unsaved";
+  const isKept = settings.isKept && issues.isKept;
+  const waiting = isKept ? "Changes not sent yet, kept on this device" : "Changes not saved yet";
+  const isLoading = settings.status === "loading" || issues.status === "loading";
+  const unsent = issues.error || settings.error ? waiting : "Saving…";
+  const status = isUnsent ? unsent : isLoading ? "Loading…" : "Issues and settings are saved";
+  const view = (
     <>
       <div className="project">
-        <Settings kv={kv} project={project} />
+        <Settings project={project} settings={settings} />
         <Members project={project} members={members} />
       </div>
-      <Issues kv={kv} project={project} members={members} connectError={error} />
-      <Notes kv={kv} project={project} isOffline={error !== undefined} />
+      <p className="summary">
+        {isOffline && (
+          <span>
+            <strong role="alert">Kvorum cannot be reached.</strong> You can keep working.
+          </span>
+        )}
+        <Status text={status} isGood={!isUnsent && !isLoading} />
+      </p>
+      <Issues project={project} issues={issues} members={members} />
+      <Notes project={project} isOffline={isOffline} />
+    </>
+  );
+  return (
+    <>
+      <a href={`#${project}`} aria-current={main !== null}>
+        {settings.value === undefined ? "…" : settings.value.name.trim() || "Untitled"}
+        {isUnsent && <span className="dot unsent" title="Changes not sent yet" aria-hidden="true" />}
+      </a>
+      {main && createPortal(view, main)}
     </>
   );
 }
 
 /** The page could tell by itself that the user is not a member. It asks anyway, to show that Kvorum enforces this. */
-export function ForeignProject(props: {
-  kv: Kvorum | undefined;
-  project: string | undefined;
-  error: Error | undefined;
-}) {
-  const { kv, project = "" } = props;
-  const source = kv && project !== "" ? projectsOf(kv) : undefined;
-  const { error } = useLive(source, (projects) => projects.get(project), { key: project });
-  if (props.error) return <Problem error={props.error} headline="The board is offline." />;
+export function ForeignProject({ project = "" }: { project: string | undefined }) {
+  const { error } = useLive(project ? projectsOf(kv) : null, (projects) => projects.get(project), { key: project });
   return <Problem error={error} note="Ask a member to share this project with you." />;
 }
 
-function Settings({ kv, project }: ProjectProps) {
-  const { value, set, status, error, stored, saveAgain, discard } = useEditor(kv && projectsOf(kv), project, {
-    onUnsaved: (error, { name }) => alert(`Your last changes to “${name}” were not saved: ${error.message}`),
-  });
-  const remembered = useRemembered(`settings/${project}`, stored?.value);
-  const { name = "", goal = "" } = value ?? remembered ?? {};
+function Settings({ project, settings }: { project: string; settings: EditorState<Project> }) {
+  const { value, set, stored } = settings;
+  const { name = "", goal = "" } = value ?? {};
   return (
     <div className="settings">
-      <div className="name">
-        <input
-          aria-label="Project name"
-          placeholder="Untitled"
-          maxLength={60}
-          readOnly={value === undefined}
-          value={name}
-          onChange={(event) => set({ name: event.target.value, goal })}
-        />
-        {status === "unsaved" && <Status text={error ? "Not saved yet" : "Saving…"} />}
-      </div>
+      <input
+        className="name"
+        aria-label="Project name"
+        placeholder={value && "Untitled"}
+        maxLength={60}
+        readOnly={value === undefined}
+        value={name}
+        onChange={(event) => set({ name: event.target.value, goal })}
+      />
       <input
         aria-label="Goal"
         placeholder={value && "Add a goal"}
@@ -68,16 +79,8 @@ function Settings({ kv, project }: ProjectProps) {
         value={goal}
         onChange={(event) => set({ name, goal: event.target.value })}
       />
-      {status !== "saved" && <Problem error={error} />}
-      {error?.code === "outcome-unknown" && (
-        <p className="choice">
-          <button onClick={saveAgain}>Save my changes again</button>
-          <button onClick={discard}>Discard them</button>
-        </p>
-      )}
-      {kv && stored && (
-        <Conflicts document={stored} decide={(answers) => projectsOf(kv).decide(project, answers, stored)} />
-      )}
+      {settings.status !== "saved" && <Unsent {...settings} />}
+      {stored && <Conflicts document={stored} decide={(answers) => projectsOf(kv).decide(project, answers, stored)} />}
     </div>
   );
 }

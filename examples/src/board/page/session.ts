@@ -1,7 +1,10 @@
-/** The page's user, the client, and what the page remembers so that it can start offline. */
-import { connect, type Kvorum } from "@kvorum/client";
+/** The page's user, its client, and what it remembers besides the client's local copy. */
+import { connect } from "@kvorum/client";
 import { useEffect } from "react";
 import { USERS } from "../model.js";
+
+/** The server writes them into the bundle, so the page has them without a network. */
+declare const KVORUM_URLS: string[];
 
 export const user = location.pathname.split("/")[1] as string;
 
@@ -15,30 +18,37 @@ export async function post(path: string, body: object = {}): Promise<string> {
 
 /** The client calls this at first, when the grant has expired, and when it lacks a new project. It retries after an error; "" means signed out. */
 async function token(): Promise<string> {
+  // A session can also end without a sign-out. The next user must not find what the page has remembered for it.
+  for (const each of USERS)
+    if (`${each}/projects` in localStorage && (await fetch(`/${each}/session`)).status === 401) forget(each);
   const response = await fetch("grant");
-  if (response.status === 401) return "";
-  if (!response.ok) throw new Error(`the board's server responded with ${response.status}`);
-  return response.text();
+  if (response.ok) return response.text();
+  if (response.status !== 401) throw new Error(`the board's server responded with ${response.status}`);
+  location.replace("/");
+  return "";
 }
 
-/** Tries until it has connected. From then on, the client reconnects by itself. */
-export async function connectPatiently(onError: (error: Error) => void): Promise<Kvorum> {
-  for (;;) {
-    try {
-      // A session can also end without a sign-out. The next user must not find what the page has remembered for it.
-      for (const each of USERS)
-        if (`${each}/projects` in localStorage && (await fetch(`/${each}/session`)).status === 401) forget(each);
-      const response = await fetch("session");
-      if (response.status === 401) location.replace("/");
-      return await connect(((await response.json()) as { urls: string[] }).urls, { token });
-    } catch (error) {
-      onError(error as Error);
-      await new Promise((resolve) => setTimeout(resolve, 1_000));
-    }
-  }
+/** With `offline`, this does not wait for the network. Each user has a store of their own. */
+export const kv = await connect(KVORUM_URLS, { token, offline: `board/${user}` });
+
+// The user has agreed to lose the unsent changes, so the editors need not ask again before the page is left.
+let hasSignedOut = false;
+addEventListener("beforeunload", (event) => hasSignedOut && event.stopImmediatePropagation());
+
+/** Erases the local copy, with its unsent changes. Without a network it rejects and erases nothing, because the session would go on. */
+export async function signOut(): Promise<void> {
+  await fetch("session");
+  forget(user);
+  await kv.offline.erase().catch((error: Error) => alert(`The local copy was not erased: ${error.message}`));
+  await post("sign-out");
+  hasSignedOut = true;
+  location.replace("/");
 }
 
-/** Returns `value`, or while that is undefined, the last one that this user had under `name` in this browser. */
+/**
+ * Returns `value`, or while that is undefined, the last one that this user had under `name` in this browser. It is for the memberships,
+ * which the page only reads: the client keeps copies of the documents that it edits.
+ */
 export function useRemembered<T>(name: string, value: T | undefined): T | undefined {
   useEffect(() => {
     if (value !== undefined) localStorage.setItem(`${user}/${name}`, JSON.stringify(value));
@@ -46,8 +56,8 @@ export function useRemembered<T>(name: string, value: T | undefined): T | undefi
   return value ?? (JSON.parse(localStorage.getItem(`${user}/${name}`) ?? "null") as T | null) ?? undefined;
 }
 
-/** Without the list of projects, the page opens no local copy of notes. The copies stay, because they may have text that is not saved yet. */
-export function forget(whom: string): void {
+/** Without the list of projects, the page opens no local copy. The copies stay, because they may have changes that are not sent yet. */
+function forget(whom: string): void {
   for (const name of Object.keys(localStorage)) if (name.startsWith(`${whom}/`)) localStorage.removeItem(name);
 }
 
