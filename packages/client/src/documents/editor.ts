@@ -355,6 +355,7 @@ export class Editor<T> {
     }
     if (!this.#isRemoved) this.#value = await this.#bases.restored(base, adopted, pending?.save);
     this.#base = base;
+    if (!this.isKept) void keeper.keep();
     this.#saveIn(0);
     adopted.onFlush?.(this.flush());
   }
@@ -383,7 +384,9 @@ export class Editor<T> {
   #stop(): Adopted["onFlush"] {
     this.#hasEnded = true;
     this.#wake?.();
-    this.#leave();
+    // If the store has refused the changes, `close` waits until the next editor has saved them.
+    const keeper = this.#keeper as Keeper;
+    void keeper.keep().then(() => (this.isKept || !keeper.isActive) && this.#leave());
     const waiters = this.#takeWaiters(Infinity);
     return (flushed) => {
       flushed.catch(() => {});

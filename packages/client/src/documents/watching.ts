@@ -32,6 +32,7 @@ export class Watching {
     const wait = (ms: number): Promise<void> => pause(ms, { signal, closed: transport.closed }).catch(() => {});
     let [cursor, failures] = ["", 0];
     while (!signal.aborted) {
+      LocalData.of(transport)?.device.retry();
       try {
         if (!this.isLive) LocalData.of(transport)?.noteWaiting();
         const waitMs = this.isLive ? sharedLimits.watchWaitMs : 0;

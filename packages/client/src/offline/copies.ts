@@ -14,6 +14,7 @@ export class Copies {
   /** The keys of copies that cannot be read. */
   readonly #damaged = new Set<string>();
   #isCompleteDue = false;
+  readonly #retry = (): void => this.#start();
 
   constructor(
     private readonly device: Device,
@@ -34,6 +35,7 @@ export class Copies {
       return { copies, isComplete: mark !== undefined && (sort === undefined || this.#damaged.size === 0) };
     } catch (error) {
       this.error = error as Error;
+      device.retryLater(this.#retry);
       return { copies: [], isComplete: false };
     }
   }
@@ -101,8 +103,8 @@ export class Copies {
       if (!this.#isCompleteDue || error !== undefined) break;
       await this.#writeMark().catch((cause: Error) => (error = cause));
     }
-    // They are tried again with the next change.
     for (const [sort, read] of failed) this.#due.set(sort, read);
+    if (error !== undefined) this.device.retryLater(this.#retry);
     this.#writing = undefined;
     if (error?.message === this.error?.message) return;
     this.error = error;

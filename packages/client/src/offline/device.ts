@@ -3,6 +3,7 @@ import { randomUUID } from "#platform";
 import { KvorumError, reasonOf, ValidationError } from "../errors.js";
 import type { ReadResult } from "../results/read-result.js";
 import type { Transport } from "../transports/transport.js";
+import { now } from "../waits/time.js";
 import { indexedDbStore } from "./indexed-db.js";
 import { ProcessLocks, webLocks, type Locks } from "./locks.js";
 import { ALL_KEYS, OWNER_KEY, Records, TRUST_KEYS, type Owner } from "./records.js";
@@ -19,6 +20,8 @@ interface Shared {
 
 /** A store on files opens one for each call. IndexedDB is fastest if it gets all calls at once. */
 const CALLS_MAX = 32;
+/** The least time between two attempts of a write that the store has refused. */
+const RETRY_MS = 5_000;
 const NO_LOCKS = "this page has no Web Locks, without which two tabs could send one change twice: serve it over HTTPS";
 
 const byName = new Map<string, Shared>();
@@ -60,6 +63,8 @@ export class Device {
   readonly #running = new Set<Promise<unknown>>();
   readonly #waiting: (() => void)[] = [];
   #calls = 0;
+  readonly #retries = new Set<() => void>();
+  #failedMs = 0;
 
   constructor(
     option: string | OfflineStore,
@@ -137,6 +142,20 @@ export class Device {
   async distrust(key: string): Promise<void> {
     await this.delete(key);
     this.#trust = undefined;
+  }
+
+  /** The store has failed, and may work again later. */
+  retryLater(retry: () => void): void {
+    if (this.#retries.size === 0) this.#failedMs = now();
+    this.#retries.add(retry);
+  }
+
+  /** Each watch calls it before a request. A timer would keep a process alive whose editors are all closed. */
+  retry(): void {
+    if (now() - this.#failedMs < RETRY_MS) return;
+    const retries = [...this.#retries];
+    this.#retries.clear();
+    for (const retry of retries) retry();
   }
 
   /** Lets `erase` and `close` wait for this work. */

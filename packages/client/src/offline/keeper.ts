@@ -43,6 +43,7 @@ export class Keeper implements RecordEditor {
   #isHandedOver = false;
   #last: Promise<void> = Promise.resolve();
   #next: Promise<void> | undefined;
+  readonly #retry = (): void => void this.keep();
 
   constructor(
     readonly local: LocalData,
@@ -93,7 +94,9 @@ export class Keeper implements RecordEditor {
       this.#next = undefined;
       return this.#write();
     };
-    return (this.#next ??= this.#last = this.local.device.track(this.#last.then(write)));
+    this.#next ??= this.#last = this.local.device.track(this.#last.then(write));
+    if (this.#owned === undefined) this.local.outbox.expect(this.#next);
+    return this.#next;
   }
 
   /** An editor that no program shows has met an error that does not pass by itself. */
@@ -122,6 +125,7 @@ export class Keeper implements RecordEditor {
       this.#isBehind = false;
     } catch (cause) {
       this.error = cause as Error;
+      this.local.device.retryLater(this.#retry);
       await this.#distrust();
     }
     if (kept !== this.#kept || error?.message !== this.error?.message) this.editor.changed();

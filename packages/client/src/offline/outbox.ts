@@ -46,6 +46,8 @@ export class Outbox {
   readonly #owned = new Map<string, Owned>();
   /** The records of other tabs, until those let go of them. */
   readonly #awaited = new Map<string, Promise<void>>();
+  /** The writes that may create a record. */
+  readonly #expected = new Set<Promise<void>>();
   /** For each bucket that the program has opened, by the prefix of its keys: starts an editor in the background. */
   readonly #deliverers = new Map<string, (owned: Owned) => void>();
   /** Searches and hand-overs run one after the other. */
@@ -53,7 +55,7 @@ export class Outbox {
   #takers = 0;
   #searchedMs = -Infinity;
 
-  constructor(private readonly device: Device) {}
+  constructor(readonly device: Device) {}
 
   /** From now on, the bucket's records are delivered. */
   deliverWith(bucket: string, deliver: (owned: Owned) => void): void {
@@ -85,6 +87,7 @@ export class Outbox {
         await this.#adoptAll([prefix]);
         const awaited = [...this.#awaited].flatMap(([key, adopted]) => (key.startsWith(prefix) ? adopted : []));
         if (awaited.length > 0) await Promise.race([Promise.all(awaited), this.#grace()]);
+        await Promise.all(this.#expected);
         const records = (): Owned[] => [...this.#owned.values()].filter(({ key }) => key.startsWith(prefix));
         await Promise.all(records().map((owned) => this.#recall(owned)));
         use(records().filter(({ waiting }) => waiting !== undefined));
@@ -93,6 +96,12 @@ export class Outbox {
       this.#takers--;
       this.#deliver();
     }
+  }
+
+  /** Lets `take` wait for an editor's first write. Otherwise an editor that is opened just after another's close would lack its changes. */
+  expect(write: Promise<void>): void {
+    this.#expected.add(write);
+    void write.then(() => this.#expected.delete(write));
   }
 
   /** A new record, which the store does not have yet. */

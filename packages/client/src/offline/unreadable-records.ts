@@ -20,13 +20,21 @@ export class UnreadableRecords {
     return this.#records.find(({ key }) => key.startsWith(prefix))?.waiting as Error | undefined;
   }
 
-  /** As `Outbox.take`, but `use` gets only the readable records. Never rejects. */
+  /** As `Outbox.take`, but `use` gets only the readable records, and none if the store fails. Never rejects. */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
     const sort = (records: readonly Owned[]): void => {
       this.#records = records.filter(({ waiting }) => waiting instanceof Error);
       use(records.filter(({ waiting }) => !(waiting instanceof Error)));
     };
-    await this.outbox.take(names, sort).catch((error: Error) => (this.#failure = error));
+    try {
+      await this.outbox.take(names, sort);
+      this.#failure = undefined;
+    } catch (error) {
+      this.#failure = error as Error;
+      use([]);
+      // The user may have made other changes by then, so the records are delivered in the background.
+      this.outbox.device.retryLater(() => void this.take(names, () => {}).then(this.changed));
+    }
   }
 
   discard(prefix = ""): void {

@@ -1,8 +1,10 @@
 /** I1640 to I1646: with the option `offline`, changes outlast the page, and count once. */
 // oxlint-disable typescript/no-explicit-any -- the models differ
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { Kvorum } from "../../src/kvorum.js";
+import { realTime } from "../../src/platform/node.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
 import type { Transport } from "../../src/transports/transport.js";
 import { sleepFor } from "../typed/line.js";
@@ -118,6 +120,20 @@ describe.each(["request", "response"] as const)("a save whose %s is lost", (lost
   });
 });
 
+test("the device has a save before the cluster does", async () => {
+  const { open, stored } = await party();
+  const { list, line, store, vote, kept } = await open(new MemoryStore());
+  vote("soup");
+  await kept();
+  const put = store.put.bind(store);
+  store.put = (key, bytes) => delay(20).then(() => put(key, bytes));
+  let left = store;
+  line.beforeWrite = async () => (left = new MemoryStore(new Map(store.data)));
+  await list.flush();
+  await (await open(left)).list.flush();
+  expect((await stored()).soup.votes).toBe(1);
+});
+
 test("a save that stays in doubt holds up only its document", async () => {
   const { other, open, stored } = await party();
   const first = await open(new MemoryStore());
@@ -214,6 +230,49 @@ describe("I1644: a store that fails", () => {
     expect([list.isKept, list.error.code]).toEqual([false, "storage-failed"]);
     await list.flush();
     expect([list.isKept, (await stored()).soup.votes]).toEqual([true, 1]);
+  });
+
+  test("I1661: keeps a closed list waiting, also when the next list has taken its changes", async () => {
+    const { offline, stored } = await party();
+    const { list, line, store, collection, vote } = await offline();
+    store.refuses = ["put"];
+    vote("soup");
+    let hasClosed = false;
+    const closed = list.close().then(() => (hasClosed = true));
+    const next = collection.editAll();
+    await until(() => expect(next.items[0]).toMatchObject({ value: { votes: 1 }, error: { code: "storage-failed" } }));
+    expect([hasClosed, next.isKept]).toEqual([false, false]);
+    line.down = undefined;
+    await closed;
+    expect((await stored()).soup.votes).toBe(1);
+    await next.close();
+  });
+
+  test("I1662: gets all that it has refused when it works again, and its error ends", async () => {
+    const { other, open } = await party();
+    const store = new MemoryStore();
+    store.refuses = ["get", "put", "delete", "keys"];
+    const page = await open(store);
+    const { kv, list, vote } = page;
+    vote("soup");
+    await until(() => expect(list.items[0].error).toBeDefined());
+    store.refuses = [];
+    const realNow = realTime.now;
+    vi.spyOn(realTime, "now").mockImplementation(() => realNow() + 10_000);
+    // The watch makes its next request.
+    await other.put("figs", SOUP);
+    await until(() => expect([list.isKept, list.error]).toEqual([true, undefined]));
+    expect(await kv.offline.unsaved()).toBe(1);
+    expect((await open(page.crash(), { isOffline: true })).shown()).toMatchObject({ soup: { votes: 1 }, tea: SOUP });
+  });
+
+  test("to list its unsent changes still gives its copies", async () => {
+    const { open, offline } = await party();
+    const store = (await offline()).crash();
+    const keys = store.keys.bind(store);
+    store.keys = (prefix) => (prefix.includes("/unsent/") ? Promise.reject(new Error("no")) : keys(prefix));
+    const { list, shown } = await open(store, { isOffline: true });
+    expect([shown(), list.error.code]).toEqual([{ soup: SOUP, tea: SOUP }, "storage-failed"]);
   });
 
   test("does not make the next run send a kept change again", async () => {
