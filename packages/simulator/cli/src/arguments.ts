@@ -69,6 +69,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --lull           the same, and the clients pause for ten minutes in the middle, so that what was kept for retries is reaped
   --links          in each run, several clusters are linked; not with --shrink, --replay or the options from --nodes on
   --applications   in each run, four or five of eleven applications use the typed client, and nothing may be lost, doubled or needlessly hidden; every fifth also deploys a second version; limited like --links
+  --offline        in each run, users edit a list in tabs that crash, with stores that fail, and through an outage of a week; limited like --links
   --administration in each run, scripts configure, fill and delete buckets with the real client, while members pause; limited like --links
   --slow           in each run, a member is slow, and no request of the real client may be; limited like --links, but takes --nodes
   --check NAME     with --slow, what is checked (default latency): ${Object.keys(slowChecks).join(", ")}
@@ -207,6 +208,7 @@ function parse(argv: readonly string[]) {
         lull: { type: "boolean", default: false },
         links: { type: "boolean", default: false },
         applications: { type: "boolean", default: false },
+        offline: { type: "boolean", default: false },
         administration: { type: "boolean", default: false },
         slow: { type: "boolean", default: false },
         check: { type: "string" },

@@ -2,6 +2,7 @@
 import { Kvorum, NodeTransport, stackOver, type EmbeddedApi } from "@kvorum/client/internal";
 import {
   fail,
+  keyIdOf,
   limits,
   ok,
   type ClientWatch,
@@ -20,7 +21,7 @@ export interface Seat {
   readonly reach: () => readonly string[];
   /** It asks a key's first owner, as `connect` does. Otherwise it stays with one member, as an embedding program does. */
   readonly knowsRing: boolean;
-  /** Is asked before each read, write and request of a watch. */
+  /** Is asked before each read, range read, write and request of a watch. */
   readonly mishap?: ((write: PutCommand | undefined) => Mishap | undefined) | undefined;
 }
 
@@ -32,7 +33,11 @@ const SHUNNED_MS = 2_000;
 /** Longer than a member takes to give up a change of settings. */
 const SILENCE_MS = 20_000;
 
-export function clientAt({ name, site, reach, knowsRing, mishap }: Seat): Kvorum {
+export function clientAt(seat: Seat): Kvorum {
+  return new Kvorum(transportAt(seat));
+}
+
+export function transportAt({ name, site, reach, knowsRing, mishap }: Seat): ReturnType<typeof stackOver> {
   const failedAtMs = new Map<string, number>();
   const liking = site.rng(`${name}/members`).shuffle([...site.names, `n${site.names.length + 1}`]);
 
@@ -68,18 +73,29 @@ export function clientAt({ name, site, reach, knowsRing, mishap }: Seat): Kvorum
     process?.run(() => question(node as Node, (outcome) => (cancel(), reply(outcome))));
   };
 
-  const direct: Pick<Node, "readBucketConfig" | "setBucketConfig" | "find"> & { ranges: Pick<Node["ranges"], "scan"> } =
-    {
-      readBucketConfig: (bucket, timeoutMs, reply) =>
-        ask(reply, (node, done) => node.readBucketConfig(bucket, timeoutMs, done)),
-      setBucketConfig: (bucket, edit, reply, requester) =>
-        ask(reply, (node, done) => node.setBucketConfig(bucket, edit, done, requester)),
-      find: (query, options, reply) => ask(reply, (node, done) => node.find(query, options, done)),
-      ranges: { scan: (query, options, reply) => ask(reply, (node, done) => node.ranges.scan(query, options, done)) },
-    };
+  const direct: Pick<Node, "readBucketConfig" | "setBucketConfig" | "find"> & {
+    ranges: Pick<Node["ranges"], "scan" | "range">;
+  } = {
+    readBucketConfig: (bucket, timeoutMs, reply) =>
+      ask(reply, (node, done) => node.readBucketConfig(bucket, timeoutMs, done)),
+    setBucketConfig: (bucket, edit, reply, requester) =>
+      ask(reply, (node, done) => node.setBucketConfig(bucket, edit, done, requester)),
+    find: (query, options, reply) => ask(reply, (node, done) => node.find(query, options, done)),
+    ranges: {
+      scan: (query, options, reply) => ask(reply, (node, done) => node.ranges.scan(query, options, done)),
+      range: (query, options, reply) => {
+        const trouble = mishap?.(undefined);
+        if (typeof trouble === "object") return reply(trouble);
+        ask(reply, (node, done) => node.ranges.range(query, options, done));
+      },
+    },
+  };
   const api = {
     cluster: () => ({ cluster: site.name }),
-    keyOf: (bucket: string, key: string) => site.keyOf(bucket, key),
+    keyOf: (bucket: string, key: string, _: unknown, sort?: string) =>
+      sort === undefined
+        ? site.keyOf(bucket, key)
+        : keyIdOf(site.primitives, site.shape.partitions, bucket, key, "plain", sort),
     request: (_: Uint8Array, { timeoutMs }: { timeoutMs: number }) => timeoutMs,
     get: send,
     put: (timeoutMs: number, command: PutCommand, reply: Reply<unknown>) =>
@@ -93,5 +109,5 @@ export function clientAt({ name, site, reach, knowsRing, mishap }: Seat): Kvorum
   } as unknown as EmbeddedApi;
   const { primitives } = site;
   const timeoutMs = limits.requestTimeoutMs;
-  return new Kvorum(stackOver(new NodeTransport({ api, primitives, timeoutMs, close: async () => {} })));
+  return stackOver(new NodeTransport({ api, primitives, timeoutMs, close: async () => {} }));
 }

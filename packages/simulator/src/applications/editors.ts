@@ -5,7 +5,7 @@
  */
 import type { Documents, Editor } from "@kvorum/client";
 import { mergeText } from "@kvorum/client/internal";
-import { fail, limits, Rng, type PutCommand } from "@kvorum/core";
+import { limits, Rng, type PutCommand } from "@kvorum/core";
 import type { RunSummary } from "../run/result.js";
 import type { RunOptions } from "../run/runner.js";
 import { healSites } from "../sites/check/end.js";
@@ -14,6 +14,7 @@ import type { Site } from "../sites/site.js";
 import { calmShape } from "../world/shape.js";
 import { clientAt, type Mishap } from "./client.js";
 import { Faults } from "./faults.js";
+import { PageLine } from "./page-line.js";
 import { isAtRest } from "./rest.js";
 import { inVirtualTime, played, sleep } from "./virtual-time.js";
 
@@ -59,7 +60,7 @@ class Person {
   /** The words of this person's line. */
   readonly words: string[] = [];
   wasAsked = false;
-  line: "good" | "lossy" | "signed-out" | "about-to-end" | "offline" = "good";
+  readonly line: PageLine;
   #unsaved = 0;
   /** When each write was first sent. */
   readonly #sentAtMs = new Map<string, number>();
@@ -69,6 +70,7 @@ class Person {
     readonly at: number,
     readonly rng: Rng,
   ) {
+    this.line = new PageLine(rng);
     const onChange = (): void => void (this.editor.status === "saved" && (this.#unsaved = 0));
     this.editor = meeting.open(`person-${at}`, at % 2, (write) => this.#mishapOf(write)).edit(KEY, { onChange });
   }
@@ -104,8 +106,7 @@ class Person {
 
   #mishapOf(write: PutCommand | undefined): Mishap | undefined {
     const { timeline, ledger } = this.meeting.world;
-    if (this.line === "offline") return fail("stopping", "the page is offline");
-    if (this.line === "signed-out") return fail("unauthorized", "the user is signed out");
+    if (this.line.isDown) return this.line.mishapOf(write);
     const name = write?.operation?.id.join();
     if (name !== undefined) {
       const firstMs = this.#sentAtMs.get(name) ?? timeline.nowMs;
@@ -113,11 +114,7 @@ class Person {
       if (timeline.nowMs - firstMs > limits.operationMemoryMs)
         ledger.report("retries-count-once", `person ${this.at} repeats a save that the cluster may have forgotten`);
     }
-    if (this.line === "about-to-end" && write !== undefined) {
-      this.line = "offline";
-      return this.rng.chance(0.7) ? "lost-response" : fail("stopping", "the request is lost", "unknown");
-    }
-    return this.line === "lossy" && this.rng.chance(0.6) ? "lost-response" : undefined;
+    return this.line.mishapOf(write);
   }
 }
 
@@ -174,10 +171,10 @@ class Meeting {
     const work = async (person: Person): Promise<void> => {
       const { rng } = person;
       for (; world.timeline.nowMs < endMs; await sleep(world.timeline, rng.below(600))) {
-        if (rng.chance(0.15)) person.line = rng.pick(["good", "good", "lossy", "lossy", "signed-out", "offline"]);
+        if (rng.chance(0.15)) person.line.change();
         person.type();
       }
-      person.line = "good";
+      person.line.state = "good";
     };
     const faults = hasClusterFaults ? this.#faults.routines(ROUND_MS) : [];
     await Promise.all([...faults.map((routine) => played(world, routine)), ...this.people.map(work)]);
@@ -188,10 +185,10 @@ class Meeting {
   async #outage(forMs: number): Promise<void> {
     const { timeline } = this.world;
     const [first, second] = this.people as [Person, Person];
-    [first.line, second.line] = ["about-to-end", "offline"];
+    [first.line.state, second.line.state] = ["about-to-end", "offline"];
     for (const endMs = timeline.nowMs + forMs; timeline.nowMs < endMs; await sleep(timeline, forMs / 20))
       for (const person of this.people) person.type();
-    first.line = second.line = "good";
+    first.line.state = second.line.state = "good";
   }
 
   async #judge(reader: Documents<Form>): Promise<void> {

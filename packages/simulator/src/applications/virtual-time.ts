@@ -54,6 +54,12 @@ export function inVirtualTime(
   });
 }
 
+/** Within `inVirtualTime`: only the clients' date jumps, as after a laptop's sleep. */
+export function advanceDate(byMs: number): void {
+  const { now } = globalThis.Date;
+  replace(globalThis.Date, "now", () => now() + byMs);
+}
+
 export function sleep(timeline: Timeline, forMs: number): Promise<void> {
   return new Promise((resolve) => timeline.after(forMs, resolve));
 }
@@ -67,7 +73,8 @@ export function played(world: Pick<LinkedWorld, "begin">, routine: Routine): Pro
   return new Promise((resolve) => world.begin(ending(resolve)));
 }
 
-function replace(owner: object, name: string, value: unknown): () => void {
+/** The returned function puts the old property back. */
+export function replace(owner: object, name: string, value: unknown): () => void {
   const before = Object.getOwnPropertyDescriptor(owner, name);
   Object.defineProperty(owner, name, { value, configurable: true, writable: true });
   return () => void (before ? Object.defineProperty(owner, name, before) : Reflect.deleteProperty(owner, name));

@@ -1,0 +1,92 @@
+/**
+ * What the users have done to the list, and what the cluster must have therefore. Each change adds a mark of its own to its item, whose
+ * value is what it adds to the sum. So the marks tell which changes are stored, and what the sum must be.
+ */
+import type { Document } from "@kvorum/client";
+import type { Ledger } from "../../sites/ledger.js";
+
+export interface Dish {
+  readonly title: string;
+  readonly votes: number;
+  readonly marks: Readonly<Record<string, number>>;
+}
+
+export interface Change {
+  readonly name: string;
+  readonly user: number;
+  readonly sort: string;
+  readonly votes: 0 | 1;
+  /** Set for a delete: the marks that its user saw. */
+  readonly deletes?: readonly string[];
+  /** A list has reported it as kept, or as saved. */
+  isKept?: boolean;
+  isSaved?: boolean;
+  /** After `outcome-unknown`, its user has dropped it. */
+  isDiscarded?: boolean;
+  /** How often its user has saved it again after `outcome-unknown`. */
+  repeats?: number;
+}
+
+/** A user counts less often than this, so the sum tells each one's count. */
+export const DIGITS = 1_000;
+
+export class Changes {
+  readonly all: Change[] = [];
+
+  constructor(
+    private readonly ledger: Ledger,
+    private readonly users: number,
+  ) {}
+
+  add(change: Omit<Change, "name">): Change {
+    const named = { ...change, name: `c${this.all.length}` };
+    this.all.push(named);
+    return named;
+  }
+
+  /** The changes of which a question to this user may be about. */
+  inDoubt(user: number, sort: string, { marks }: Dish): Change[] {
+    const isShown = ({ name, deletes }: Change): boolean => name in marks || deletes !== undefined;
+    return this.all.filter((each) => each.user === user && each.sort === sort && !each.isSaved && isShown(each));
+  }
+
+  /** Call it when all pages have saved. */
+  judge(stored: ReadonlyMap<string, Document<Dish>>): void {
+    for (const sort of new Set(this.all.map((each) => each.sort))) {
+      const changes = this.all.filter((each) => each.sort === sort);
+      const document = stored.get(sort);
+      this.#judgeMarks(sort, changes, document);
+      // A user who deletes an item and creates it again subtracts the votes of the others.
+      if (document !== undefined && changes.every(({ deletes }) => deletes === undefined))
+        this.#judgeSum(sort, changes, document.value);
+    }
+    for (const change of this.all) change.isSaved = true;
+  }
+
+  #judgeMarks(sort: string, changes: readonly Change[], document: Document<Dish> | undefined): void {
+    const sides = document?.questions.flatMap(({ path, candidates }) => (path === "" ? candidates : [])) ?? [];
+    const values = [document?.value, ...sides.map(({ value }) => value as Dish | undefined)];
+    const marks = values.flatMap((value) => Object.keys(value?.marks ?? {}));
+    const deleted = new Set(changes.flatMap(({ deletes }) => deletes ?? []));
+    for (const { name, user, deletes, isKept, isDiscarded } of changes) {
+      if (!isKept || isDiscarded) continue;
+      if (deletes === undefined && !marks.includes(name) && !deleted.has(name))
+        this.ledger.report("kept-changes-arrive", `${sort} lacks the change ${name} of user ${user}`);
+      // A change that the delete has not seen keeps the item, and so does a save that a user has repeated.
+      const mayStay = changes.some((each) => each.repeats ?? (!each.deletes && !deletes?.includes(each.name)));
+      if (deletes !== undefined && document !== undefined && !mayStay)
+        this.ledger.report("kept-changes-arrive", `${sort} has outlasted the delete ${name} of user ${user}`);
+    }
+  }
+
+  #judgeSum(sort: string, changes: readonly Change[], { votes, marks }: Dish): void {
+    for (let user = 0; user < this.users; user++) {
+      const own = changes.filter((each) => each.user === user && each.name in marks);
+      const least = own.reduce((sum, each) => sum + each.votes, 0);
+      const most = own.reduce((sum, each) => sum + each.votes * (each.repeats ?? 0), least);
+      const count = Math.floor(votes / DIGITS ** user) % DIGITS;
+      if (count < least || count > most)
+        this.ledger.report("sums-are-exact", `user ${user} has counted ${least} to ${most} in ${sort}, not ${count}`);
+    }
+  }
+}
