@@ -159,6 +159,7 @@ def test_collections_and_indexes(kv, name, monkeypatch):
         return [item.value["n"] for item in items]
 
     assert ada.update("2027+1", dict).sort == "2027+1"
+    assert ada.get("2027+0") == next(ada.entries())
     assert numbers(ada.entries()) == [0, 1, 2, 3, 4]
     assert numbers(ada.range(start="2027+1", end="2027+4", reverse=True)) == [3, 2, 1]
     assert numbers(ada.range(end="")) == numbers(ada.range(limit=0)) == []
@@ -179,6 +180,10 @@ def test_a_list_reports_unreadable_items_after_the_others(kv, name):
         listed.extend((item.key, item.value) for item in documents.entries())
     assert listed == [("null", None)]
     assert {key for key, _, _ in caught.value.unreadable} == {"text", "bytes"}
+    for key in ("text", "bytes"):
+        with fails("bad-value"):
+            documents.get(key)
+    assert documents.get("null").value is None
     with fails("bad-value"):
         documents.update("text", lambda old: {})
 

@@ -1,10 +1,11 @@
 """JSON documents, whose concurrent changes the nodes merge."""
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Any
 
 from ._arguments import OMITTED, Duration, Omitted, context_header, ttl_header
-from ._cluster import Call, Cluster
+from ._cluster import Call, Cluster, Request
 from ._declaration import Declaration
 from ._errors import KvorumError, ValidationError, bad_parameter
 from ._json import dumps, loads
@@ -12,6 +13,7 @@ from ._keyspace import ENVELOPE, Change, Json, Keyspace, Quorum
 from ._results import Document, Snapshot, conflicts_in
 
 _AS_DOCUMENT = {"siblings": "document"}
+_JSON_TYPE = "application/json"
 
 
 class Documents(Keyspace[Document]):
@@ -24,6 +26,24 @@ class Documents(Keyspace[Document]):
     ) -> None:
         super().__init__(cluster, name, declaration, r, w)
         self._initial = None if initial is None else dumps(initial, "initial")
+
+    async def get(self, key: str, *, timeout: Duration | None = None) -> Document | None:
+        """Returns None if the key has no value. A conflict never makes it fail."""
+        with self._cluster.call(timeout) as call:
+            await self._declaration.ensure(call)
+            path, sort = self._path_and_sort(key)
+            query = {"sort": sort, "r": self._r, **_AS_DOCUMENT}
+            reply = await self._cluster.request(call, Request("GET", path, query, expected=(200, 300, 404)))
+            status, headers = reply.response.status_code, reply.response.headers
+            if status == 404 and reply.error().code == "not-found":
+                return None
+            if status == 200 and headers.get("Kvorum-Questions") == "0" and headers["Content-Type"] == _JSON_TYPE:
+                with suppress(ValueError):
+                    text = reply.body.decode()
+                    return Document(*self._names(key), loads(text), headers.get("Kvorum-Context", ""), text, [])
+            # The envelope is twice as large, so it is read only to explain a conflict or an unusual value.
+            item = await self._read(call, key)
+            return await self._found(item) if item["siblings"] else None
 
     async def put(
         self,
@@ -198,7 +218,7 @@ class Documents(Keyspace[Document]):
 def _save(value: str, base: str | None) -> tuple[dict[str, str], bytes]:
     """With the value that was read, a node can tell what the writer has changed, even if it has lost that version."""
     if base is None:
-        return {"Content-Type": "application/json"}, value.encode()
+        return {"Content-Type": _JSON_TYPE}, value.encode()
     return {"Content-Type": "application/vnd.kvorum.save+json"}, f'{{"base":{base},"value":{value}}}'.encode()
 
 
