@@ -29,9 +29,13 @@ export class Copies {
   async load(sort?: string): Promise<{ readonly copies: readonly Copy[]; readonly isComplete: boolean }> {
     const { device, bucket, key } = this;
     try {
-      const keys = sort === undefined ? await device.keys(keyOf("copy", bucket, key)) : [this.#keyOf(sort)];
-      const [mark, ...found] = await Promise.all([this.#listKey, ...keys].map((each) => device.get(each)));
-      const copies = found.flatMap((bytes, at) => (bytes && this.#decoded(bytes, keys[at] as string)) ?? []);
+      const [mark, found] = await Promise.all([
+        device.get(this.#listKey),
+        sort === undefined
+          ? device.entries(keyOf("copy", bucket, key))
+          : device.entry(this.#keyOf(sort)).then((entry) => [entry]),
+      ]);
+      const copies = found.flatMap(([at, bytes]) => (bytes && this.#decoded(bytes, at)) ?? []);
       return { copies, isComplete: mark !== undefined && (sort === undefined || this.#damaged.size === 0) };
     } catch (error) {
       this.error = error as Error;

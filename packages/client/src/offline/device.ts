@@ -7,7 +7,7 @@ import { now } from "../waits/time.js";
 import { indexedDbStore } from "./indexed-db.js";
 import { ProcessLocks, webLocks, type Locks } from "./locks.js";
 import { ALL_KEYS, OWNER_KEY, Records, TRUST_KEYS, type Owner } from "./records.js";
-import { RELEASE, type OfflineStore, type OwnStore } from "./store.js";
+import { ENTRIES, RELEASE, type Entry, type OfflineStore, type OwnStore } from "./store.js";
 
 /** What the clients of a process that have the same option `offline` share. */
 interface Shared {
@@ -110,6 +110,16 @@ export class Device {
     return this.#call((store) => store.keys(prefix));
   }
 
+  async entries(prefix: string): Promise<readonly Entry[]> {
+    const together = this.#shared.store[ENTRIES];
+    if (together !== undefined) return this.#call(() => together(prefix));
+    return Promise.all((await this.keys(prefix)).map((key) => this.entry(key)));
+  }
+
+  async entry(key: string): Promise<Entry> {
+    return [key, await this.get(key)];
+  }
+
   async put(key: string, bytes: Uint8Array): Promise<void> {
     const { generation } = this;
     while (this.#storedOwner !== this.owner) await (this.#storingOwner ??= this.#storeOwner());
@@ -193,7 +203,7 @@ export class Device {
     }
   }
 
-  async #call<T>(call: (store: OfflineStore) => Promise<T>): Promise<T> {
+  async #call<T>(call: (store: OwnStore) => Promise<T>): Promise<T> {
     const { store, callsMax, locks } = this.#shared;
     if (locks === undefined) refuse(new Error(NO_LOCKS));
     if (this.#calls++ >= callsMax) await new Promise<void>((go) => this.#waiting.push(go));

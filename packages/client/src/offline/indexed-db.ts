@@ -1,6 +1,6 @@
 /** A store in IndexedDB. Calls of one moment share a transaction, because a transaction costs far more than a request. */
 import { wakeAfter } from "../waits/time.js";
-import { RELEASE, type OwnStore } from "./store.js";
+import { ENTRIES, RELEASE, type OwnStore } from "./store.js";
 
 /** The parts of IndexedDB that are used here. The client is compiled without the types of the DOM. */
 interface Request<T> {
@@ -15,6 +15,7 @@ interface ObjectStore {
   get(key: string): Request<Uint8Array | undefined>;
   put(value: Uint8Array, key: string): Request<unknown>;
   delete(key: string): Request<unknown>;
+  getAll(range: unknown): Request<Uint8Array[]>;
   getAllKeys(range: unknown): Request<string[]>;
 }
 
@@ -69,13 +70,26 @@ export function indexedDbStore(name: string): OwnStore {
     return request.result;
   }
 
+  const keys = (prefix: string): Promise<string[]> => run("readonly", (records) => records.getAllKeys(rangeOf(prefix)));
   return {
     get: (key) => run("readonly", (records) => records.get(key)),
     put: (key, bytes) => run("readwrite", (records) => records.put(bytes, key)),
     delete: (key) => run("readwrite", (records) => records.delete(key)),
-    keys: (prefix) => run("readonly", (records) => records.getAllKeys(scope.IDBKeyRange.bound(prefix, `${prefix}~`))),
+    keys,
+    async [ENTRIES](prefix) {
+      // Both requests share a transaction, so their results match.
+      const [names, values] = await Promise.all([
+        keys(prefix),
+        run("readonly", (records) => records.getAll(rangeOf(prefix))),
+      ]);
+      return names.map((key, at) => [key, values[at]]);
+    },
     [RELEASE]: async () => opening?.then(forget, () => {}),
   };
+}
+
+function rangeOf(prefix: string): unknown {
+  return scope.IDBKeyRange.bound(prefix, `${prefix}~`);
 }
 
 function opened(name: string, forget: (database: Database) => void): Promise<Database> {

@@ -16,7 +16,14 @@ export interface OfflineStore {
 /** The stores of this package may have a method of this name. A `close` of a program's own store is the program's to call. */
 export const RELEASE: unique symbol = Symbol.for("kvorum.offline.release");
 
+export const ENTRIES: unique symbol = Symbol.for("kvorum.offline.entries");
+
+/** A key, and its value unless that is gone. */
+export type Entry = readonly [key: string, bytes: Uint8Array | undefined];
+
 export interface OwnStore extends OfflineStore {
+  /** All keys that begin with `prefix` and their values, for a store that reads them faster together. */
+  [ENTRIES]?(prefix: string): Promise<readonly Entry[]>;
   /** Called when no client of this process uses the store any more. A later call opens it again. */
   [RELEASE]?(): Promise<void>;
 }
