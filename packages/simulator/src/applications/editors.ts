@@ -5,7 +5,17 @@
  */
 import type { Documents, Editor } from "@kvorum/client";
 import { mergeText } from "@kvorum/client/internal";
-import { limits, Rng, type PutCommand } from "@kvorum/core";
+import {
+  decodeRecord,
+  decodeState,
+  hasReceipt,
+  limits,
+  Reader,
+  receiptOf,
+  Rng,
+  type OperationTag,
+  type PutCommand,
+} from "@kvorum/core";
 import type { RunSummary } from "../run/result.js";
 import type { RunOptions } from "../run/runner.js";
 import { healSites } from "../sites/check/end.js";
@@ -52,6 +62,10 @@ export async function runEditors(seed: number, options: RunOptions): Promise<Run
   };
 }
 
+function countOf(person: number, { sum }: Form): number {
+  return Math.floor(sum / DIGITS ** person) % DIGITS;
+}
+
 class Person {
   readonly editor: Editor<Form>;
   /** The bounds of this person's count. They differ only after `outcome-unknown`. */
@@ -62,8 +76,9 @@ class Person {
   wasAsked = false;
   readonly line: PageLine;
   #unsaved = 0;
-  /** When each write was first sent. */
-  readonly #sentAtMs = new Map<string, number>();
+  /** For each write: when it was first sent, and whether it adds to the sum. One that only saves a side of a conflict does not. */
+  readonly #sent = new Map<string, { readonly atMs: number; readonly counts: boolean }>();
+  #highestSent = 0;
 
   constructor(
     readonly meeting: Meeting,
@@ -107,11 +122,17 @@ class Person {
   #mishapOf(write: PutCommand | undefined): Mishap | undefined {
     const { timeline, ledger } = this.meeting.world;
     if (this.line.isDown) return this.line.mishapOf(write);
-    const name = write?.operation?.id.join();
-    if (name !== undefined) {
-      const firstMs = this.#sentAtMs.get(name) ?? timeline.nowMs;
-      this.#sentAtMs.set(name, firstMs);
-      if (timeline.nowMs - firstMs > limits.operationMemoryMs)
+    if (write?.operation !== undefined) {
+      const name = write.operation.id.join();
+      const count = countOf(this.at, JSON.parse(new TextDecoder().decode(write.value)) as Form);
+      const first = this.#sent.get(name) ?? { atMs: timeline.nowMs, counts: count > this.#highestSent };
+      this.#sent.set(name, first);
+      this.#highestSent = Math.max(this.#highestSent, count);
+      if (
+        first.counts &&
+        timeline.nowMs - first.atMs > limits.operationMemoryMs &&
+        !this.meeting.names(write.operation)
+      )
         ledger.report("retries-count-once", `person ${this.at} repeats a save that the cluster may have forgotten`);
     }
     return this.line.mishapOf(write);
@@ -141,6 +162,20 @@ class Meeting {
     const client = clientAt({ name, site: this.site, reach, knowsRing: this.rng.fork(name).chance(0.5), mishap });
     const text = Array.from({ length: PEOPLE }, (_, at) => `${at}:\n-\n`).join("");
     return client.documents<Form>(BUCKET, { initial: { title: "", text, sum: 0 }, r: this.#quorum, w: this.#quorum });
+  }
+
+  /** Whether a member's copy of the document still has this write's version or its receipt, and so would recognize it. */
+  names(operation: OperationTag): boolean {
+    const { site } = this;
+    const receipt = receiptOf(site.primitives, operation);
+    return site.standing.some((member) => {
+      const bytes = site.stored(member, BUCKET, KEY);
+      const record = bytes && decodeRecord(site.primitives, site.keyOf(BUCKET, KEY).hash, bytes);
+      const versions = record ? decodeState(new Reader(site.primitives.text, record.body)).siblings : [];
+      return (
+        hasReceipt(versions, receipt) || versions.some((each) => each.operation?.id.join() === operation.id.join())
+      );
+    });
   }
 
   async play(): Promise<void> {
@@ -207,7 +242,7 @@ class Meeting {
     const valuesAt = (path: string): unknown[] | undefined =>
       questions.find((each) => each.path === path)?.candidates.map(({ value }) => value);
     for (const { at, editor, least, most, words, wasAsked } of this.people) {
-      const [count, shown] = [Math.floor(stored.sum / DIGITS ** at) % DIGITS, editor.value];
+      const [count, shown] = [countOf(at, stored), editor.value];
       if (editor.status !== "saved" || editor.error !== undefined)
         ledger.report("editors-save", `person ${at} is ${editor.status}, with ${editor.error?.message}`);
       if (count < least || count > most)

@@ -244,7 +244,9 @@ function complaintsOf({ at, tabs, browser }: User, stored: ReadonlyMap<string, D
         document?.questions.some(
           (each) => each.path === path && each.candidates.some((side) => isDeepStrictEqual(side.value, value)),
         ) === true;
-      const expected = isSide("/title", own?.title) ? { ...document?.value, title: own?.title } : document?.value;
+      // An item that was created again has no common ancestor with a concurrent edit of the old one, so even its votes may conflict.
+      const sides = Object.entries(own ?? {}).filter(([field, value]) => isSide(`/${field}`, value));
+      const expected = document && { ...document.value, ...Object.fromEntries(sides) };
       if (!isDeepStrictEqual(own, expected) && (own === undefined || !isSide("", own)))
         complaints.push(`sees ${sort} as ${JSON.stringify(own)}, not ${JSON.stringify(document?.value)}`);
     }

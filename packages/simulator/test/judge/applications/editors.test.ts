@@ -7,8 +7,8 @@ import { OUTCOMES_UNKNOWN, runEditors, SIDES_KEPT } from "../../../src/applicati
 
 it("I1254: sums are exact unless an editor has asked, and saved editors show the changes of others", async () => {
   const met = {};
-  // The outage of seed 3 lasts an hour.
-  for (let seed = 3; seed <= count(3, 60); seed++) {
+  // The outage of seed 12 lasts an hour, and begins with a request that is lost.
+  for (let seed = 12; seed <= count(12, 69); seed++) {
     const { violations, acknowledged, sometimes } = await runEditors(seed, { primitives });
     expect(violations, `seed ${seed}`).toEqual([]);
     expect(acknowledged).toBeGreaterThan(100);
