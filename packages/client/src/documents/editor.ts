@@ -671,9 +671,13 @@ export class Editor<T> {
     const read = await this.#following.read({ sloppy: false });
     const { edited, input } = this.#isRemoved ? {} : await this.#bases.kept(base, this.#value as T);
     const now = (await this.#bases.latest(read, base)).base.branch.bytes;
+    // The cluster would not recognize a save whose idempotency key is lost, so no owner may have it.
+    const isHarmless =
+      isRepeatable(read, base.shown, edited ?? input, now) ||
+      (isUnchanged(read, base.branch) &&
+        isUnchanged(await this.#following.read({ r: "all", sloppy: false }), base.branch));
     if (!this.#isInDoubt) return;
-    if (!isUnchanged(read, base.branch) && !isRepeatable(read, base.shown, edited ?? input, now))
-      throw this.#ask(SAVE_FORGOTTEN);
+    if (!isHarmless) throw this.#ask(SAVE_FORGOTTEN);
     this.#isInDoubt = false;
     this.#looked = undefined;
   }

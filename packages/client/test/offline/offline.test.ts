@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { z } from "zod";
+import { KvorumError } from "../../src/errors.js";
 import { Kvorum } from "../../src/kvorum.js";
 import { realTime } from "../../src/platform/node.js";
 import { startMemoryNode } from "../../src/testing/memory-node.js";
@@ -286,6 +287,28 @@ describe("I1644: a store that fails", () => {
     await first.list.flush().catch(() => {});
     const { list } = await open(first.crash());
     await expect(list.flush()).rejects.toMatchObject({ code: "outcome-unknown" });
+    expect((await stored()).soup.votes).toBe(1);
+  });
+
+  test("lets the next run send an increment only if no owner of the document has it", async () => {
+    const { open, offline, stored } = await party();
+    const first = await offline();
+    first.vote("soup");
+    await first.kept();
+    first.store.refuses = ["put"];
+    first.vote("soup");
+    await until(() => expect(first.store.keysOf("/trust/")).toEqual([]));
+    const { list, line } = await open(first.crash(), { isOffline: true });
+    const { get } = line;
+    // A quorum that is not met would be retried until the timeout of the call.
+    const away = new KvorumError("protocol", "an owner is away");
+    line.get = (bucket, key, options) => (options.r === "all" ? Promise.reject(away) : get(bucket, key, options));
+    line.down = undefined;
+    const flushed = list.flush();
+    await until(() => expect(line.writes.length > 0 || list.items[0].error?.message.includes(away.message)).toBe(true));
+    expect(line.writes).toEqual([]);
+    line.get = get;
+    await flushed;
     expect((await stored()).soup.votes).toBe(1);
   });
 
