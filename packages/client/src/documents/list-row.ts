@@ -2,6 +2,8 @@
 import { errorAt } from "../buckets/error-at.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
 import { shownKey, type ItemKey } from "../base/key.js";
+import { isOutlasted } from "../base/retryable.js";
+import { ClosedError } from "../errors.js";
 import type { Copies } from "../offline/copies.js";
 import type { Owned } from "../offline/outbox.js";
 import type { ReadResult } from "../results/read-result.js";
@@ -68,10 +70,13 @@ export class Row<T> {
   /** Undefined if the document is missing or unreadable. */
   get item(): ListItem<T> | undefined {
     const { editor, error, sort } = this;
-    const { value } = editor ?? this.#decoded ?? {};
     const stored = editor?.stored ?? this.#decoded?.stored;
-    if (value === undefined || editor?.isMissing === true) return undefined;
     const status = editor?.status === "unsaved" ? "unsaved" : "saved";
+    // An item whose delete is refused comes back, so that the user sees the error, and can discard the delete.
+    const isRefused =
+      status === "unsaved" && error !== undefined && !(error instanceof ClosedError) && !isOutlasted(error, true);
+    const value = editor?.isMissing ? (isRefused ? stored?.value : undefined) : (editor ?? this.#decoded)?.value;
+    if (value === undefined) return undefined;
     const last = this.#item;
     const isSame = last?.value === value && last.status === status && last.error === error && last.stored === stored;
     return isSame ? last : (this.#item = { sort, value, status, error, stored });

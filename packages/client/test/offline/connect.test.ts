@@ -49,7 +49,11 @@ test("I1646: a store on files keeps a user's changes, and refuses another user's
   const cluster = await fake();
   const offline = fileStore(directory());
   const grantOf = (user: string) =>
-    signGrant(cluster.grantKey, { user, ttl: "15m", allow: [{ bucket: "notes", rights: ["read", "write"] }] });
+    signGrant(cluster.grantKey, {
+      user,
+      ttl: "15m",
+      allow: [{ bucket: "notes", key: "k", rights: ["read", "write"] }],
+    });
   const ada = await cluster.connect({ token: await grantOf("ada"), offline, timeout: 100 });
   const editor = ada.documents<{ text: string }>("notes").edit("k");
   await until(() => expect(editor.status).toBe("saved"));

@@ -100,6 +100,20 @@ test("a delete keeps a change that its user has not seen", async () => {
   expect(list.items[0]?.stored?.questions).toMatchObject([{ path: "" }]);
 });
 
+test("an item whose delete is refused comes back with the error", async () => {
+  const { list, line, shown, loaded } = await party({ soup: {} });
+  await loaded();
+  line.down = "unauthorized";
+  list.delete("soup");
+  await list.flush().catch(() => {});
+  expect(shown()).toEqual({});
+  line.down = "forbidden";
+  await list.flush().catch(() => {});
+  expect(list.items).toMatchObject([{ sort: "soup", status: "unsaved", error: { code: "forbidden" } }]);
+  list.discard("soup");
+  expect(list.items).toMatchObject([{ sort: "soup", status: "saved", error: undefined }]);
+});
+
 test("an item can be created, deleted and created again, in any rhythm of saves", async () => {
   const { list, other, shown, loaded } = await party({ soup: { votes: 5 } });
   await loaded();
