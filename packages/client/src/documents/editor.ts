@@ -526,12 +526,18 @@ export class Editor<T> {
   async #nextStep(): Promise<void> {
     if (this.#base === undefined) throw this.#valueError;
     const isSent = (this.#pending ?? this.#removal) !== undefined || this.#isInDoubt;
-    if (this.#isRemoved && !isSent && this.#base.branch.bytes === undefined) return this.#noteSaved(this.#changes);
+    if (this.#isRemoved && !isSent && this.#base.branch.bytes === undefined) return this.#dropCreation();
     if (this.#keeper !== undefined) await this.#reach(this.#keeper);
     if (!this.#isUnsaved || this.#hasEnded) return;
     if (this.#isInDoubt) return this.#settleAll();
     if (this.#pending !== undefined) return this.#settle(this.#pending);
     return this.#isRemoved || this.#removal !== undefined ? this.#sendRemoval() : this.#saveChanges();
+  }
+
+  /** A document that was created and deleted before any save needs no write. Another user may have created it meanwhile. */
+  #dropCreation(): void {
+    this.#looked = undefined;
+    this.#noteSaved(this.#changes);
   }
 
   /**

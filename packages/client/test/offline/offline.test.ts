@@ -90,6 +90,18 @@ test("an editor of one document starts from the copy, and shares its records wit
   expect(await stored()).toMatchObject({ soup: { votes: 2 }, salad: { cook: "Ada" } });
 });
 
+test("an item that was created and deleted before any save gives way to another user's", async () => {
+  const { other, open } = await party();
+  const { list, shown } = await open(new MemoryStore());
+  list.set("salad", SOUP);
+  list.delete("salad");
+  await other.put("salad", { cook: "Cy" });
+  await other.put("figs", SOUP);
+  await until(() => expect(shown()).toHaveProperty("figs"));
+  await list.flush();
+  await until(() => expect(shown().salad).toEqual({ cook: "Cy" }));
+});
+
 test("a keystroke writes one record, and a second start rewrites no copy", async () => {
   const { open } = await party();
   const first = await open(new MemoryStore());
