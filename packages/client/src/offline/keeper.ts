@@ -107,8 +107,9 @@ export class Keeper implements RecordEditor {
   async handOver(): Promise<Adopted | undefined> {
     const onFlush = this.editor.stop();
     await this.keep();
-    this.#isHandedOver = true;
     const snapshot = this.editor.snapshot();
+    // If all is saved, no editor takes over, and the store may still have to remove the record.
+    this.#isHandedOver = snapshot !== undefined;
     const record = await snapshot?.record.catch(() => undefined);
     const trust = snapshot?.changes === this.#kept ? "" : UNWRITTEN;
     return record && { ...record, key: this.place.key, user: this.#user, trust, onFlush };

@@ -228,6 +228,13 @@ test("I1642: two tabs send each change once, and one adopts those of the other w
 });
 
 describe("I1644: a store that fails", () => {
+  /** A refused write is tried again after a pause, when a watch makes its next request. */
+  async function passRetry(other: any): Promise<void> {
+    const realNow = realTime.now;
+    vi.spyOn(realTime, "now").mockImplementation(() => realNow() + 10_000);
+    await other.put("figs", SOUP);
+  }
+
   test("is reported, and the page goes on in memory", async () => {
     const { open, stored } = await party();
     const store = new MemoryStore();
@@ -270,13 +277,24 @@ describe("I1644: a store that fails", () => {
     vote("soup");
     await until(() => expect(list.items[0].error).toBeDefined());
     store.refuses = [];
-    const realNow = realTime.now;
-    vi.spyOn(realTime, "now").mockImplementation(() => realNow() + 10_000);
-    // The watch makes its next request.
-    await other.put("figs", SOUP);
+    await passRetry(other);
     await until(() => expect([list.isKept, list.error]).toEqual([true, undefined]));
     expect(await kv.offline.unsaved()).toBe(1);
     expect((await open(page.crash(), { isOffline: true })).shown()).toMatchObject({ soup: { votes: 1 }, tea: SOUP });
+  });
+
+  test("to remove a saved record removes it later, although its list is closed", async () => {
+    const { other, open } = await party();
+    const { kv, list, store, collection, vote, kept } = await open(new MemoryStore());
+    vote("soup");
+    await kept();
+    store.refuses = ["delete"];
+    await list.close();
+    const next = collection.editAll();
+    await until(() => expect(next.status).toBe("saved"));
+    store.refuses = [];
+    await passRetry(other);
+    await until(async () => expect(await kv.offline.unsaved()).toBe(0));
   });
 
   test("to list its unsent changes still gives its copies", async () => {
