@@ -232,7 +232,9 @@ test("two of three restored members answer, and a later copy of the third undoes
   cluster.timeline.run(100);
   copies.push(...copiesOf(cluster, ["n3"]));
   for (const [name] of copies) cluster.kill(name);
-  for (const [, storage] of copies) cluster.wait((done) => beginNewCluster(testPrimitives, storage, "new", 0, done));
+  const wallMs = 1_700_000_000_000 + cluster.timeline.nowMs;
+  for (const [, storage] of copies)
+    cluster.wait((done) => beginNewCluster(testPrimitives, storage, "new", wallMs, done));
   for (const [name, storage] of copies.slice(0, 2)) cluster.start(name, storage);
   cluster.timeline.run(5_000);
   expect([cluster.values("n1", "k"), cluster.values("n2", "absent")]).toEqual([["v"], []]);
