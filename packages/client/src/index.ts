@@ -51,7 +51,7 @@ export type { ListEditor, ListItem } from "./documents/list-editor.js";
 export type * from "./documents/options.js";
 export { Lock } from "./locks/lock.js";
 export type { LockOptions, LockWaitOptions } from "./locks/take-lock.js";
-export { fileStore } from "#platform";
+export { fileStore } from "./offline/files.js";
 export type { Offline } from "./offline/local-data.js";
 export type { OfflineStore } from "./offline/store.js";
 export type * from "./transactions/transaction.js";

@@ -9,8 +9,7 @@ const PARTIAL = ".partial";
 /** Clients share their locks if they have the same store. */
 const stores = new Map<string, OfflineStore>();
 
-/** Returns a store for the option `offline`, in Node.js. It creates the directory, and fails while another process uses that. */
-export function fileStore(directory: string): OfflineStore {
+export function storeInDirectory(directory: string): OfflineStore {
   const path = resolve(directory);
   if (!stores.has(path)) stores.set(path, storeAt(path));
   return stores.get(path) as OfflineStore;

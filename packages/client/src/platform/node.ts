@@ -14,7 +14,7 @@ import type { Hash64, Tracer } from "./types.js";
 export { randomUUID } from "node:crypto";
 export { isDeepStrictEqual } from "node:util";
 export { runsFirstRelease } from "../connection/first-release-probe.js";
-export { fileStore } from "../offline/file-store.js";
+export { storeInDirectory } from "../offline/file-store.js";
 export { peerSockets, webSockets } from "./node-sockets.js";
 export { warn } from "./node-warn.js";
 

@@ -91,7 +91,7 @@ export async function webSockets(tls: TlsOptions | undefined): Promise<OpenWebSo
   return globalWebSockets(tls, "use Node.js with the package ws");
 }
 
-export function fileStore(_directory: string): OfflineStore {
+export function storeInDirectory(_directory: string): OfflineStore {
   throw new TypeError("fileStore needs Node.js; in a page, give the option offline the name of a database");
 }
 
