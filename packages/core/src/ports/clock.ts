@@ -8,7 +8,7 @@ export interface Clock {
   monotonicMs(): number;
   /**
    * Milliseconds since the epoch. A machine's clock may jump or be wrong, so a node's parts use the time that the
-   * cluster agrees on instead (node/membership/cluster-clock.ts).
+   * cluster agrees on instead (node/membership/clock/cluster-clock.ts).
    */
   wallMs(): number;
   /** Whether the wall clock was stopped on purpose. A node then uses it without comparing it with other members' clocks. */

@@ -1,7 +1,7 @@
 /** Several versions as one write, through a member that is no owner, while an owner is down (I605). */
 import { expect, test } from "vitest";
 import type { Outcome } from "../../src/base/failure.js";
-import { WRITE_SIBLINGS, type Siblings } from "../../src/node/requests/functions/write-siblings.js";
+import { WRITE_SIBLINGS, type Siblings } from "../../src/node/updates/functions/write-siblings.js";
 import { compareAge } from "../../src/index.js";
 import { TestCluster } from "./cluster.js";
 

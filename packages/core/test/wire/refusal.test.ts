@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Reader, Writer } from "../../src/base/bytes.js";
 import { fail } from "../../src/base/failure.js";
-import { refusals } from "../../src/node/membership/refusals.js";
+import { refusals } from "../../src/node/membership/members/refusals.js";
 import { readFailure, writeFailure } from "../../src/wire/failure-codec.js";
 import { refusalKindOf } from "../../src/wire/refusal.js";
 import { testPrimitives } from "../primitives.js";

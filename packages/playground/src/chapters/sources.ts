@@ -10,7 +10,7 @@ export const sources = {
     "node/rebalancing/sweeper.ts": "deletes a former replica's copies",
   },
   "preference-list": {
-    "node/requests/put-driver.ts": "coordinates the write",
+    "node/quorums/put-driver.ts": "coordinates the write",
     "ring/fallbacks.ts": "orders the fallbacks",
     "replication/hint-queue.ts": "records which node a copy is for",
     "node/handoff/handoff.ts": "hands the copy off",
@@ -18,7 +18,7 @@ export const sources = {
   quorums: {
     "quorum/put-accumulator.ts": "counts to W",
     "quorum/get-accumulator.ts": "counts to R",
-    "node/requests/get-driver.ts": "queries the replicas, and repairs stale ones",
+    "node/quorums/get-driver.ts": "queries the replicas, and repairs stale ones",
   },
   "vector-clocks": {
     "versions/version-vector.ts": "compares clocks",

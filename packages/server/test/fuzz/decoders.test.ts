@@ -18,7 +18,7 @@ import {
   encodeBucketFact,
   encodeMemberFact,
   encodeRingState,
-} from "../../../core/src/node/membership/facts.js";
+} from "../../../core/src/node/membership/facts/facts.js";
 import { decodeHint, encodeHint } from "../../../core/src/replication/hint.js";
 import { decodeAssignments, encodeAssignments } from "../../../core/src/ring/assignment-codec.js";
 import { EMPTY_CONTEXT } from "../../../core/src/versions/context.js";

@@ -21,8 +21,8 @@ import type { Certified, Remote } from "../../wire/handshake.js";
 import type { Hello } from "../../wire/messages.js";
 import { refusalWords } from "../../wire/refusal.js";
 import type { Reply } from "../api/api.js";
-import type { FactStore } from "../membership/fact-store.js";
-import { accessPrefix, isKnownVersion, requiredKey, tokenPrefix, YES } from "../membership/facts.js";
+import type { FactStore } from "../membership/facts/fact-store.js";
+import { accessPrefix, isKnownVersion, requiredKey, tokenPrefix, YES } from "../membership/facts/facts.js";
 import { UNKNOWN_SIGNER, verifyGrant, type Hmac } from "./grants.js";
 import { MemberProofs } from "./member-proofs.js";
 

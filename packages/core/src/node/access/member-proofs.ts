@@ -12,8 +12,8 @@ import type { Primitives } from "../../base/primitives.js";
 import type { Address } from "../../ports/network.js";
 import { CHALLENGE_BYTES } from "../../wire/greeting-messages.js";
 import type { Challenge, Hello, Proof } from "../../wire/messages.js";
-import type { FactStore } from "../membership/fact-store.js";
-import { proofKey } from "../membership/facts.js";
+import type { FactStore } from "../membership/facts/fact-store.js";
+import { proofKey } from "../membership/facts/facts.js";
 
 export interface MemberProofsOptions {
   readonly primitives: Primitives;

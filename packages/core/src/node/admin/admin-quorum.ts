@@ -16,10 +16,10 @@ import { majority } from "../../quorum/needed.js";
 import type { Attempts } from "../api/attempts.js";
 import type { Environment } from "../environment.js";
 import { isWhole } from "../membership/catch-up.js";
-import type { FactStore } from "../membership/fact-store.js";
+import type { FactStore } from "../membership/facts/fact-store.js";
 import type { Membership } from "../membership/membership.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
-import type { Releases } from "../membership/releases.js";
+import type { Releases } from "../membership/members/releases.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
 

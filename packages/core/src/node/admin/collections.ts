@@ -10,8 +10,8 @@ import { behindKey, groupOfHash, idAt, partOfHash, spanOfPart } from "../../orde
 import { cutBehind, restOf, type Span } from "../../ordering/span.js";
 import { COLLECTIONS_NAMED, type CollectionSize } from "../../replication/risk.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
-import type { Placements } from "../membership/placements.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 

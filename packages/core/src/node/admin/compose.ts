@@ -3,7 +3,7 @@ import { waitFor } from "../../base/task.js";
 import type { Reply } from "../api/api.js";
 import type { LinkingParts } from "../links/compose.js";
 import type { KeyLister } from "../lists/key-lister.js";
-import { healthyFallbacks } from "../requests/fallbacks.js";
+import { healthyFallbacks } from "../quorums/fallbacks.js";
 import { AdminQuorum, type ChangeRules, type AdminQuorumOptions } from "./admin-quorum.js";
 import { Admission, type AdmissionOptions } from "./admission.js";
 import { BucketAdmin, type BucketAdminOptions } from "./bucket-admin.js";

@@ -6,7 +6,7 @@ import type { Primitives } from "../../base/primitives.js";
 import { conflictReasons, contentKinds } from "../../versions/reading/conflict.js";
 import type { ConflictEntry, ListedConflicts, MessageOf } from "../../wire/messages.js";
 import type { ConflictQuery, ConflictView, ConflictViews } from "../api/api.js";
-import { placesInOrder } from "../requests/conflict-page.js";
+import { placesInOrder } from "../conflicts/conflict-page.js";
 
 /** The request to each member. Undefined if the cursor is invalid. */
 export function conflictRequest(

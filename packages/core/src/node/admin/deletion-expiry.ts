@@ -7,7 +7,7 @@ import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import { IDLE, noteFailure, sleep, type Task } from "../../base/task.js";
 import type { AskFactsKept } from "../../wire/admin-messages.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import { askMembers, type Members } from "./ask-members.js";
 import type { BucketAdmin } from "./bucket-admin.js";

@@ -18,8 +18,8 @@ import {
 import { coverageText, isNarrow, isSameNarrowing, linkPrefixProblem, type Narrowing } from "../../links/narrowing.js";
 import type { Environment } from "../environment.js";
 import type { KeyLister } from "../lists/key-lister.js";
-import type { Buckets } from "../membership/buckets.js";
-import type { FactStore } from "../membership/fact-store.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import type { FactStore } from "../membership/facts/fact-store.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
 import type { AdminQuorum } from "./admin-quorum.js";

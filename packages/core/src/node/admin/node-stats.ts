@@ -4,9 +4,9 @@ import { memberStatuses, type MemberStatus, type NodeStats } from "../api/api.js
 import type { Environment } from "../environment.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Handoff } from "../handoff/handoff.js";
-import type { ClusterClock } from "../membership/cluster-clock.js";
+import type { ClusterClock } from "../membership/clock/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { SlowMembers } from "../membership/slow-members.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
@@ -14,7 +14,7 @@ import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { Budget } from "../rpc/budget.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
-import type { ReadRepair } from "../requests/read-repair.js";
+import type { ReadRepair } from "../quorums/read-repair.js";
 import type { Reaper } from "../tombstones/reaper.js";
 
 export interface CountingParts {

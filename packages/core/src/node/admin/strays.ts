@@ -1,10 +1,10 @@
-/** Finds the keys of another kind that this node has in consistent and ordered buckets (requests/stray-fence.ts), for the risk report. */
+/** Finds the keys of another kind that this node has in consistent and ordered buckets (plans/stray-fence.ts), for the risk report. */
 import { countedAs, keyIdOfBytes, keyKinds, namesOf, type KeyKind } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { wait, type Task } from "../../base/task.js";
 import { entryText } from "../../ordering/spaces.js";
 import type { RiskSaid } from "../../wire/report-messages.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import { recordOf } from "../replica/held.js";
 import { Pacing } from "../replica/pacing.js";
 import type { States } from "../replica/states.js";

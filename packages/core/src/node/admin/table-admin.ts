@@ -4,7 +4,7 @@ import type { Stamp } from "../../base/hlc.js";
 import { wait } from "../../base/task.js";
 import type { Reply } from "../api/api.js";
 import type { DefinitionWatcher, TableBucket, TableBuckets } from "../api/table-buckets.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { AdminQuorum } from "./admin-quorum.js";
 import type { BucketAdmin } from "./bucket-admin.js";

@@ -10,7 +10,7 @@ import { formatDot } from "../../versions/actor.js";
 import { compareAge, type Sibling } from "../../versions/sibling.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { PastVersion, Reply, ValueHistory } from "../api/api.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { PAST_KINDS, historyRequest, type PastKind } from "../replica/history-request.js";
 import type { States } from "../replica/states.js";
 import type { ReplicaService } from "../requests/replica-service.js";

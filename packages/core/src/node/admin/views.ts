@@ -18,9 +18,9 @@ import type {
 import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
 import type { Hints } from "../handoff/hints.js";
-import type { MemberTable } from "../membership/member-table.js";
+import type { MemberTable } from "../membership/members/member-table.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { SlowMembers } from "../membership/slow-members.js";
 
 export interface ClusterViewOptions {

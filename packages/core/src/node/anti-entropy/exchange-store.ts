@@ -9,7 +9,7 @@ import type { Storage, StoredRecord } from "../../ports/storage.js";
 import type { NamedState } from "../../wire/exchange-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 import type { TreeKeeper } from "./tree-keeper.js";

@@ -16,7 +16,7 @@ import type { Message } from "../../wire/messages.js";
 import type { Outbidden, Outbidding } from "../consensus/outbidding.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { recordOf, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { Parsed, States } from "../replica/states.js";

@@ -9,7 +9,7 @@ import type { Difference } from "../../merkle/descent.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
 import type { NamedState } from "../../wire/exchange-messages.js";
 import type { Message } from "../../wire/messages.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Budget } from "../rpc/budget.js";
 import type { NoReply } from "../rpc/calls.js";
 import { spend } from "../rpc/waits.js";

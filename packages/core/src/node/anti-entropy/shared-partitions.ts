@@ -3,7 +3,7 @@
  * their hash trees.
  */
 import { PartitionSet } from "../../merkle/partition-set.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { TreeKeeper } from "./tree-keeper.js";
 
 export interface SharedPartitionsOptions {

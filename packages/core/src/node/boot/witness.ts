@@ -3,7 +3,7 @@ import type { Scope } from "../../base/scope.js";
 import type { Task } from "../../base/task.js";
 import { TICK_MARKS_MAX, type StartAnswer, type StartSaid, type TickMark } from "../../wire/start-messages.js";
 import type { Environment } from "../environment.js";
-import type { MemberTable } from "../membership/member-table.js";
+import type { MemberTable } from "../membership/members/member-table.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 import type { SharedFlush } from "./shared-flush.js";
 import { encodeWitnessed } from "./tick-records.js";

@@ -3,7 +3,7 @@ import { limits } from "../../base/limits.js";
 import type { TimeBounds } from "../consensus/api.js";
 import { Registers, type RegistersOptions } from "../consensus/registers.js";
 import type { Jobs } from "../jobs.js";
-import type { ClusterClock } from "../membership/cluster-clock.js";
+import type { ClusterClock } from "../membership/clock/cluster-clock.js";
 import type { Membership } from "../membership/membership.js";
 import type { Rebalancing } from "../rebalancing/compose.js";
 import type { ReapTime } from "../tombstones/reap-time.js";

@@ -1,9 +1,9 @@
-/** Creates the parts of a node that serve clients, and gives each what requests/collaborators.ts lists for it. */
+/** Creates the parts of a node that serve clients, and gives each what the collaborators.ts of its folder lists. */
 import type { Outcome } from "../../base/failure.js";
-import type { PutParts, ReadParts } from "../requests/collaborators.js";
+import type { PutParts, ReadParts } from "../quorums/collaborators.js";
 import { Coordinator } from "../requests/coordinator.js";
-import { ConfirmedStates } from "../requests/functions/confirmed-states.js";
-import { MergedUpdates } from "../requests/functions/merged-updates.js";
+import { ConfirmedStates } from "../updates/functions/confirmed-states.js";
+import { MergedUpdates } from "../updates/functions/merged-updates.js";
 import { Intake } from "../requests/intake.js";
 import { ReplicaService } from "../requests/replica-service.js";
 import { RequestLog } from "../requests/request-log.js";

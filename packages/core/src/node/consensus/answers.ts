@@ -9,7 +9,7 @@ import { writeTerm, type Ballot } from "../../consensus/ballot.js";
 import type { Journal } from "../../receipts/journal.js";
 import type { LongResult } from "../../wire/register-messages.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Peers } from "../rpc/peers.js";
 
 export interface AnswersOptions {

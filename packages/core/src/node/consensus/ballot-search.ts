@@ -16,7 +16,7 @@ import type { MadeBy, Page } from "../../receipts/pages.js";
 import type { Message } from "../../wire/messages.js";
 import type { FindReceipts } from "../../wire/receipt-messages.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Peers } from "../rpc/peers.js";
 import { PATIENCE_MS, type Heard, type Owners } from "./owners.js";

@@ -5,7 +5,7 @@
 import { compareTerms, type Term } from "../../consensus/ballot.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { SlowMembers } from "../membership/slow-members.js";
 import type { VotingRights } from "./api.js";
 

@@ -10,10 +10,10 @@ import { lostMajority } from "../../consensus/majorities.js";
 import type { Message } from "../../wire/messages.js";
 import type { Outbid } from "../../wire/outbid-messages.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
-import type { Fence } from "../membership/fence.js";
-import type { MemberTable } from "../membership/member-table.js";
-import type { Placements } from "../membership/placements.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import type { Fence } from "../membership/placement/fence.js";
+import type { MemberTable } from "../membership/members/member-table.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Promises } from "./promises.js";
 

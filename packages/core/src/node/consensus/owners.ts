@@ -11,7 +11,7 @@ import type { Placement } from "../../ring/placement.js";
 import type { Message } from "../../wire/messages.js";
 import type { Accept, OwnerSaid, Survey } from "../../wire/register-messages.js";
 import type { Environment } from "../environment.js";
-import type { Fence } from "../membership/fence.js";
+import type { Fence } from "../membership/placement/fence.js";
 import type { Membership } from "../membership/membership.js";
 import type { SlowMembers } from "../membership/slow-members.js";
 import type { Calls, NoReply } from "../rpc/calls.js";

@@ -6,7 +6,7 @@ import { decodeRegister, encodeRegister, type Register } from "../../consensus/r
 import type { Round } from "../../consensus/round.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import { VoteCount } from "./vote-count.js";
 import { PATIENCE_MS, SILENT, type Heard, type Owners } from "./owners.js";

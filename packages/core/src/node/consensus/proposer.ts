@@ -16,7 +16,7 @@ import { isRecordId } from "../../consensus/transactions/record-id.js";
 import { bodyIn } from "../../replication/record.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import { recordOf } from "../replica/held.js";

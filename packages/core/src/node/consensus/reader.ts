@@ -9,7 +9,7 @@ import { judgeRead, type ReadVerdict, type Report } from "../../consensus/readin
 import { decodeRegister, NO_REGISTER, type Register } from "../../consensus/register.js";
 import type { CallRecord } from "../api/request.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Heard, Listener, Owners } from "./owners.js";
 import { traced } from "./tracing.js";
 

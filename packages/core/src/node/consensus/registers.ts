@@ -12,7 +12,7 @@ import type { Accepts, Prepare, Propose, AskResult, Surveys } from "../../wire/r
 import type { Reply } from "../api/api.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { CallRecord } from "../api/request.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { Acceptor, type AcceptorOptions } from "./acceptor.js";
 import { Answers } from "./answers.js";
 import type { Intents, Outboxes, RegisterAccess } from "./api.js";

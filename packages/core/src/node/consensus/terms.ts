@@ -14,7 +14,7 @@ import type { Electorate } from "../../consensus/majorities.js";
 import type { Placement } from "../../ring/placement.js";
 import type { ConsensusStats } from "../api/consensus-stats.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { VotingRights } from "./api.js";
 import { VoteCount } from "./vote-count.js";

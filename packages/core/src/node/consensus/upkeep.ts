@@ -15,7 +15,7 @@ import type { Storage } from "../../ports/storage.js";
 import type { EntryCheck } from "../expiry/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Build } from "../order/builds.js";
 import type { EntryWriter } from "../order/entry-writer.js";
 import { Pacing } from "../replica/pacing.js";

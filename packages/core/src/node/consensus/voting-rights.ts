@@ -1,7 +1,7 @@
 /** Says in which partitions this node's promises and votes count: only where it can have lost none of them (I360). */
 import { COPYING } from "../../ring/assignment.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { VotingRights } from "./api.js";
 
 export interface OwnVotingRightsOptions {

@@ -2,7 +2,7 @@
  * The fast path of a GET (decision 36). This owner has the key's record in memory, and asks as many other owners as the
  * quorum needs for digests of theirs. If these are equal, that state is the answer. Otherwise (different digests, a
  * missing reply) it asks the remaining owners. If that does not help, the read starts again on the general path
- * (requests/get-driver.ts), which merges and repairs.
+ * (quorums/get-driver.ts), which merges and repairs.
  */
 import { CopyPool } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";

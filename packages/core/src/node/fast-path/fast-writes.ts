@@ -1,7 +1,7 @@
 /**
  * Computes the state after a write without decoding the one before it (decision 36). That is possible if this owner has
  * the key's record in memory, with a single version that the write replaces, or knows that the key does not exist.
- * requests/writes.ts computes all other states, and requests/put-driver.ts brings both kinds to W disks.
+ * writes/put.ts computes all other states, and quorums/put-driver.ts brings both kinds to W disks.
  */
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
@@ -14,7 +14,7 @@ import type { Receipting } from "../../versions/retries.js";
 import type { Extension } from "../../versions/sibling.js";
 import type { OperationTag, PutCommand } from "../../wire/messages.js";
 import type { Request } from "../api/request.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { DotSearch } from "../receipts/dot-search.js";
 import type { Actors } from "../replica/actors.js";

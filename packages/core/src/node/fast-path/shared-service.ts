@@ -6,8 +6,8 @@ import { digestIn } from "../../replication/record.js";
 import type { Message } from "../../wire/messages.js";
 import type { DigestSaid, KeyAsked, SharedRequest, StateGiven } from "../../wire/shared/shared-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
-import type { Fence } from "../membership/fence.js";
-import type { Placements } from "../membership/placements.js";
+import type { Fence } from "../membership/placement/fence.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 

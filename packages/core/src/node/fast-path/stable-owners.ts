@@ -7,7 +7,7 @@ import type { Placement } from "../../ring/placement.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { SlowMembers } from "../membership/slow-members.js";
 import { OtherOwner } from "../rpc/shared-calls.js";
 

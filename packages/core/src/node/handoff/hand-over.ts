@@ -3,7 +3,7 @@ import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Task } from "../../base/task.js";
 import type { Message } from "../../wire/messages.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { JournalCopies } from "../receipts/journal-copies.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";
@@ -34,7 +34,7 @@ export function* handOver(
   const reply = yield* ask(peers, to, message, limits.handoffTimeoutMs);
   // If the partition has begun to change owners in the meantime, the new owners may not get this state.
   if (placements.of(key.partition).epoch !== epoch) return "failed";
-  // An owner answers so when it has stored a stray (requests/stray-fence.ts).
+  // An owner answers so when it has stored a stray (plans/stray-fence.ts).
   const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
   const status = reply.kind === "stored" ? reply.status : undefined;
   return isStray || status === "durable" ? "kept" : status === "full" ? "full" : "failed";

@@ -9,7 +9,7 @@ import { concat } from "../../ordering/span.js";
 import type { EntryCheck } from "../expiry/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Jobs } from "../jobs.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Build } from "../order/builds.js";
 
 export interface EntryAuditParts {

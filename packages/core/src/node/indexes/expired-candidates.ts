@@ -9,7 +9,7 @@ import { nameAt } from "../../ordering/index-positions.js";
 import { concat } from "../../ordering/span.js";
 import type { CandidatesSaid } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { ExpiredValues } from "../ranges/expired-values.js";
 import type { Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";

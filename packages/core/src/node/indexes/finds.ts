@@ -13,7 +13,7 @@ import type { RequestOptions } from "../api/request.js";
 import type { ConfiguredIndex, ConfiguredIndexes } from "../order/configured-indexes.js";
 import { takePage, type PageIntakeParts, type PagePlan } from "../ranges/page-intake.js";
 import type { PageRead } from "../ranges/page-read.js";
-import { unconfirmed } from "../requests/unconfirmed-refusals.js";
+import { unconfirmed } from "../plans/unconfirmed-refusals.js";
 import { exactBoundsOf, meetsExactly, type ExactBound } from "./exact-numbers.js";
 import type { Indexes } from "./indexes.js";
 

@@ -13,7 +13,7 @@ import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
 import type { AskFeed, FeedPage, FeedSaid } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { SiteNames } from "../membership/site-names.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";

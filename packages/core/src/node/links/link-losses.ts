@@ -9,9 +9,9 @@ import type { MetaWrite, ReadOutcome, Storage } from "../../ports/storage.js";
 import { membersAfter } from "../../ring/members.js";
 import type { Ring } from "../../ring/ring.js";
 import type { Environment } from "../environment.js";
-import { YES } from "../membership/facts.js";
+import { YES } from "../membership/facts/facts.js";
 import type { LinkFacts } from "../membership/link-facts.js";
-import type { MemberTable } from "../membership/member-table.js";
+import type { MemberTable } from "../membership/members/member-table.js";
 
 /** Stays on disk until each link has counted the loss. */
 export const UNCOUNTED_LOSS: MetaWrite = { name: "uncounted-loss", value: YES };

@@ -8,7 +8,7 @@ import { sourcesAfter, sourcesThrough } from "../../links/sources.js";
 import type { OfLink } from "../../wire/link-messages.js";
 import { clusterIdText } from "../api/identity.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import { idProblem } from "../rpc/message-check.js";
 import { alteredBy, isBinding, parseSettings, sharedOf, type ToldSettings } from "./shared-settings.js";

@@ -4,8 +4,8 @@ import { all, IDLE, noteFailure, Signal, wait, type Task } from "../../base/task
 import type { SiteLink } from "../../links/link.js";
 import { HASH_MAX, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
-import { YES } from "../membership/facts.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import { YES } from "../membership/facts/facts.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { BucketTags } from "../replica/bucket-tags.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";

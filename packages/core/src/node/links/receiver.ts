@@ -8,7 +8,7 @@ import { roomFor, type LinkMessage, type Offered } from "../../links/messages.js
 import type { Room } from "../../links/room.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { unexpected } from "./channel.js";
 import type { Agreement } from "./handshake.js";
 import type { LinkedBuckets } from "./linked-buckets.js";

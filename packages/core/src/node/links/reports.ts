@@ -12,8 +12,8 @@ import { parseLike, unlessMalformed } from "../../links/shapes.js";
 import { clusterIdText } from "../api/identity.js";
 import { linkStates, type LinkView } from "../api/links.js";
 import type { Environment } from "../environment.js";
-import type { FactStore } from "../membership/fact-store.js";
-import { FACT_VERSION } from "../membership/facts.js";
+import type { FactStore } from "../membership/facts/fact-store.js";
+import { FACT_VERSION } from "../membership/facts/facts.js";
 import type { Membership } from "../membership/membership.js";
 import { wallOf } from "./handshake.js";
 

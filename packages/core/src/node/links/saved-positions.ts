@@ -16,7 +16,7 @@ import type { Got } from "../../wire/messages.js";
 import { NO_CHANGES, type PutCommand } from "../../wire/put-messages.js";
 import type { NodeApi } from "../api/api.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { States } from "../replica/states.js";
 
 const savedPosition = endingWithSpans(

@@ -10,7 +10,7 @@ import { majority, neededReplies } from "../../quorum/needed.js";
 import type { FeedSaid } from "../../wire/link-messages.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { Agreement } from "./handshake.js";

@@ -9,7 +9,7 @@ import { isReadOnlyCaller, type SiteLink } from "../../links/link.js";
 import type { Environment } from "../environment.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { FeedNumbers } from "../replica/feed-numbers.js";
 import type { FeedService } from "./feed-service.js";
 import type { LinkedBuckets } from "./linked-buckets.js";

@@ -5,9 +5,9 @@
 import { limits } from "../../base/limits.js";
 import type { Ack } from "../../gossip/messages.js";
 import type { Clock } from "../../ports/clock.js";
-import type { FactStore } from "./fact-store.js";
+import type { FactStore } from "./facts/fact-store.js";
 import type { Membership } from "./membership.js";
-import type { Pauses } from "./pauses.js";
+import type { Pauses } from "./clock/pauses.js";
 
 /** Deltas get at least half of a message. If they leave room for the longest entry there, none was left out. */
 const WHOLE_BYTES = limits.gossipMessageBytesMax / 2 - limits.gossipValueBytesMax - 2 * limits.gossipKeyBytesMax;

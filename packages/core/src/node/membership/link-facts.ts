@@ -9,8 +9,8 @@ import { isNarrow, WIDE } from "../../links/narrowing.js";
 import { successorOf } from "../../links/rivals.js";
 import { parseLike, unlessMalformed } from "../../links/shapes.js";
 import type { Reply } from "../api/api.js";
-import type { FactStore } from "./fact-store.js";
-import { FACT_VERSION, factProblem, isKnownVersion, linkPrefix, NARROW_TERMS_VERSION } from "./facts.js";
+import type { FactStore } from "./facts/fact-store.js";
+import { FACT_VERSION, factProblem, isKnownVersion, linkPrefix, NARROW_TERMS_VERSION } from "./facts/facts.js";
 
 const NO_LINKS: readonly SiteLink[] = [];
 

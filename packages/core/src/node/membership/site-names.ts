@@ -7,8 +7,8 @@ import { mergeSettingsOf } from "../../merging/read/settings.js";
 import type { Ring } from "../../ring/ring.js";
 import { INSTANCE_MAX } from "../../versions/actor.js";
 import type { KeyState } from "../../versions/key-state.js";
-import type { FactStore } from "./fact-store.js";
-import { FACT_VERSION } from "./facts.js";
+import type { FactStore } from "./facts/fact-store.js";
+import { FACT_VERSION } from "./facts/facts.js";
 import type { LinkFacts } from "./link-facts.js";
 import type { Membership } from "./membership.js";
 

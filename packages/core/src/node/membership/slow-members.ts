@@ -9,7 +9,7 @@ import type { Clock } from "../../ports/clock.js";
 import type { Hello, Message } from "../../wire/messages.js";
 import type { Peers } from "../rpc/peers.js";
 import type { Membership } from "./membership.js";
-import type { Releases } from "./releases.js";
+import type { Releases } from "./members/releases.js";
 
 export interface SlowMembersOptions {
   readonly self: string;

@@ -7,7 +7,7 @@ import { spaces } from "../../ordering/spaces.js";
 import { HASH_MAX, type Storage } from "../../ports/storage.js";
 import type { IndexDefinition, IndexesOf } from "../api/ranges.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { BuildMark, FoundMarks } from "./build-marks.js";
 import type { KeptIndex } from "./index-entries.js";
 

@@ -4,8 +4,8 @@ import type { TimeOfRelease02 } from "../../merging/record/release-0.2.js";
 import type { BucketConfig } from "../api/api.js";
 import type { IndexSetting } from "../api/index-settings.js";
 import type { IndexDefinition, IndexesOf } from "../api/ranges.js";
-import type { Buckets } from "../membership/buckets.js";
-import type { Releases } from "../membership/releases.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import type { Releases } from "../membership/members/releases.js";
 import { documentIndexes } from "./document-indexes.js";
 
 export interface ConfiguredIndex extends IndexSetting {

@@ -18,7 +18,7 @@ import type { LocalRecord } from "../../replication/record.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { EXPIRED, isUnconfirmed, UNCONFIRMED } from "../order/listing-entries.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";

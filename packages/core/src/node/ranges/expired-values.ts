@@ -12,7 +12,7 @@ import { itemEntries } from "../../ordering/item-entries.js";
 import { restOf, spanUnder } from "../../ordering/span.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { EXPIRED, expiredAt, lastExpiryMs } from "../order/listing-entries.js";
 import type { OwnOrder } from "../order/own-order.js";
 import { recordOf, type Decided, type Held } from "../replica/held.js";

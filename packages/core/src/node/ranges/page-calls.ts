@@ -9,7 +9,7 @@ import { spanOfPart } from "../../ordering/item-positions.js";
 import { isSound, unpack, type OwnerPage, type PackedPage } from "../../ordering/owner-page.js";
 import { within } from "../../ordering/span.js";
 import type { AskItems, AskNames, AskPage, AskRange, Message, PartSaid } from "../../wire/messages.js";
-import type { Fence } from "../membership/fence.js";
+import type { Fence } from "../membership/placement/fence.js";
 import type { Calls, NoReply } from "../rpc/calls.js";
 import type { Deadline } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";

@@ -8,7 +8,7 @@ import { cutBehind, restAt, restOf, type ByteBounds } from "../../ordering/span.
 import type { Reply } from "../api/api.js";
 import type { Bounds, ItemPage, PageQuery, Segment } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Intake } from "../requests/intake.js";
 import { PageRead, type PageOrder, type PageReadParts } from "./page-read.js";
 

@@ -13,7 +13,7 @@ import type { AskPage } from "../../wire/messages.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { OwnOrder } from "../order/own-order.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 import type { Held } from "../replica/held.js";

@@ -4,8 +4,8 @@ import { groupOfHash, groupsOf, partOfHash } from "../../ordering/item-positions
 import { EMPTY_PAGE, type PackedPage } from "../../ordering/owner-page.js";
 import type { AskPage, PartSaid, RangeSaid } from "../../wire/messages.js";
 import type { VotingRights } from "../consensus/api.js";
-import type { Buckets } from "../membership/buckets.js";
-import type { Fence } from "../membership/fence.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import type { Fence } from "../membership/placement/fence.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import { PageWriter, type PageWriterParts } from "./page-writer.js";
 

@@ -7,7 +7,7 @@ import { concat, spanOf } from "../../ordering/span.js";
 import type { Reply } from "../api/api.js";
 import type { ItemPage, RangeQuery, RangeReads, ScanQuery } from "../api/ranges.js";
 import type { RequestOptions } from "../api/request.js";
-import { unconfirmed } from "../requests/unconfirmed-refusals.js";
+import { unconfirmed } from "../plans/unconfirmed-refusals.js";
 import { withBoundCursors, type BoundCursorParts } from "./bound-cursors.js";
 import { boundsOf, takePage, type PageIntakeParts } from "./page-intake.js";
 import { Walk, type WalkParts } from "./walk.js";

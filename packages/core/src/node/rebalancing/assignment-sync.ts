@@ -1,7 +1,7 @@
 /**
  * Keeps this node's assignments up to date (I57). It learns of newer ones in three ways: the author of an assignment
  * sends it to the participants, gossip shows that another member knows others, or a replica refuses a request
- * (membership/fence.ts). All of them are stored in the assignment table.
+ * (membership/placement/fence.ts). All of them are stored in the assignment table.
  */
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
@@ -9,7 +9,7 @@ import { decodeAssignments, encodeAssignments } from "../../ring/assignment-code
 import { compareAssignments, type PartitionAssignment } from "../../ring/assignment.js";
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { AssignmentTable } from "../membership/placement/assignment-table.js";
 import type { Membership } from "../membership/membership.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask } from "../rpc/waits.js";

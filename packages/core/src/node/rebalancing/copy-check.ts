@@ -9,7 +9,7 @@ import { majority } from "../../quorum/needed.js";
 import { STABLE } from "../../ring/assignment.js";
 import type { Environment } from "../environment.js";
 import { sendToOwner, type HandOverParts } from "../handoff/hand-over.js";
-import type { Fence } from "../membership/fence.js";
+import type { Fence } from "../membership/placement/fence.js";
 import type { Membership } from "../membership/membership.js";
 import { recordOf, type Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";

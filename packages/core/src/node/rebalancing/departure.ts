@@ -8,7 +8,7 @@ import { noteFailure, sleep, type Task } from "../../base/task.js";
 import type { Environment } from "../environment.js";
 import type { Handoff } from "../handoff/handoff.js";
 import type { Hints } from "../handoff/hints.js";
-import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { AssignmentTable } from "../membership/placement/assignment-table.js";
 import type { Membership } from "../membership/membership.js";
 import type { Sweeper } from "./sweeper.js";
 

@@ -2,7 +2,7 @@
 import { decidersOf } from "../../ring/assignment-step.js";
 import { STABLE, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
-import type { AssignmentTable } from "../membership/assignment-table.js";
+import type { AssignmentTable } from "../membership/placement/assignment-table.js";
 
 export interface Awaited {
   readonly name: string;

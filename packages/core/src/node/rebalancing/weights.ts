@@ -6,7 +6,7 @@ import { wait, type Task } from "../../base/task.js";
 import { HASH_MAX, type IndexEntry, type Storage, type StoredRecord } from "../../ports/storage.js";
 import type { MessageOf } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { INDEX_PACE } from "../replica/scan-step.js";
 import { Pacing } from "../replica/pacing.js";
 import type { Replica } from "../replica/replica.js";

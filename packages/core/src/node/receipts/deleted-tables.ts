@@ -11,9 +11,9 @@ import type { FindReceipts } from "../../wire/receipt-messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Peers } from "../rpc/peers.js";
 import type { ReceiptService } from "./receipt-service.js";
 

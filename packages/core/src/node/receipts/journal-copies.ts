@@ -10,7 +10,7 @@ import type { Journal } from "../../receipts/journal.js";
 import type { Message } from "../../wire/messages.js";
 import type { Excerpt, PullExcerpt, StoreExcerpt } from "../../wire/receipt-messages.js";
 import type { Environment } from "../environment.js";
-import type { MemberTable } from "../membership/member-table.js";
+import type { MemberTable } from "../membership/members/member-table.js";
 import type { Budget } from "../rpc/budget.js";
 import type { Peers } from "../rpc/peers.js";
 import { ask, spend } from "../rpc/waits.js";

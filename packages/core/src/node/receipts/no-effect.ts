@@ -12,7 +12,7 @@ import { forwarderOf, type Operation } from "../../versions/operation.js";
 import { encodePast, type PastOperation } from "../../versions/past-operation.js";
 import type { Request } from "../api/request.js";
 import type { Environment } from "../environment.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";

@@ -10,7 +10,7 @@ import { encodePast, isPast } from "../../versions/past-operation.js";
 import { operationsOf } from "../../versions/retries.js";
 import type { FindReceipts, ReceiptKind, ReceiptsReply } from "../../wire/receipt-messages.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { recordOf } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";

@@ -23,7 +23,7 @@ import type { Sibling } from "../../versions/sibling.js";
 import { PlainState } from "../../versions/plain/plain-state.js";
 import { stateOfPast } from "../../versions/reading/past-versions.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { DeletedBuckets } from "./deleted-buckets.js";
 import type { Discarding } from "./held.js";
 import { Pacing } from "./pacing.js";

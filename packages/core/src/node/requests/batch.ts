@@ -11,7 +11,7 @@ import { operationTagOf } from "../../wire/operation-tag.js";
 import type { Reply } from "../api/api.js";
 import { Request } from "../api/request.js";
 import type { BatchParts } from "./collaborators.js";
-import { commandProblem } from "./command-check.js";
+import { commandProblem } from "../plans/command-check.js";
 
 /** The entrance of single writes. */
 export type Put = (request: Request, command: PutCommand, reply: Reply<PutDone>) => void;

@@ -14,12 +14,12 @@ import { isInFrame, Request, type RequestObserver, type RequestOptions, type Req
 import type { NodeSettings } from "../api/settings.js";
 import type { Boot } from "../boot/boot.js";
 import type { CatchUp } from "../membership/catch-up.js";
-import type { ClusterClock } from "../membership/cluster-clock.js";
-import type { Placements } from "../membership/placements.js";
-import { HAS_LEFT } from "../membership/refusals.js";
+import type { ClusterClock } from "../membership/clock/cluster-clock.js";
+import type { Placements } from "../membership/placement/placements.js";
+import { HAS_LEFT } from "../membership/members/refusals.js";
 import { DISK_BACKLOGGED, type WatchedStorage } from "../replica/watched-storage.js";
 import type { Budget } from "../rpc/budget.js";
-import { isUnconfirmed } from "./unconfirmed-refusals.js";
+import { isUnconfirmed } from "../plans/unconfirmed-refusals.js";
 import { InFlight } from "./in-flight.js";
 import { PAGE_RETRY_MS, PageTurns } from "./page-turns.js";
 import type { RequestLog } from "./request-log.js";

@@ -9,9 +9,9 @@ import type { Hangup } from "../../ports/hangup.js";
 import type { Link } from "../../ports/network.js";
 import type { Message } from "../../wire/messages.js";
 import type { Moment } from "../../wire/routing-messages.js";
-import type { Buckets } from "../membership/buckets.js";
-import type { Pauses } from "../membership/pauses.js";
-import { WAITED_THROUGH_PAUSE } from "./late-attempts.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import type { Pauses } from "../membership/clock/pauses.js";
+import { WAITED_THROUGH_PAUSE } from "../writes/late-attempts.js";
 
 export interface LateFramesOptions {
   readonly clock: Clock;

@@ -17,10 +17,10 @@ import type { GetCommand, Got, PutDone } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents, type Done } from "../consensus/past-intents.js";
-import { agreedExpiry } from "./clock-check.js";
+import { agreedExpiry } from "../plans/clock-check.js";
 import type { RegisterParts } from "./collaborators.js";
-import { KeyLines } from "./key-lines.js";
-import type { RegisterPlan } from "./plans.js";
+import { KeyLines } from "../updates/key-lines.js";
+import type { RegisterPlan } from "../plans/plans.js";
 
 const NOTHING = new Uint8Array();
 const NO_CONDITION: Condition = { match: undefined, noneMatch: undefined };

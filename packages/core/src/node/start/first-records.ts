@@ -10,11 +10,18 @@ import { membershipEventId, WEIGHT_DEFAULT, type MembershipEvent } from "../../r
 import { isRingConfig, PARTITIONS_DEFAULT, REPLICAS_DEFAULT } from "../../ring/ring.js";
 import type { Welcome } from "../../wire/messages.js";
 import { encodeIdentity, joiningMetaName, type Identity } from "../api/identity.js";
-import { AssignmentTable } from "../membership/assignment-table.js";
-import { wallMsOf } from "../membership/cluster-clock.js";
-import { decodeSnapshots, FactStore } from "../membership/fact-store.js";
-import { allProtocol3Key, encodeMemberFact, factProblem, memberPrefix, upgradedKey, YES } from "../membership/facts.js";
-import { oldClusterRefusal } from "../membership/old-members.js";
+import { AssignmentTable } from "../membership/placement/assignment-table.js";
+import { wallMsOf } from "../membership/clock/cluster-clock.js";
+import { decodeSnapshots, FactStore } from "../membership/facts/fact-store.js";
+import {
+  allProtocol3Key,
+  encodeMemberFact,
+  factProblem,
+  memberPrefix,
+  upgradedKey,
+  YES,
+} from "../membership/facts/facts.js";
+import { oldClusterRefusal } from "../membership/members/old-members.js";
 import { SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import type { OwnCredentials } from "./own-credentials.js";
 import { StartFailure } from "./start-failure.js";

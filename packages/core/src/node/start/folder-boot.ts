@@ -14,11 +14,11 @@ import { Promises } from "../consensus/promises.js";
 import { loadHints } from "../handoff/load-hints.js";
 import { FORGET_FEED_HISTORY } from "../links/feed-service.js";
 import { UNCOUNTED_LOSS } from "../links/link-losses.js";
-import { AssignmentTable } from "../membership/assignment-table.js";
-import { wallMsOf } from "../membership/cluster-clock.js";
-import { FactStore } from "../membership/fact-store.js";
-import { addressesMetaName, decodeAddresses } from "../membership/original-addresses.js";
-import { StartProof } from "../membership/start-proof.js";
+import { AssignmentTable } from "../membership/placement/assignment-table.js";
+import { wallMsOf } from "../membership/clock/cluster-clock.js";
+import { FactStore } from "../membership/facts/fact-store.js";
+import { addressesMetaName, decodeAddresses } from "../membership/members/original-addresses.js";
+import { StartProof } from "../membership/facts/start-proof.js";
 import { Checkpoints } from "../rebalancing/checkpoints.js";
 import { syncedMetaName, SyncedPartitions } from "../rebalancing/synced-partitions.js";
 import {

@@ -7,8 +7,8 @@ import { Reader } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
 import { operands } from "../../base/shell.js";
 import type { LinkParts } from "../../links/link.js";
-import { storedFacts } from "../membership/fact-store.js";
-import { isKnownVersion, linkPrefix, tokenPrefix } from "../membership/facts.js";
+import { storedFacts } from "../membership/facts/fact-store.js";
+import { isKnownVersion, linkPrefix, tokenPrefix } from "../membership/facts/facts.js";
 import { readLinkFact } from "../membership/link-facts.js";
 
 /** It has no secret, and no hash of one. */

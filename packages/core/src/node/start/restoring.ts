@@ -19,15 +19,15 @@ import {
 } from "../api/identity.js";
 import { roundAt } from "../consensus/outbidding.js";
 import { Promises } from "../consensus/promises.js";
-import { AssignmentTable } from "../membership/assignment-table.js";
-import { readStored } from "../membership/fact-store.js";
-import { addressKey, decodeAddressFact } from "../membership/facts.js";
+import { AssignmentTable } from "../membership/placement/assignment-table.js";
+import { readStored } from "../membership/facts/fact-store.js";
+import { addressKey, decodeAddressFact } from "../membership/facts/facts.js";
 import {
   addressesMetaName,
   decodeAddresses,
   encodeAddresses,
   type AddressRecord,
-} from "../membership/original-addresses.js";
+} from "../membership/members/original-addresses.js";
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
 import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";
 

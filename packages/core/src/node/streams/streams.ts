@@ -13,7 +13,7 @@ import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { Outboxes } from "../consensus/api.js";
 import type { Registers } from "../consensus/registers.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Deadlines } from "../rpc/deadlines.js";
 import type { Peers } from "../rpc/peers.js";
 import { Appender } from "./appender.js";

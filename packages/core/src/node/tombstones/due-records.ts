@@ -14,7 +14,7 @@ import { possibleRetries } from "../../versions/reapable.js";
 import type { EntryCheck } from "../expiry/entry-check.js";
 import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { recordOf } from "../replica/held.js";
 import { Pacing } from "../replica/pacing.js";
 import type { Replica } from "../replica/replica.js";

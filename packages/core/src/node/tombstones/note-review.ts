@@ -7,7 +7,7 @@ import { EVERYONE } from "../../replication/copy-notes.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
 import { STABLE } from "../../ring/assignment.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Notes } from "./notes.js";
 import type { Quiescence } from "./quiescence.js";
 

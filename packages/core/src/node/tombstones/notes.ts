@@ -12,7 +12,7 @@ import type { Ring } from "../../ring/ring.js";
 import { INSTANCE_MAX } from "../../versions/actor.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import { encodeNotes, PARTITIONS_A_BLOCK, type FoundNotes } from "./note-blocks.js";
 
 export interface NotesOptions {

@@ -8,7 +8,7 @@ import { HOLDS, type PartitionReply } from "../../replication/quiescence-check.j
 import type { Message } from "../../wire/messages.js";
 import type { AskQuiescence, QuiescenceScope } from "../../wire/reap-messages.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Notes } from "./notes.js";
 
 export interface QuiescenceServiceOptions {

@@ -7,7 +7,7 @@ import { STABLE } from "../../ring/assignment.js";
 import type { Message } from "../../wire/messages.js";
 import type { Reap, ReapRequest } from "../../wire/reap-messages.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { Decided, Held } from "../replica/held.js";
 import type { Replica } from "../replica/replica.js";
 import { emptiableUntilMs, emptied, type EmptyingParts } from "./emptying.js";

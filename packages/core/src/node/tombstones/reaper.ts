@@ -16,8 +16,8 @@ import { awayHolders, ReapBatch, type DeadRecord } from "../../replication/reapi
 import { STABLE } from "../../ring/assignment.js";
 import type { TombstonesView } from "../api/api.js";
 import type { Membership } from "../membership/membership.js";
-import type { Placements } from "../membership/placements.js";
-import type { Releases } from "../membership/releases.js";
+import type { Placements } from "../membership/placement/placements.js";
+import type { Releases } from "../membership/members/releases.js";
 import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Peers } from "../rpc/peers.js";
 import { gather, spend } from "../rpc/waits.js";

@@ -22,8 +22,8 @@ import type {
 import type { Request, RequestOptions } from "../api/request.js";
 import { callsOf, readCommitted, runPastIntents } from "../consensus/past-intents.js";
 import type { Registers } from "../consensus/registers.js";
-import { WRITE_SIBLINGS } from "../requests/functions/write-siblings.js";
-import type { Placements } from "../membership/placements.js";
+import { WRITE_SIBLINGS } from "../updates/functions/write-siblings.js";
+import type { Placements } from "../membership/placement/placements.js";
 import type { DeletedTables } from "../receipts/deleted-tables.js";
 import type { Coordinator } from "../requests/coordinator.js";
 import type { Intake } from "../requests/intake.js";

@@ -15,7 +15,7 @@ import type { Reply } from "../api/api.js";
 import type { TransactionStats } from "../api/transaction-stats.js";
 import type { Intents } from "../consensus/api.js";
 import type { Environment } from "../environment.js";
-import { CONFLICT, KeyLines } from "../requests/key-lines.js";
+import { CONFLICT, KeyLines } from "../updates/key-lines.js";
 import type { Records } from "./records.js";
 
 /** A write or a transaction that needs a key which has an intent. */

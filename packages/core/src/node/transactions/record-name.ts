@@ -5,7 +5,7 @@ import { TRANSACTION_NAME_BYTES } from "../../consensus/transactions/intent.js";
 import { recordIdOf } from "../../consensus/transactions/record-id.js";
 import { writeFlags } from "../../wire/codec-parts.js";
 import type { Environment } from "../environment.js";
-import type { Placements } from "../membership/placements.js";
+import type { Placements } from "../membership/placement/placements.js";
 
 const NO_KEY = new Uint8Array();
 const HEX = "0123456789abcdef";

@@ -13,7 +13,7 @@ import type { Verdict } from "../../consensus/transactions/intent.js";
 import { decodeClaimed, type Claim, type Claimed } from "../../consensus/transactions/key-functions.js";
 import { isOfAttempt, keyless, type Decision, type TransactionRecord } from "../../consensus/transactions/record.js";
 import type { Reply } from "../api/api.js";
-import { CONFLICT, type Turn } from "../requests/key-lines.js";
+import { CONFLICT, type Turn } from "../updates/key-lines.js";
 import { LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
 import type { Stepped } from "./records.js";
 

@@ -3,7 +3,7 @@
  * none of the keys, since any may be a fallback or become an owner. The feed wakes a waiting watcher only for its topic.
  */
 import { limits } from "../../base/limits.js";
-import type { Releases } from "../membership/releases.js";
+import type { Releases } from "../membership/members/releases.js";
 import { BucketMirror } from "./bucket-mirror.js";
 import type { Heard, Mirror, MirrorListener } from "./mirror.js";
 import { endOf, TopicMirror, type TopicMirrorOptions } from "./topic-mirror.js";

@@ -7,7 +7,7 @@ import type { Hangup } from "../../ports/hangup.js";
 import type { ClientWatched, WatchScope } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
 import type { WatchApi, WatchQuery, WatchStats } from "../api/watch.js";
-import type { Buckets } from "../membership/buckets.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
 import type { CatchUp } from "../membership/catch-up.js";
 import { Feed, type FeedOptions } from "./feed.js";
 import { TOO_MANY_BUCKETS } from "./own-changes.js";

@@ -3,7 +3,7 @@ import { SignJWT, UnsecuredJWT } from "jose";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Access } from "../../../src/node/access/access.js";
 import { ClientGate } from "../../../src/node/access/client-gate.js";
-import { Releases } from "../../../src/node/membership/releases.js";
+import { Releases } from "../../../src/node/membership/members/releases.js";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Message } from "../../../src/wire/messages.js";
 import { testPrimitives } from "../../primitives.js";

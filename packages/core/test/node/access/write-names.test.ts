@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { limits } from "../../../src/base/limits.js";
 import { WriteNames } from "../../../src/node/access/write-names.js";
-import { Releases } from "../../../src/node/membership/releases.js";
+import { Releases } from "../../../src/node/membership/members/releases.js";
 import { CURRENT_CONTEXT } from "../../../src/versions/context-token.js";
 import type { OperationTag, PutCommand } from "../../../src/wire/messages.js";
 import { operationTag, operationTagOf } from "../../../src/wire/operation-tag.js";

@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";
 import type { BucketChange, BucketConfig } from "../../../src/node/api/api.js";
-import { FactStore } from "../../../src/node/membership/fact-store.js";
-import { bucketPrefix, encodeBucketFact } from "../../../src/node/membership/facts.js";
+import { FactStore } from "../../../src/node/membership/facts/fact-store.js";
+import { bucketPrefix, encodeBucketFact } from "../../../src/node/membership/facts/facts.js";
 import { testPrimitives } from "../../primitives.js";
 import { TestCluster } from "../cluster.js";
 

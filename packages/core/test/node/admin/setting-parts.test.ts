@@ -5,8 +5,8 @@ import { limits } from "../../../src/base/limits.js";
 import { Rng } from "../../../src/base/rng.js";
 import { unseal } from "../../../src/base/sealed.js";
 import type { BucketConfig, BucketEdit } from "../../../src/node/api/api.js";
-import { mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "../../../src/node/membership/bucket-entry.js";
-import { decodeSlot, slotPrefix } from "../../../src/node/membership/facts.js";
+import { mergeEntries, NO_ENTRY, valuesOf, type BucketEntry } from "../../../src/node/membership/facts/bucket-entry.js";
+import { decodeSlot, slotPrefix } from "../../../src/node/membership/facts/facts.js";
 import { TestCluster } from "../cluster.js";
 import { testPrimitives } from "../../primitives.js";
 

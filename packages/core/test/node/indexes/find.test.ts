@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { BucketChange } from "../../../src/node/api/api.js";
 import { indexesToBuild } from "../../../src/node/api/index-settings.js";
-import { Releases } from "../../../src/node/membership/releases.js";
+import { Releases } from "../../../src/node/membership/members/releases.js";
 import { documentIndexes } from "../../../src/node/order/document-indexes.js";
 import type { Transacted } from "../../../src/wire/transaction-messages.js";
 import { testPrimitives } from "../../primitives.js";

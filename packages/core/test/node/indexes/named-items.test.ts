@@ -1,7 +1,7 @@
 /** A find reads its candidates together. The tests count messages, reads of single keys, and virtual time. */
 import { afterEach, expect, test, vi } from "vitest";
 import { limits } from "../../../src/base/limits.js";
-import { Releases } from "../../../src/node/membership/releases.js";
+import { Releases } from "../../../src/node/membership/members/releases.js";
 import { Coordinator } from "../../../src/node/requests/coordinator.js";
 import { Calls } from "../../../src/node/rpc/calls.js";
 import { valueOf } from "../consensus/register-cluster.js";

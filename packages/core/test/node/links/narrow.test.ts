@@ -1,8 +1,8 @@
 /** Links with a prefix, and read-only ones (I1070 to I1076). */
 import { expect, test, vi } from "vitest";
 import { idOf } from "../../../src/base/key-id.js";
-import { FactStore } from "../../../src/node/membership/fact-store.js";
-import { Releases } from "../../../src/node/membership/releases.js";
+import { FactStore } from "../../../src/node/membership/facts/fact-store.js";
+import { Releases } from "../../../src/node/membership/members/releases.js";
 import { testPrimitives } from "../../primitives.js";
 import { stranger } from "../access/guarded.js";
 import { ONE_MORE, patch } from "../patching.js";

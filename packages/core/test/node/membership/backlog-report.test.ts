@@ -1,6 +1,6 @@
 /** Members report their backlog, which is undelivered hints and transfers, to each other by gossip. */
 import { describe, expect, it } from "vitest";
-import { BacklogReport, NO_BACKLOG } from "../../../src/node/membership/backlog-report.js";
+import { BacklogReport, NO_BACKLOG } from "../../../src/node/membership/gossip/backlog-report.js";
 import { TestCluster } from "../cluster.js";
 
 describe("a member's backlog", () => {

@@ -1,7 +1,7 @@
 /** How a node determines the time: it uses its own clock, and corrects it if most other members disagree. */
 import { beforeEach, describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";
-import { ClusterClock } from "../../../src/node/membership/cluster-clock.js";
+import { ClusterClock } from "../../../src/node/membership/clock/cluster-clock.js";
 
 const SECOND = 1_000;
 const MINUTE = 60 * SECOND;

@@ -17,8 +17,8 @@ import {
   encodeBucketFact,
   encodeMemberFact,
   memberPrefix,
-} from "../../../src/node/membership/facts.js";
-import { refusals } from "../../../src/node/membership/refusals.js";
+} from "../../../src/node/membership/facts/facts.js";
+import { refusals } from "../../../src/node/membership/members/refusals.js";
 import type { MemoryEndpoint } from "../../../src/ports/memory-network.js";
 import { membershipEventId, type MembershipEvent } from "../../../src/ring/membership-log.js";
 import { EMPTY_CONTEXT } from "../../../src/versions/context.js";

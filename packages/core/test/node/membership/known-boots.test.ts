@@ -3,8 +3,8 @@
  * values come from two copies of its data folder (I55).
  */
 import { describe, expect, it } from "vitest";
-import { decodeAddressFact, encodeAddressFact } from "../../../src/node/membership/facts.js";
-import { KnownBoots } from "../../../src/node/membership/known-boots.js";
+import { decodeAddressFact, encodeAddressFact } from "../../../src/node/membership/facts/facts.js";
+import { KnownBoots } from "../../../src/node/membership/members/known-boots.js";
 import { testPrimitives as primitives } from "../../primitives.js";
 
 const INSTANCE = 7;

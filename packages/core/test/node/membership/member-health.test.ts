@@ -1,6 +1,6 @@
 /** Why a node considers another member up, suspect or down, in words for people (Dynamo §4.8.3). */
 import { describe, expect, it } from "vitest";
-import { healthOf } from "../../../src/node/membership/member-health.js";
+import { healthOf } from "../../../src/node/membership/gossip/member-health.js";
 import { TestCluster } from "../cluster.js";
 
 describe("the explanation of a member's status", () => {

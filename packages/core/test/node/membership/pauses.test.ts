@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { run } from "../../../src/base/task.js";
-import { Pauses } from "../../../src/node/membership/pauses.js";
+import { Pauses } from "../../../src/node/membership/clock/pauses.js";
 import { Timeline } from "../timeline.js";
 
 test("I1140: a pause covers the connections that are accepted after it, however few turns pass meanwhile", () => {

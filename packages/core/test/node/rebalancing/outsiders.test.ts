@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { ChangeView } from "../../../src/node/api/api.js";
-import type { AssignmentTable } from "../../../src/node/membership/assignment-table.js";
+import type { AssignmentTable } from "../../../src/node/membership/placement/assignment-table.js";
 import { TestCluster } from "../cluster.js";
 
 const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);

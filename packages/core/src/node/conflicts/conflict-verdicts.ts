@@ -1,0 +1,171 @@
+/**
+ * Remembers which of this node's keys with siblings wait for a decision (I640). That depends on the bucket's rules and takes
+ * a merge, so no write works it out. A list merges some keys itself, and leaves the others to a sweep in the background.
+ */
+import { compute, NOT_COMPUTED } from "../../base/computation.js";
+import { limits } from "../../base/limits.js";
+import type { Scope } from "../../base/scope.js";
+import { first, sleep, waitFor, type Task } from "../../base/task.js";
+import { withReleases } from "../../merging/record/release-0.2.js";
+import type { MergeRules } from "../../merging/values/rules.js";
+import { bytesOfText } from "../../merging/record/contents.js";
+import { WAITING_SINCE } from "../../merging/read/waiting.js";
+import { conflictAt, openIn, openKinds, openSpan, type Conflict, type Open } from "../../ordering/open-entries.js";
+import { recordOf } from "../replica/held.js";
+import { Pacing } from "../replica/pacing.js";
+import type { ConflictParts } from "./collaborators.js";
+
+/** Since when a key waits, in milliseconds since the epoch; null if it merges; undefined if that is not known yet. */
+export type Verdict = number | null | undefined;
+
+/** An entry of the space `open`, and what it says. */
+export interface Disputed {
+  readonly entry: Uint8Array;
+  readonly open: Open;
+  readonly conflict: Conflict;
+}
+
+/** What is left of the work that one list may cause. */
+interface Budget {
+  merges: number;
+  ms: number;
+}
+
+const LIST_BUDGET: Readonly<Budget> = { merges: 512, ms: 400 };
+/** Merging pauses after this much. A sweep then rests for `REST_FACTOR` times as long as it has worked. */
+const TURN = { merges: 32, ms: 4 };
+const REST_FACTOR = 3;
+/** An entry names versions by their milliseconds, so one that is younger than this may yet stand for another state. */
+const SETTLED_MS = 100;
+const NO_RULES: MergeRules = {};
+
+export class ConflictVerdicts {
+  /** By a hash of the entry and the rules, so a write or a new rule needs no notice. */
+  #known = new Map<number, number | null>();
+  /** During a sweep: the verdicts that are still in use. They replace the others at its end. */
+  #kept: Map<number, number | null> | undefined;
+  #sweptSize = 0;
+  readonly #seeds = new WeakMap<MergeRules, bigint>();
+  readonly #pacing: Pacing;
+
+  constructor(
+    readonly node: ConflictParts,
+    private readonly scope: Scope,
+  ) {
+    this.#pacing = new Pacing(node.clock);
+  }
+
+  /** Returns the function that gives one list its verdicts, a step at a time. */
+  forList(): (keys: readonly Disputed[]) => Task<readonly Verdict[]> {
+    const budget = { ...LIST_BUDGET };
+    return (keys) => this.#judge(keys, budget);
+  }
+
+  *#judge(keys: readonly Disputed[], budget: Budget): Task<readonly Verdict[]> {
+    const { clock } = this.node;
+    const verdicts = keys.map((each) => this.#recall(each));
+    if (!verdicts.includes(undefined)) return verdicts;
+    const begunMs = clock.monotonicMs();
+    // A large value may wait long for a worker. Its verdict then serves the next list.
+    if (budget.ms > 0 && budget.merges > 0)
+      yield* first(
+        sleep(clock, budget.ms, "the merges of a list"),
+        this.#fill(keys, verdicts, 0, () => budget.merges-- > 0),
+      );
+    budget.ms -= clock.monotonicMs() - begunMs;
+    const hasManyUnused = this.#known.size > 2 * (this.#sweptSize + LIST_BUDGET.merges);
+    if ((verdicts.includes(undefined) || hasManyUnused) && this.#kept === undefined) this.scope.start(this.#sweep());
+    return verdicts;
+  }
+
+  /** Judges all conflicts of which this node is an owner, and forgets the verdicts on those that have ended. */
+  *#sweep(): Task {
+    const { order, placements, clock } = this.node;
+    const kept = (this.#kept = new Map<number, number | null>());
+    yield* this.#pacing.rest(SETTLED_MS, "the latest writes to settle");
+    const walk = this.#pacing.inOrder(openSpan(openKinds.conflict), (span, most, read) =>
+      order.read(order.base, span, most, read),
+    );
+    for (let step; (step = yield* walk.next());) {
+      const nowMs = clock.wallMs();
+      const all = step.entries.map((entry) => disputedIn(entry, nowMs));
+      const keys = all.filter(({ open, conflict }) => conflict.live > 1 && placements.isOwner(open.partition));
+      const verdicts = keys.map((each) => this.#recall(each));
+      yield* this.#fill(keys, verdicts, REST_FACTOR, () => this.#known.size < limits.conflictVerdictsMax);
+    }
+    [this.#known, this.#kept, this.#sweptSize] = [kept, undefined, kept.size];
+  }
+
+  /** Merges the keys that have no verdict, one after the other. */
+  *#fill(keys: readonly Disputed[], verdicts: Verdict[], restFactor: number, mayMerge: () => boolean): Task {
+    const { clock } = this.node;
+    let [merges, begunMs] = [0, clock.monotonicMs()];
+    for (const [at, key] of keys.entries()) {
+      if (verdicts[at] !== undefined) continue;
+      if (!mayMerge()) return;
+      verdicts[at] = yield* waitFor<Verdict>("a merge", (done) => this.#merge(key, done));
+      const tookMs = clock.monotonicMs() - begunMs;
+      if (++merges < TURN.merges && tookMs < TURN.ms) continue;
+      yield* this.#pacing.rest(Math.ceil(restFactor * Math.max(1, tookMs)), "the end of a pause between merges");
+      [merges, begunMs] = [0, clock.monotonicMs()];
+    }
+  }
+
+  #recall(key: Disputed): Verdict {
+    // No merge decides between a change and a delete.
+    if (key.conflict.deleted) return key.conflict.sinceMs;
+    const tag = this.#tagOf(key);
+    const verdict = this.#known.get(tag);
+    if (verdict !== undefined) this.#kept?.set(tag, verdict);
+    return verdict;
+  }
+
+  /** The verdict is remembered even if the list that wanted it has stopped waiting. */
+  #merge(disputed: Disputed, done: (verdict: Verdict) => void): void {
+    const { primitives, placements, replica, states, clock, entryCheck, releases } = this.node;
+    const { entry, open, conflict } = disputed;
+    const key = placements.keyOf(open.id);
+    const isSettled = open.versions.every(({ writtenAtMs }) => Math.abs(clock.wallMs() - writtenAtMs) >= SETTLED_MS);
+    replica.read(key, (held) => {
+      const versions = withReleases(
+        states.live(states.stateOf(recordOf(held)), clock.wallMs()),
+        releases.timeOfRelease02,
+      );
+      if (versions.length < 2) {
+        entryCheck.suspect(key, entry);
+        return done(null);
+      }
+      const tag = this.#tagOf(disputed);
+      compute(primitives, WAITING_SINCE, { versions, rules: this.#rulesOf(open) }, (since) => {
+        if (!since.ok && since.failure.code === NOT_COMPUTED.code) return done(undefined);
+        // Only a person can decide what is too large for a merge.
+        const sinceMs = since.ok ? since.value : conflict.sinceMs;
+        const verdict = sinceMs === null ? null : Math.min(sinceMs, conflict.sinceMs);
+        if (isSettled && this.#known.size < limits.conflictVerdictsMax) {
+          this.#known.set(tag, verdict);
+          this.#kept?.set(tag, verdict);
+        }
+        done(verdict);
+      });
+    });
+  }
+
+  #rulesOf({ id }: Open): MergeRules {
+    return this.node.buckets.configOf(id).merge ?? NO_RULES;
+  }
+
+  /** It also changes when a version expires. */
+  #tagOf({ entry, open, conflict }: Disputed): number {
+    const { primitives } = this.node;
+    const rules = this.#rulesOf(open);
+    let seed = this.#seeds.get(rules);
+    if (seed === undefined)
+      this.#seeds.set(rules, (seed = primitives.hash64(bytesOfText(JSON.stringify(rules), primitives.text))));
+    return Number(primitives.hash64(entry, seed) >> 12n) + conflict.live;
+  }
+}
+
+export function disputedIn(entry: Uint8Array, nowMs: number): Disputed {
+  const open = openIn(entry);
+  return { entry, open, conflict: conflictAt(open.versions, nowMs) };
+}

@@ -1,0 +1,39 @@
+/** Names the writers of the conflicts on one page of the list. That takes a merge, and a page must not hold up the node (I1630). */
+import { computedHere } from "../../base/computation.js";
+import { limits } from "../../base/limits.js";
+import { namesAmong, PARTIES } from "../../merging/read/parties.js";
+import { areCarried } from "../../merging/read/waiting.js";
+import { withReleases } from "../../merging/record/release-0.2.js";
+import type { Sibling } from "../../versions/sibling.js";
+import type { ConflictParts } from "./collaborators.js";
+
+/** Enough for a thousand conflicts of two values with 1 KiB each. */
+const PAGE_BYTES_MAX = 2 * 1024 * 1024;
+
+export class ListedWriters {
+  #bytesLeft = PAGE_BYTES_MAX;
+
+  constructor(readonly node: ConflictParts) {}
+
+  /** Without a merge, these are the versions' own writers, or none if those may only have carried the values. */
+  of(id: Uint8Array, versions: readonly Sibling[]): string[] {
+    const { primitives, buckets, releases } = this.node;
+    const input = {
+      versions: withReleases(versions, releases.timeOfRelease02),
+      rules: buckets.configOf(id).merge ?? {},
+    };
+    if (this.#spend(PARTIES.weightOf(input))) {
+      const parties = computedHere(primitives, PARTIES, input);
+      return parties.ok ? namesAmong(parties.value.flat()) : [];
+    }
+    const recordBytes = versions.reduce((bytes, { changes }) => bytes + (changes?.length ?? 0), 0);
+    if (!this.#spend(recordBytes) || areCarried(versions, primitives.text)) return [];
+    return namesAmong(versions.map(({ origin }) => origin.writer));
+  }
+
+  #spend(bytes: number): boolean {
+    if (bytes > Math.min(this.#bytesLeft, limits.inlineWorkBytesMax)) return false;
+    this.#bytesLeft -= bytes;
+    return true;
+  }
+}

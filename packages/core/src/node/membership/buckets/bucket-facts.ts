@@ -1,0 +1,162 @@
+/**
+ * The facts of all members about buckets, merged by bucket, and the facts that this member publishes (decision 61).
+ *
+ * Releases up to 0.1 publish all settings of a bucket as one fact. Such a fact counts as a change of every setting.
+ * Releases 0.2 and 0.3 have repeated the merged settings in that form for them. Such a *mirror* counts as no change.
+ */
+import { NO_STAMP, type Stamp } from "../../../base/hlc.js";
+import type { Primitives } from "../../../base/primitives.js";
+import type { StorageError } from "../../../ports/storage.js";
+import { entryOf, mergeEntries, newestStampOf, NO_ENTRY, type BucketEntry } from "../facts/bucket-entry.js";
+import type { FactStore } from "../facts/fact-store.js";
+import * as facts from "../facts/facts.js";
+
+/** One fact of one member. */
+interface Published {
+  readonly by: number;
+  readonly key: string;
+  /** Empty if the fact is about no bucket any more. */
+  readonly bucket: string;
+  readonly entry: BucketEntry;
+  /** Rises with each value of the fact. */
+  readonly serial: number;
+  /** If it is a fact of the earlier form. */
+  readonly whole?: facts.BucketFact;
+}
+
+type Done = (error: StorageError | undefined) => void;
+
+/** Takes the place of a fact of the earlier form. No release can read it, so it has no effect. */
+const WITHDRAWN = Uint8Array.of(0);
+
+export class BucketFacts {
+  /** By `instance/key`. */
+  readonly #all = new Map<string, Published>();
+  readonly #ofBucket = new Map<string, Set<Published>>();
+  readonly #freeSlots: string[] = [];
+  #slots = 0;
+  #serial = 0;
+
+  /** `onChange` gets each bucket whose facts have changed, with what an author has lost of it (I80). */
+  constructor(
+    readonly primitives: Primitives,
+    readonly store: FactStore,
+    readonly onChange: (bucket: string, lost: BucketEntry | undefined) => void,
+  ) {
+    for (const prefix of [facts.bucketPrefix, facts.slotPrefix]) {
+      for (const { instance, key, value } of store.entries(prefix)) this.#learn(instance, key, value);
+      store.watch(prefix, ({ instance, key, value }) => this.#heard(instance, key, value), { isUrgent: true });
+    }
+    for (const { by, key, bucket, serial } of this.#all.values()) {
+      if (by !== this.#self || !key.startsWith(facts.slotPrefix)) continue;
+      this.#slots = Math.max(this.#slots, Number(key.slice(facts.slotPrefix.length)) + 1);
+      this.#serial = Math.max(this.#serial, serial);
+      if (bucket === "") this.#freeSlots.push(key);
+    }
+  }
+
+  get #self(): number {
+    return this.store.options.instance;
+  }
+
+  buckets(): string[] {
+    return [...this.#ofBucket.keys()];
+  }
+
+  merged(bucket: string): BucketEntry {
+    return this.#of(bucket).reduce((all, { entry }) => mergeEntries(all, entry), NO_ENTRY);
+  }
+
+  own(bucket: string): BucketEntry {
+    return this.#ownSlot(bucket)?.entry ?? NO_ENTRY;
+  }
+
+  /** The stamp that the next change must exceed. */
+  newestStamp(bucket: string): Stamp {
+    const stamps = this.#of(bucket).map(({ entry, whole }) => whole?.stamp ?? newestStampOf(entry));
+    return Math.max(NO_STAMP, ...stamps) as Stamp;
+  }
+
+  /** Whether a member still publishes settings from before the bucket's deletion. `by`: only this instance counts. */
+  hasOutdated(bucket: string, by?: number): boolean {
+    const { resetAt } = this.merged(bucket);
+    return this.#of(bucket).some(({ by: author, entry, whole }) => {
+      const stamped = whole === undefined ? [...entry.settings.values()] : [whole];
+      return (by ?? author) === author && stamped.some(({ stamp }) => stamp <= resetAt);
+    });
+  }
+
+  /** What keeps an entry from being published, such as its size. */
+  problemOf(bucket: string, entry: BucketEntry): string | undefined {
+    const slot = facts.encodeSlot(this.primitives, { ...entry, bucket, serial: Number.MAX_SAFE_INTEGER });
+    return facts.factProblem(this.primitives, `${facts.slotPrefix}0`, slot);
+  }
+
+  /** Replaces this member's entry. An empty one frees its slot. Calls for one bucket must not overlap. */
+  publish(bucket: string, entry: BucketEntry, done: Done): void {
+    const isEmpty = entry.settings.size === 0 && entry.resetAt === NO_STAMP;
+    const held = this.#ownSlot(bucket)?.key;
+    if (isEmpty && held === undefined) return done(undefined);
+    const key = held ?? this.#freeSlots.pop() ?? facts.slotPrefix + this.#slots++;
+    const slot = { ...entry, bucket: isEmpty ? "" : bucket, serial: ++this.#serial };
+    this.#publish(key, facts.encodeSlot(this.primitives, slot), (error) => {
+      if (error === undefined ? isEmpty : held === undefined) this.#freeSlots.push(key);
+      done(error);
+    });
+  }
+
+  /** Withdraws this member's fact of the earlier form. The settings in it must be in its entry by now. */
+  withdrawWhole(bucket: string, done: Done): void {
+    const key = facts.bucketPrefix + bucket;
+    if (this.#of(bucket).some((each) => each.by === this.#self && each.key === key))
+      this.#publish(key, WITHDRAWN, done);
+    else done(undefined);
+  }
+
+  #of(bucket: string): Published[] {
+    return [...(this.#ofBucket.get(bucket) ?? [])];
+  }
+
+  #ownSlot(bucket: string): Published | undefined {
+    return this.#of(bucket).find(({ by, whole }) => by === this.#self && whole === undefined);
+  }
+
+  #publish(key: string, value: Uint8Array, done: Done): void {
+    this.store.publish(key, value, (error) => {
+      if (error === undefined) this.#learn(this.#self, key, value);
+      done(error);
+    });
+  }
+
+  #heard(by: number, key: string, value: Uint8Array | undefined): void {
+    const { before, now } = this.#learn(by, key, value);
+    const isLost = before !== undefined && (now === undefined || now.serial < before.serial);
+    if (before?.bucket && (isLost || before.bucket !== now?.bucket))
+      this.onChange(before.bucket, isLost ? before.entry : undefined);
+    if (now?.bucket) this.onChange(now.bucket, undefined);
+  }
+
+  #learn(by: number, key: string, value: Uint8Array | undefined): Record<"before" | "now", Published | undefined> {
+    const name = `${by}/${key}`;
+    const [before, now] = [this.#all.get(name), value && this.#decode(by, key, value)];
+    const others = before && this.#ofBucket.get(before.bucket);
+    if (before !== undefined && others?.delete(before) && others.size === 0) this.#ofBucket.delete(before.bucket);
+    if (now === undefined) this.#all.delete(name);
+    else this.#all.set(name, now);
+    if (now?.bucket) this.#ofBucket.set(now.bucket, (this.#ofBucket.get(now.bucket) ?? new Set<Published>()).add(now));
+    return { before, now };
+  }
+
+  #decode(by: number, key: string, value: Uint8Array): Published {
+    const unreadable = { by, key, bucket: "", entry: NO_ENTRY, serial: 0 };
+    if (key.startsWith(facts.slotPrefix)) {
+      const slot = facts.decodeSlot(this.primitives, value);
+      return slot === undefined ? unreadable : { by, key, bucket: slot.bucket, entry: slot, serial: slot.serial };
+    }
+    const whole = facts.decodeBucketFact(this.primitives, value);
+    if (whole === undefined) return { ...unreadable, serial: Infinity };
+    const { stamp, r, w, conflicts, ttlSeconds: ttl = null, isMirror } = whole;
+    const entry = isMirror ? NO_ENTRY : entryOf({ r, w, conflicts, ttl }, stamp, by);
+    return { by, key, bucket: key.slice(facts.bucketPrefix.length), entry, serial: stamp, whole };
+  }
+}

@@ -1,0 +1,50 @@
+/** The definitions of tables that are in force on this node. Each is a setting of its bucket that clients do not see. */
+import type { Stamp } from "../../../base/hlc.js";
+import type { DefinitionWatcher, TableBucket } from "../../api/table-buckets.js";
+import { entryOf, type BucketEntry } from "../facts/bucket-entry.js";
+
+const SETTING = "table";
+
+/** Its stamps are the revision, and name no author. So it is the same entry on each member that publishes it. */
+export function tableEntryOf({ settings, definition, revision }: TableBucket): BucketEntry {
+  const entry = entryOf(settings, revision as Stamp, 0);
+  const table = { stamp: revision as Stamp, by: 0, json: JSON.stringify(definition) };
+  return { ...entry, settings: new Map(entry.settings).set(SETTING, table) };
+}
+
+export class TableDefinitions {
+  readonly #byBucket = new Map<string, string>();
+  readonly #revisions = new Map<string, number>();
+  readonly #watchers: DefinitionWatcher[] = [];
+
+  get isEmpty(): boolean {
+    return this.#byBucket.size === 0;
+  }
+
+  has(bucket: string): boolean {
+    return this.#byBucket.has(bucket);
+  }
+
+  /** 0 if the bucket has no definition here. */
+  revisionOf(bucket: string): number {
+    return this.#revisions.get(bucket) ?? 0;
+  }
+
+  follow(watcher: DefinitionWatcher): void {
+    this.#watchers.push(watcher);
+    for (const [bucket, definition] of this.#byBucket) watcher(bucket, definition);
+  }
+
+  /** `entry`: what all members publish about the bucket, merged. */
+  apply(bucket: string, entry: BucketEntry): void {
+    const setting = entry.settings.get(SETTING);
+    if (setting === undefined) this.#revisions.delete(bucket);
+    else this.#revisions.set(bucket, setting.stamp);
+    // The definition is Base64, so its JSON has no escapes.
+    const definition = setting?.json.slice(1, -1);
+    if (definition === this.#byBucket.get(bucket)) return;
+    if (definition === undefined) this.#byBucket.delete(bucket);
+    else this.#byBucket.set(bucket, definition);
+    for (const watcher of this.#watchers) watcher(bucket, definition);
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * What one member publishes about a bucket: its settings, each with the stamp of its last change, and its deletion.
+ * Merging is commutative, associative and idempotent, so changes of different settings never undo each other (I230).
+ */
+import { MalformedError, type Reader, type Writer } from "../../../base/bytes.js";
+import { NO_STAMP, readStamp, type Stamp } from "../../../base/hlc.js";
+import { bucketProblem } from "../../../base/names.js";
+import { isSettingName, bucketChangeProblem, PARTED } from "../../api/bucket-change.js";
+
+export interface Setting {
+  readonly stamp: Stamp;
+  /** The instance that made the change. It decides between equal stamps. */
+  readonly by: number;
+  /** As JSON, so that a member can pass on a setting that only a later release knows. */
+  readonly json: string;
+}
+
+export interface BucketEntry {
+  readonly settings: ReadonlyMap<string, Setting>;
+  /** Versions of keys with a stamp up to this one are deleted. */
+  readonly deletedAt: Stamp;
+  /** The same for settings. It is higher than `deletedAt` if a clock was ahead when a setting was changed.
+   * Without `deletedAt`, it is the stamp of a deletion that has ended, which retries still need to know.
+   */
+  readonly resetAt: Stamp;
+}
+
+/**
+ * The value of one of a member's numbered facts about buckets. Gossip can replace a fact but not remove it, so a member
+ * uses a number again for another bucket.
+ */
+export interface BucketSlot extends BucketEntry {
+  /** Rises with each slot that the member writes. It falls only if the member was started from an old copy of its folder. */
+  readonly serial: number;
+  /** Empty if the slot is free. */
+  readonly bucket: string;
+}
+
+export const NO_ENTRY: BucketEntry = { settings: new Map(), deletedAt: NO_STAMP, resetAt: NO_STAMP };
+
+export function mergeEntries(a: BucketEntry, b: BucketEntry): BucketEntry {
+  const resetAt = Math.max(a.resetAt, b.resetAt) as Stamp;
+  const settings = new Map<string, Setting>();
+  for (const [name, setting] of [...a.settings, ...b.settings]) {
+    const known = settings.get(name);
+    if (setting.stamp > resetAt && (known === undefined || isNewer(setting, known))) settings.set(name, setting);
+  }
+  // A setting replaces its older parts (setting-parts.ts).
+  for (const [name, { stamp }] of settings)
+    if (stamp < (settings.get(name.split(" ", 1)[0] as string)?.stamp ?? NO_STAMP)) settings.delete(name);
+  return { settings, deletedAt: Math.max(a.deletedAt, b.deletedAt) as Stamp, resetAt };
+}
+
+export function isNewer(a: Omit<Setting, "json">, b: Omit<Setting, "json">): boolean {
+  return a.stamp > b.stamp || (a.stamp === b.stamp && a.by > b.by);
+}
+
+/** The entry in which one change sets these values. Those that are undefined are left out. */
+export function entryOf(values: object, stamp: Stamp, by: number): BucketEntry {
+  const named = Object.entries(values).filter(([name, value]) => isSettingName(name) && value !== undefined);
+  const settings = new Map(named.map(([name, value]) => [name, { stamp, by, json: JSON.stringify(value) }]));
+  return { ...NO_ENTRY, settings };
+}
+
+/** The values of the settings that this release knows. */
+export function valuesOf({ settings }: BucketEntry): Record<string, unknown> {
+  const known = [...settings].filter(([name]) => isSettingName(name));
+  return Object.fromEntries(known.map(([name, { json }]) => [name, JSON.parse(json) as unknown]));
+}
+
+export function newestStampOf({ settings, resetAt, deletedAt }: BucketEntry): Stamp {
+  return Math.max(resetAt, deletedAt, ...[...settings.values()].map(({ stamp }) => stamp)) as Stamp;
+}
+
+export function writeSlot(writer: Writer, slot: BucketSlot): void {
+  writer.uvarint(slot.serial);
+  writer.string(slot.bucket);
+  writer.uvarint(slot.deletedAt);
+  writer.uvarint(slot.resetAt);
+  writer.uvarint(slot.settings.size);
+  for (const [name, { stamp, by, json }] of slot.settings) {
+    writer.string(name);
+    writer.uvarint(stamp);
+    writer.u48(by);
+    writer.string(json);
+  }
+}
+
+/** @throws MalformedError */
+export function readSlot(reader: Reader): BucketSlot {
+  const head = { serial: reader.uvarint(), bucket: reader.string() };
+  const deletion = { deletedAt: readStamp(reader), resetAt: readStamp(reader) };
+  const settings = new Map<string, Setting>();
+  for (let left = reader.count(); left > 0; left--)
+    settings.set(reader.string(), { stamp: readStamp(reader), by: reader.u48(), json: reader.string() });
+  return { ...head, ...deletion, settings };
+}
+
+/** @throws MalformedError */
+export function slotProblem(slot: BucketSlot): string | undefined {
+  if (slot.bucket === "") return undefined;
+  try {
+    for (const [name, { json }] of slot.settings)
+      if (PARTED.some((each) => name.startsWith(`${each} `))) JSON.parse(json);
+    return bucketProblem(slot.bucket) ?? bucketChangeProblem(valuesOf(slot));
+  } catch (error) {
+    throw error instanceof SyntaxError ? new MalformedError("a setting that is no JSON") : error;
+  }
+}

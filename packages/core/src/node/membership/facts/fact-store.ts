@@ -1,0 +1,359 @@
+/**
+ * The gossip state, with its durable facts on disk. This node writes its own facts to disk before it gossips them, and facts of others
+ * before it acts on them, except the urgent ones that the disk refuses or holds up. Both are there again after a restart, which is why a restart needs no seeds (I26).
+ */
+import { assert } from "../../../base/assert.js";
+import { MalformedError, Reader, Writer } from "../../../base/bytes.js";
+import { limits } from "../../../base/limits.js";
+import type { Primitives } from "../../../base/primitives.js";
+import type { Rng } from "../../../base/rng.js";
+import { seal, unseal } from "../../../base/sealed.js";
+import { decodeOrigin, encodeOrigin } from "../../../gossip/codec.js";
+import type { Ack, GossipMessage, OriginSnapshot } from "../../../gossip/messages.js";
+import type { Change } from "../../../gossip/origin.js";
+import { GossipState, START_KEY, type PublishedEntry, type Received } from "../../../gossip/state.js";
+import type { Clock } from "../../../ports/clock.js";
+import type { MetaWrite, Storage, StorageError } from "../../../ports/storage.js";
+import {
+  addressKey,
+  adminKey,
+  factPrefix,
+  factProblem,
+  protocol3Key,
+  protocol4Key,
+  protocol5Key,
+  protocol6Key,
+  YES,
+} from "./facts.js";
+import type { StartProof } from "./start-proof.js";
+
+const ownPrefix = "own/";
+const originPrefix = "origin/";
+const YEAR_2026_SECONDS = 1_767_225_600;
+/** How long an urgent fact waits for the disk. It is well within the second for which the author of a change waits for a member. */
+const URGENT_WAIT_MS = 250;
+
+export interface FactStoreOptions {
+  readonly primitives: Primitives;
+  readonly storage: Storage;
+  readonly rng: Rng;
+  readonly instance: number;
+  readonly boot: number;
+  /** Tells this data folder's own starts from claims of other members. */
+  readonly proof: StartProof;
+  readonly wallMs: () => number;
+  readonly clock: Pick<Clock, "after">;
+}
+
+/** Durable facts that arrived by gossip and are being written to disk. `done` then uses them. */
+interface News {
+  /** Rises in the order of arrival. */
+  readonly number: number;
+  readonly facts: readonly Change[];
+  readonly instances: ReadonlySet<number>;
+  /** The names of the facts, as `instance/key`. */
+  readonly names: readonly string[];
+  readonly done: () => void;
+}
+
+interface Watch {
+  readonly prefix: string;
+  readonly changed: (change: Change) => void;
+  readonly isUrgent: boolean;
+}
+
+export class FactStore {
+  readonly #watches: Watch[] = [];
+  readonly #ackWatches: ((from: number, ack: Ack) => void)[] = [];
+  /**
+   * The names of facts that are not on disk yet. They are not used: otherwise a restart could return to an older ring.
+   */
+  readonly #unkept = new Set<string>();
+  /** Facts that could not be written because the disk was full. They are written together with the next ones. */
+  #waiting: readonly News[] = [];
+  #newsCount = 0;
+  /** For each fact that was reported before it was on disk, the `number` of that news. News up to that number is not reported again. */
+  readonly #toldEarly = new Map<string, number>();
+
+  private constructor(
+    readonly options: FactStoreOptions,
+    readonly gossip: GossipState,
+    /** The number of damaged facts of other members. Gossip brings them again. */
+    readonly damaged: number,
+    /** Keys of this node's own facts that could not be read. No other member publishes them, so going on without them would take them back. */
+    readonly ownDamaged: readonly string[],
+    /** Stored facts that are invalid, with the reason. They came from an earlier version, which believed them; they are skipped. */
+    readonly skipped: readonly string[],
+  ) {}
+
+  /** Reads all facts from disk and continues to gossip from there. */
+  static load(options: FactStoreOptions, done: (store: FactStore) => void): void {
+    const { primitives, storage, instance, boot, rng } = options;
+    const republish = new Map([[START_KEY, options.proof.entry(boot)]]);
+    for (const key of [adminKey, protocol3Key, protocol4Key, protocol5Key, protocol6Key]) republish.set(key, YES);
+    const skipped: string[] = [];
+    const snapshots: OriginSnapshot[] = [];
+    const ownDamaged: string[] = [];
+    let damaged = 0;
+    const readOwn = (name: string, value: Uint8Array): void => {
+      const key = name.slice(ownPrefix.length);
+      const bytes = unseal(primitives, name, value);
+      const problem = bytes && factProblem(primitives, key, bytes);
+      if (problem !== undefined) skipped.push(`${key}: ${problem}`);
+      else if (bytes !== undefined) republish.set(key, bytes.slice());
+      // The address can be lost: the node publishes it anew at every start.
+      else if (key !== addressKey) ownDamaged.push(key);
+    };
+    const readOrigin = (name: string, value: Uint8Array): void => {
+      const snapshot = snapshotOf(primitives, unseal(primitives, name, value));
+      if (snapshot === undefined) damaged++;
+      else snapshots.push(soundPart(primitives, snapshot, skipped));
+    };
+    storage.scanMeta(ownPrefix, readOwn, () => {
+      storage.scanMeta(originPrefix, readOrigin, () => {
+        const judge = {
+          entry: (key: string, value: Uint8Array) => factProblem(primitives, key, value, options.wallMs()),
+          isPossibleBoot: (count: number) => count <= bootsMax(options.wallMs()),
+          start: (mark: Uint8Array | undefined) => options.proof.judge(mark),
+        };
+        const gossip = new GossipState({ instance, boot, rng: rng.fork("gossip"), republish, judge });
+        gossip.restore(snapshots);
+        done(new FactStore(options, gossip, damaged, ownDamaged, skipped));
+      });
+    });
+  }
+
+  /**
+   * The write that stores one of this node's own facts. A node that founds a cluster writes its first facts together
+   * with its identity.
+   */
+  static ownMeta(primitives: Primitives, key: string, value: Uint8Array): MetaWrite {
+    const name = ownPrefix + key;
+    return { name, value: seal(primitives, name, value) };
+  }
+
+  /**
+   * The write that stores all facts of another member. They are one record, because gossip needs to know up to which
+   * version they are complete.
+   */
+  static originMeta(primitives: Primitives, snapshot: OriginSnapshot): MetaWrite {
+    const name = originPrefix + snapshot.instance.toString(16).padStart(12, "0");
+    const writer = new Writer(primitives.text);
+    encodeOrigin(writer, snapshot);
+    return { name, value: seal(primitives, name, writer.view()) };
+  }
+
+  /** Writes a fact to disk, then gossips it. Calls `done` at the end, or with the disk's error. */
+  publish(key: string, value: Uint8Array, done: (error: StorageError | undefined) => void): void {
+    const { primitives, storage } = this.options;
+    this.#assertValid(key, value);
+    if (!this.gossip.hasRoom(key, value)) return done("full");
+    storage.apply({ meta: [FactStore.ownMeta(primitives, key, value)] }, (error) => {
+      if (error === undefined) this.gossip.set(key, value);
+      done(error);
+    });
+  }
+
+  /** Gossips something that need not survive a restart. */
+  say(key: string, value: Uint8Array): void {
+    this.#assertValid(key, value);
+    this.gossip.set(key, value);
+  }
+
+  /**
+   * Reports each durable fact of other members whose key begins with `prefix`, when it is on disk. A member whose disk is
+   * full or hangs still serves requests, so the facts that govern these are urgent: they are reported then too (I235).
+   */
+  watch(prefix: string, changed: Watch["changed"], { isUrgent = false } = {}): void {
+    this.#watches.push({ prefix, changed, isUrgent });
+  }
+
+  /** Reports each answer to a round of gossip that this node has begun, once it is taken. */
+  watchAcks(heard: (from: number, ack: Ack) => void): void {
+    this.#ackWatches.push(heard);
+  }
+
+  /** Calls `done` when all facts that have arrived so far are on disk and in use, or `failed` if the disk has refused some. */
+  whenKept(done: () => void, failed?: () => void): void {
+    this.options.storage.apply({}, (error) =>
+      error === undefined && this.#waiting.length === 0 ? done() : failed?.(),
+    );
+  }
+
+  /** Takes a gossip message. `done` is called when its durable facts are on disk; the reply may be sent at once. */
+  receive(message: GossipMessage, from: number, done: (received: Received) => void): Received {
+    const received = this.gossip.receive(message, from);
+    const facts = received.changes.filter(({ key }) => key.startsWith(factPrefix));
+    const instances = new Set(facts.map(({ instance }) => instance));
+    const news = { number: ++this.#newsCount, facts, instances, names: facts.map(nameOf), done: () => done(received) };
+    for (const name of news.names) this.#unkept.add(name);
+    if (facts.length === 0) done(received);
+    if (facts.length > 0 || this.#waiting.length > 0) this.#keep(facts.length > 0 ? [news] : []);
+    if (message.kind === "ack") for (const heard of this.#ackWatches) heard(from, message);
+    return received;
+  }
+
+  #tell(facts: readonly Change[]): void {
+    for (const { prefix, changed } of this.#watches)
+      for (const change of facts) if (change.key.startsWith(prefix)) changed(change);
+  }
+
+  /** The withdrawal of a fact is never urgent: this member may have to publish the fact instead, which needs its disk (I80). */
+  #isUrgent({ key, value }: Change): boolean {
+    return value !== undefined && this.#watches.some(({ prefix, isUrgent }) => isUrgent && key.startsWith(prefix));
+  }
+
+  #untold({ number, facts }: News): Change[] {
+    return facts.filter((change) => number > (this.#toldEarly.get(nameOf(change)) ?? 0));
+  }
+
+  #tellUrgent(all: readonly News[]): void {
+    for (const news of all) {
+      const urgent = this.#untold(news).filter((change) => this.#isUrgent(change));
+      for (const change of urgent) this.#toldEarly.set(nameOf(change), news.number);
+      this.#tell(urgent);
+    }
+  }
+
+  snapshots(): OriginSnapshot[] {
+    return this.gossip
+      .origins()
+      .map(({ instance }) => this.gossip.snapshot(instance))
+      .filter((snapshot) => snapshot !== undefined);
+  }
+
+  /** All published facts whose key begins with `prefix`. Durable facts that are not on disk yet are left out. */
+  entries(prefix: string): PublishedEntry[] {
+    const entries = this.gossip.entriesWithPrefix(prefix);
+    return this.#unkept.size === 0 ? entries : entries.filter((entry) => !this.#unkept.has(nameOf(entry)));
+  }
+
+  #assertValid(key: string, value: Uint8Array): void {
+    const problem = factProblem(this.options.primitives, key, value);
+    assert(problem === undefined, `a fact that other members take: ${key}: ${problem}`);
+  }
+
+  #keep(more: readonly News[]): void {
+    const { primitives, storage, clock } = this.options;
+    const all = [...this.#waiting, ...more];
+    this.#waiting = [];
+    const instances = new Set(all.flatMap((news) => [...news.instances]));
+    const snapshots = [...instances].map((instance) => this.gossip.snapshot(instance));
+    const meta = snapshots.filter((each) => each !== undefined).map((each) => FactStore.originMeta(primitives, each));
+    const hasUrgent = more.some(({ facts }) => facts.some((change) => this.#isUrgent(change)));
+    const cancel = hasUrgent ? clock.after(URGENT_WAIT_MS, () => this.#tellUrgent(more)) : undefined;
+    storage.apply({ meta }, (error) => {
+      cancel?.();
+      // After a failed flush the node ends. Gossip brings these facts again after the restart.
+      if (error === "failed") return;
+      if (error === "full") this.#waiting = [...all, ...this.#waiting];
+      else for (const news of all) this.#kept(news);
+      if (error === "full") this.#tellUrgent(more);
+    });
+  }
+
+  #kept(news: News): void {
+    for (const name of news.names) this.#unkept.delete(name);
+    this.#tell(this.#untold(news));
+    news.done();
+  }
+}
+
+/** Members count their starts from 1, or from the seconds since 1970 when they are reinstated. A clock may also be far behind. */
+function bootsMax(wallMs: number): number {
+  return Math.max(wallMs / 1_000, YEAR_2026_SECONDS) + limits.bootsAheadMax;
+}
+
+/** The entries before the first invalid one: gossip brings what follows again, if it is valid by then. */
+function soundPart(primitives: Primitives, snapshot: OriginSnapshot, skipped: string[]): OriginSnapshot {
+  for (const [at, { key, value }] of snapshot.entries.entries()) {
+    const problem = factProblem(primitives, key, value);
+    if (problem === undefined) continue;
+    skipped.push(`${key} of instance ${snapshot.instance}: ${problem}`);
+    const entries = snapshot.entries.slice(0, at);
+    return { ...snapshot, entries, version: entries.at(-1)?.version ?? 0 };
+  }
+  return snapshot;
+}
+
+function nameOf({ instance, key }: { readonly instance: number; readonly key: string }): string {
+  return `${instance}/${key}`;
+}
+
+function snapshotOf(primitives: Primitives, bytes: Uint8Array | undefined): OriginSnapshot | undefined {
+  if (bytes === undefined) return undefined;
+  try {
+    return decodeOrigin(new Reader(primitives.text, bytes.slice()));
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
+}
+
+/** The readable facts of other members, from the `meta` of a store that is not open. */
+export function storedOrigins(
+  primitives: Primitives,
+  meta: ReadonlyMap<string, Uint8Array | undefined>,
+): OriginSnapshot[] {
+  return [...meta].flatMap(([name, value]) => {
+    const bytes = name.startsWith(originPrefix) ? value && unseal(primitives, name, value) : undefined;
+    return snapshotOf(primitives, bytes) ?? [];
+  });
+}
+
+/** The readable and valid facts of all members, also the node's own, from the `meta` of a store that is not open. */
+export function storedFacts(
+  primitives: Primitives,
+  meta: ReadonlyMap<string, Uint8Array | undefined>,
+): Pick<PublishedEntry, "key" | "value">[] {
+  const own = [...meta]
+    .filter(([name]) => name.startsWith(ownPrefix))
+    .map(([name, value]) => ({ key: name.slice(ownPrefix.length), value: value && unseal(primitives, name, value) }));
+  return [...own, ...storedOrigins(primitives, meta).flatMap(({ entries }) => entries)].flatMap(({ key, value }) =>
+    value !== undefined && factProblem(primitives, key, value) === undefined ? { key, value } : [],
+  );
+}
+
+/** What each member has published under `key`, from a store on which no node runs. `self`: the instance that owns the store. */
+export function readStored(
+  primitives: Primitives,
+  storage: Storage,
+  self: number,
+  key: string,
+  done: (entries: PublishedEntry[]) => void,
+): void {
+  const found: PublishedEntry[] = [];
+  const readOwn = (name: string, sealed: Uint8Array): void => {
+    const value = name === ownPrefix + key ? unseal(primitives, name, sealed) : undefined;
+    if (value !== undefined) found.push({ instance: self, key, value: Uint8Array.from(value) });
+  };
+  const readOrigin = (name: string, sealed: Uint8Array): void => {
+    const origin = snapshotOf(primitives, unseal(primitives, name, Uint8Array.from(sealed)));
+    const value = origin?.entries.find((entry) => entry.key === key)?.value;
+    if (origin !== undefined && value !== undefined) found.push({ instance: origin.instance, key, value });
+  };
+  storage.scanMeta(ownPrefix, readOwn, () => storage.scanMeta(originPrefix, readOrigin, () => done(found)));
+}
+
+/** Encodes the facts of all members, for a node that joins. */
+export function encodeSnapshots(primitives: Primitives, snapshots: readonly OriginSnapshot[]): Uint8Array {
+  const writer = new Writer(primitives.text);
+  writer.uvarint(snapshots.length);
+  for (const snapshot of snapshots) {
+    const each = new Writer(primitives.text);
+    encodeOrigin(each, snapshot);
+    writer.blob(each.view());
+  }
+  return writer.take();
+}
+
+/** @throws MalformedError */
+export function decodeSnapshots(primitives: Primitives, bytes: Uint8Array): OriginSnapshot[] {
+  const reader = new Reader(primitives.text, bytes);
+  const snapshots = Array.from({ length: reader.count() }, () => {
+    const snapshot = decodeOrigin(new Reader(primitives.text, reader.blob()));
+    return soundPart(primitives, snapshot, []);
+  });
+  reader.finish();
+  return snapshots;
+}

@@ -1,0 +1,349 @@
+/**
+ * The facts that members gossip: membership events, addresses, settings of buckets, and each member's own reports. This
+ * file defines and encodes them.
+ */
+import { MalformedError, Reader, Writer } from "../../../base/bytes.js";
+import { factStampMax, readStamp, type Stamp } from "../../../base/hlc.js";
+import { isTokenVersion, readToken, tokenProblem } from "../../../access/token-record.js";
+import { limits } from "../../../base/limits.js";
+import { bucketProblem, memberProblem } from "../../../base/names.js";
+import type { Primitives } from "../../../base/primitives.js";
+import type { QuorumArg } from "../../../base/quorum-arg.js";
+import { parseQuorumArg } from "../../../base/quorum-arg.js";
+import { ttlProblem } from "../../../base/ttl.js";
+import {
+  decodeMembershipEvent,
+  encodeMembershipEvent,
+  membershipEventId,
+  type MembershipEvent,
+} from "../../../ring/membership-log.js";
+import type { ConflictMode } from "../../../versions/key-state.js";
+import type { StartMark } from "../../../wire/start-messages.js";
+import { newestStampOf, readSlot, slotProblem, writeSlot, type BucketSlot } from "./bucket-entry.js";
+
+/**
+ * Keys with this prefix are durable facts: their author writes them to disk before it gossips them, and every other
+ * member before it uses them.
+ */
+export const factPrefix = "fact/";
+export const memberPrefix = "fact/member/";
+/** All settings of a bucket, by its name, as releases up to 0.1 publish them. */
+export const bucketPrefix = "fact/bucket/";
+/** The member's {@link BucketSlot}s, by number. */
+export const slotPrefix = "fact/buckets/";
+/** The member's release knows these, tells when facts are on its disk (decision 61), and reads states of format 3. */
+export const adminKey = "fact/admin";
+/** No member runs release 0.1. Members of 0.3 look for these facts before they use later formats. */
+export const upgradedKey = "fact/upgraded";
+/** The same pair for the messages of protocol 3, and for the journal of receipts. */
+export const protocol3Key = "fact/protocol3";
+export const allProtocol3Key = "fact/all-protocol3";
+export const protocol4Key = "fact/protocol4";
+/** From when the edits of a value expire together in this cluster. The earliest of these facts counts. */
+export const sharedExpiryKey = "fact/shared-expiry";
+export const protocol5Key = "fact/protocol5";
+export const protocol6Key = "fact/protocol6";
+export const addressKey = "fact/address";
+/** The member's release answers challenges in greetings (decision 50). */
+export const proofKey = "fact/proof";
+/** Facts about who may use the cluster: that it asks for credentials, and its tokens by id. */
+export const accessPrefix = "fact/access/";
+export const requiredKey = "fact/access/required";
+export const tokenPrefix = "fact/access/token/";
+/** The parts of links to other sites. Each begins with its stamp. */
+export const linkPrefix = "fact/link/";
+/** Facts by which a member carries out what an operator has asked of it. */
+export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix, linkPrefix];
+/** Not durable: the member's version of the ring, and how many partitions it still has to move or to receive. */
+export const ringStateKey = "state/ring";
+/** Not durable: the member's {@link BacklogFact}. */
+export const backlogKey = "state/debts";
+/** Not durable: for how long the member's disk has made no progress. */
+export const diskKey = "state/disk";
+/** Not durable: whether other machines can use the member without tokens or TLS. */
+export const exposedKey = "state/exposed";
+/** Not durable: the version of the member's program. */
+export const versionKey = "state/version";
+const statePrefix = "state/";
+
+export const FACT_VERSION = 1;
+/** Release 0.3 would read the terms of a narrow link as those of a wide one. With this version it only passes them on (I1075). */
+export const NARROW_TERMS_VERSION = 2;
+/** The value of a fact whose key says all. */
+export const YES = /* @__PURE__ */ Uint8Array.of(FACT_VERSION, 1);
+/** For stored facts and this node's own: later than each time at which one can have been accepted. */
+const ANY_TIME_MS = 2 * limits.wallMsMax;
+const TOO_LATE = "a stamp that no clock gives";
+const ADDRESS_CHARS_MAX = 300;
+const VERSION_PATTERN = /^[A-Za-z0-9.+-]{1,64}$/;
+const ZONE_PATTERN = /^[A-Za-z0-9._-]{1,64}$/;
+
+export interface AddressFact {
+  readonly name: string;
+  /** `host:port` of the peer API. */
+  readonly address: string;
+  /** `host:port` of the HTTP API. */
+  readonly http: string;
+  /** The start that published this address, preceded by the earlier starts that no other member has confirmed. */
+  readonly starts: readonly StartMark[];
+}
+
+export interface BucketFact {
+  readonly stamp: Stamp;
+  readonly conflicts: ConflictMode;
+  readonly r: QuorumArg;
+  readonly w: QuorumArg;
+  /** Absent if values do not expire by default. */
+  readonly ttlSeconds?: number;
+  /** It only repeats the merged slots for members of the earlier release, which ignore this mark. */
+  readonly isMirror?: boolean;
+}
+
+export interface RingState {
+  readonly version: string;
+  /** The number of partitions that the member owns but has not completely received. */
+  readonly syncing: number;
+  /** The digest of all assignments that the member knows. */
+  readonly assignments: bigint;
+  /** The number of partitions whose owners still differ from those in its ring. */
+  readonly changing: number;
+}
+
+/**
+ * The work that a member still has to do for others. Times are milliseconds since the epoch by its wall clock, or 0 if
+ * there is nothing to do.
+ */
+export interface BacklogFact {
+  readonly hints: number;
+  readonly hintBytes: number;
+  /** When the oldest hint that it holds was taken. */
+  readonly oldestHintMs: number;
+  /** When the oldest transfer to it was begun. */
+  readonly oldestTransferMs: number;
+  readonly reportedAtMs: number;
+}
+
+/**
+ * What is wrong with an entry that a member gossips, or undefined. Authors check their own entries with this function
+ * before they publish them, and all others before they store them or pass them on (I160). What this version does not
+ * know (another key, a later version of a fact) is passed on, and has no effect here. `wallMs`: when the entry
+ * arrived from another member.
+ */
+export function factProblem(
+  primitives: Primitives,
+  key: string,
+  value: Uint8Array,
+  wallMs: number = ANY_TIME_MS,
+): string | undefined {
+  if (value.length > limits.gossipValueBytesMax) return `a value of ${value.length} bytes`;
+  if (key.startsWith(factPrefix) || key.startsWith(statePrefix)) {
+    if (value.length === 0) return "an empty value";
+    if (!isKnownVersion(key, value)) return undefined;
+  }
+  try {
+    return problemIn(primitives, key, value, factStampMax(wallMs));
+  } catch (error) {
+    if (error instanceof MalformedError) return error.message;
+    throw error;
+  }
+}
+
+export function isKnownVersion(key: string, value: Uint8Array): boolean {
+  if (key.startsWith(linkPrefix) && value[0] === NARROW_TERMS_VERSION) return true;
+  return key.startsWith(tokenPrefix) ? isTokenVersion(value[0]) : value[0] === FACT_VERSION;
+}
+
+function problemIn(primitives: Primitives, key: string, value: Uint8Array, stampMax: number): string | undefined {
+  const reader = new Reader(primitives.text, value, 1);
+  if (key.startsWith(memberPrefix)) {
+    const event = decodeMembershipEvent(reader);
+    if (event.stamp > stampMax) return TOO_LATE;
+    // Under another key every member would publish the event again, in its author's place.
+    if (key !== memberPrefix + membershipEventId(event)) return "a membership event under the key of another";
+    return memberProblem(event.name) ?? ("zone" in event ? zoneProblem(event.zone) : undefined);
+  }
+  if (key.startsWith(bucketPrefix)) {
+    const fact = readBucketFact(reader);
+    if (fact.stamp > stampMax) return TOO_LATE;
+    return bucketProblem(key.slice(bucketPrefix.length)) ?? ttlProblem(fact.ttlSeconds ?? 0);
+  }
+  if (key.startsWith(slotPrefix)) {
+    const slot = readSlot(reader);
+    return newestStampOf(slot) > stampMax ? TOO_LATE : slotProblem(slot);
+  }
+  if (key.startsWith(linkPrefix)) return readStamp(reader) > stampMax ? TOO_LATE : undefined;
+  if (key.startsWith(tokenPrefix)) return tokenProblem(readToken(reader, key.slice(tokenPrefix.length)));
+  if (key === addressKey) {
+    const { name, address, http, starts } = readAddressFact(reader);
+    if (starts.length > limits.startsMax) return `${starts.length} starts`;
+    return memberProblem(name) ?? addressProblem(address) ?? addressProblem(http);
+  }
+  if (key === ringStateKey) void readRingState(reader);
+  else if (key === backlogKey) void readBacklog(reader);
+  else if (key === diskKey) void reader.uvarint();
+  else if (key === versionKey && !VERSION_PATTERN.test(reader.string())) return "a version that can't exist";
+  return undefined;
+}
+
+export function zoneProblem(zone: string): string | undefined {
+  return ZONE_PATTERN.test(zone)
+    ? undefined
+    : `a zone's name is 1-64 of A-Z a-z 0-9 . _ -, not ${JSON.stringify(zone)}`;
+}
+
+/** An empty address stands for a port that is not open. */
+function addressProblem(address: string): string | undefined {
+  const isFine = address.length <= ADDRESS_CHARS_MAX && /^[\x21-\x7e]*$/.test(address);
+  return isFine ? undefined : "an address that can't exist";
+}
+
+function writing(primitives: Primitives, write: (writer: Writer) => void): Uint8Array {
+  const writer = new Writer(primitives.text);
+  writer.u8(FACT_VERSION);
+  write(writer);
+  return writer.take();
+}
+
+/**
+ * Returns undefined for a fact that this version cannot read. Such a fact is passed on to others, but has no effect on
+ * this node.
+ */
+function reading<T>(primitives: Primitives, bytes: Uint8Array, read: (reader: Reader) => T): T | undefined {
+  try {
+    const reader = new Reader(primitives.text, bytes);
+    return reader.u8() === FACT_VERSION ? read(reader) : undefined;
+  } catch (error) {
+    if (error instanceof MalformedError) return undefined;
+    throw error;
+  }
+}
+
+export function encodeMemberFact(primitives: Primitives, event: MembershipEvent): Uint8Array {
+  return writing(primitives, (writer) => encodeMembershipEvent(writer, event));
+}
+
+export function decodeMemberFact(primitives: Primitives, bytes: Uint8Array): MembershipEvent | undefined {
+  return reading(primitives, bytes, decodeMembershipEvent);
+}
+
+export function encodeAddressFact(primitives: Primitives, fact: AddressFact): Uint8Array {
+  return writing(primitives, (writer) => {
+    writer.string(fact.name);
+    writer.string(fact.address);
+    writer.string(fact.http);
+    for (const { boot, start } of fact.starts.toReversed()) {
+      writer.uvarint(boot);
+      writer.u48(start);
+    }
+  });
+}
+
+export function decodeAddressFact(primitives: Primitives, bytes: Uint8Array): AddressFact | undefined {
+  return reading(primitives, bytes, readAddressFact);
+}
+
+function readAddressFact(reader: Reader): AddressFact {
+  const where = { name: reader.string(), address: reader.string(), http: reader.string() };
+  const starts: StartMark[] = [];
+  // The last start comes first: facts of older versions have no other.
+  while (reader.remaining > 0) starts.unshift({ boot: reader.uvarint(), start: reader.u48() });
+  return { ...where, starts };
+}
+
+export function encodeBucketFact(primitives: Primitives, fact: BucketFact): Uint8Array {
+  return writing(primitives, (writer) => {
+    writer.uvarint(fact.stamp);
+    writer.u8(fact.conflicts === "lww" ? 1 : 0);
+    writer.string(String(fact.r));
+    writer.string(String(fact.w));
+    writer.uvarint(fact.ttlSeconds ?? 0);
+    if (fact.isMirror === true) writer.u8(1);
+  });
+}
+
+export function decodeBucketFact(primitives: Primitives, bytes: Uint8Array): BucketFact | undefined {
+  return reading(primitives, bytes, readBucketFact);
+}
+
+function readBucketFact(reader: Reader): BucketFact {
+  const stamp = readStamp(reader);
+  const conflicts = reader.u8() === 1 ? "lww" : "siblings";
+  const r = parseQuorumArg(reader.string());
+  const w = parseQuorumArg(reader.string());
+  if (r === undefined || w === undefined) throw new MalformedError("a bucket's r or w is no quorum");
+  // Facts of older versions, which had no expiry, end here.
+  const ttlSeconds = reader.remaining === 0 ? 0 : reader.uvarint();
+  const isMirror = reader.remaining > 0 && reader.u8() === 1;
+  return { stamp, conflicts, r, w, ...(ttlSeconds > 0 && { ttlSeconds }), ...(isMirror && { isMirror }) };
+}
+
+export function encodeSlot(primitives: Primitives, slot: BucketSlot): Uint8Array {
+  return writing(primitives, (writer) => writeSlot(writer, slot));
+}
+
+export function decodeSlot(primitives: Primitives, bytes: Uint8Array): BucketSlot | undefined {
+  return reading(primitives, bytes, readSlot);
+}
+
+export function encodeRingState(primitives: Primitives, state: RingState): Uint8Array {
+  return writing(primitives, (writer) => {
+    writer.string(state.version);
+    writer.uvarint(state.syncing);
+    writer.u64(state.assignments);
+    writer.uvarint(state.changing);
+  });
+}
+
+export function decodeRingState(primitives: Primitives, bytes: Uint8Array): RingState | undefined {
+  return reading(primitives, bytes, readRingState);
+}
+
+function readRingState(reader: Reader): RingState {
+  return {
+    version: reader.string(),
+    syncing: reader.uvarint(),
+    assignments: reader.u64(),
+    changing: reader.uvarint(),
+  };
+}
+
+/** `stalledMs`: whole milliseconds for which the disk has made no progress; 0 when it makes progress again. */
+export function encodeDiskState(primitives: Primitives, stalledMs: number): Uint8Array {
+  return writing(primitives, (writer) => writer.uvarint(stalledMs));
+}
+
+export function decodeDiskState(primitives: Primitives, bytes: Uint8Array): number | undefined {
+  return reading(primitives, bytes, (reader) => reader.uvarint());
+}
+
+export function encodeVersion(primitives: Primitives, version: string): Uint8Array {
+  return writing(primitives, (writer) => writer.string(version));
+}
+
+export function decodeVersion(primitives: Primitives, bytes: Uint8Array): string | undefined {
+  return reading(primitives, bytes, (reader) => reader.string());
+}
+
+export function encodeBacklog(primitives: Primitives, backlog: BacklogFact): Uint8Array {
+  return writing(primitives, (writer) => {
+    writer.uvarint(backlog.hints);
+    writer.uvarint(backlog.hintBytes);
+    writer.uvarint(backlog.oldestHintMs);
+    writer.uvarint(backlog.oldestTransferMs);
+    writer.uvarint(backlog.reportedAtMs);
+  });
+}
+
+export function decodeBacklog(primitives: Primitives, bytes: Uint8Array): BacklogFact | undefined {
+  return reading(primitives, bytes, readBacklog);
+}
+
+function readBacklog(reader: Reader): BacklogFact {
+  return {
+    hints: reader.uvarint(),
+    hintBytes: reader.uvarint(),
+    oldestHintMs: reader.uvarint(),
+    oldestTransferMs: reader.uvarint(),
+    reportedAtMs: reader.uvarint(),
+  };
+}

@@ -1,0 +1,40 @@
+/**
+ * Decides when a member reports its backlog to the others: in the next gossip round after a change, and otherwise once a
+ * minute. So the gossip of an idle cluster carries little but heartbeats.
+ */
+import type { Clock } from "../../../ports/clock.js";
+import type { BacklogFact } from "../facts/facts.js";
+
+/** The work that this member still has to do for others: hints to deliver and partitions to transfer. */
+export type Backlog = Omit<BacklogFact, "reportedAtMs">;
+
+export const NO_BACKLOG: Backlog = { hints: 0, hintBytes: 0, oldestHintMs: 0, oldestTransferMs: 0 };
+
+/** When the member is away, its last report tells until when it had handed over all that it coordinated (decision 66). */
+const REPEATED_AFTER_MS = 60_000;
+
+export class BacklogReport {
+  #reportedAtMs = 0;
+  #reported: Backlog | undefined;
+
+  constructor(readonly clock: Clock) {}
+
+  /** Call this once in each round. Returns the report to send, or undefined if none is due. */
+  due(backlog: Backlog): BacklogFact | undefined {
+    const nowMs = this.clock.monotonicMs();
+    const isKnown = this.#reported !== undefined && isSame(backlog, this.#reported);
+    if (isKnown && nowMs - this.#reportedAtMs < REPEATED_AFTER_MS) return undefined;
+    this.#reportedAtMs = nowMs;
+    this.#reported = backlog;
+    return { ...backlog, reportedAtMs: Math.max(0, Math.floor(this.clock.wallMs())) };
+  }
+}
+
+function isSame(a: Backlog, b: Backlog): boolean {
+  return (
+    a.hints === b.hints &&
+    a.hintBytes === b.hintBytes &&
+    a.oldestHintMs === b.oldestHintMs &&
+    a.oldestTransferMs === b.oldestTransferMs
+  );
+}

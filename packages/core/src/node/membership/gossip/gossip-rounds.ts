@@ -1,0 +1,145 @@
+/**
+ * The gossip rounds: at each interval this node increases its heartbeat and exchanges news with a few members (Dynamo
+ * §4.8.1).
+ */
+import { MalformedError, Reader, Writer } from "../../../base/bytes.js";
+import type { Primitives } from "../../../base/primitives.js";
+import type { Rng } from "../../../base/rng.js";
+import type { Scope } from "../../../base/scope.js";
+import { IDLE, sleep, type Task } from "../../../base/task.js";
+import { decodeGossip, encodeGossip } from "../../../gossip/codec.js";
+import type { GossipMessage } from "../../../gossip/messages.js";
+import { choosePeers } from "../../../gossip/peers.js";
+import { START_KEY, type Received } from "../../../gossip/state.js";
+import type { Address, Link } from "../../../ports/network.js";
+import type { Gossip } from "../../../wire/messages.js";
+import type { Calls } from "../../rpc/calls.js";
+import type { ClusterClock } from "../clock/cluster-clock.js";
+import type { FactStore } from "../facts/fact-store.js";
+
+/**
+ * Important news, such as new members or owners, is sent before the next round: after a short delay, so that several
+ * are sent together, and to more members.
+ */
+const SPREAD_DELAY_MS = 20;
+const SPREAD_FANOUT = 6;
+
+export interface RoundsOptions {
+  readonly primitives: Primitives;
+  readonly clock: ClusterClock;
+  readonly scope: Scope;
+  readonly rng: Rng;
+  readonly calls: Calls;
+  readonly facts: FactStore;
+  readonly intervalMs: number;
+  readonly peers: () => { readonly live: Address[]; readonly down: Address[]; readonly seeds: Address[] };
+  readonly addressOf: (instance: number) => Address | undefined;
+  /** Called at the start of each round. `lateMs`: by how much the round was delayed. */
+  readonly onRound: (lateMs: number) => void;
+  /** Called for each peer that a regular round has asked. */
+  readonly onAsked: (peer: Address) => void;
+}
+
+export class GossipRounds {
+  readonly #options: RoundsOptions;
+  readonly #writer: Writer;
+  #lastMs: number | undefined;
+  #isSpreading = false;
+  bytesSent = 0;
+
+  constructor(options: RoundsOptions) {
+    this.#options = options;
+    this.#writer = new Writer(options.primitives.text);
+  }
+
+  /** For how long the next round has been due. It is far above 0 only if this process was paused. */
+  get #lateMs(): number {
+    const { clock, scope, intervalMs } = this.#options;
+    return this.#lastMs === undefined || scope.isStopped ? 0 : clock.monotonicMs() - this.#lastMs - intervalMs;
+  }
+
+  /**
+   * Starts with the seeds. If a seed belongs to another cluster, it refuses this node before the node serves any
+   * request.
+   */
+  *run(): Task {
+    const { clock, intervalMs, peers } = this.#options;
+    this.open(peers().seeds);
+    for (;;) {
+      this.#round();
+      yield* sleep(clock, intervalMs, IDLE);
+    }
+  }
+
+  /**
+   * Starts an additional round with more members. It does not increase the heartbeat, because the intervals of
+   * heartbeats show whether a member is alive.
+   */
+  spread(): void {
+    const { scope, rng, peers } = this.#options;
+    if (this.#lastMs === undefined || this.#isSpreading) return;
+    this.#isSpreading = true;
+    scope.after(SPREAD_DELAY_MS, () => {
+      this.#isSpreading = false;
+      this.open(choosePeers(rng, peers(), SPREAD_FANOUT));
+    });
+  }
+
+  /** Sends a member the marks with which its instance has published something, so that it recognises those of a copy. */
+  sendMarks(instance: number, marks: readonly Uint8Array[], link: Link): void {
+    const deltas = marks.map((value) => ({
+      ...{ instance, boot: 1, heartbeat: 0, base: 0, after: 0 },
+      entries: [{ key: START_KEY, value, version: 1 }],
+    }));
+    link.reply(0, this.#encode({ kind: "ack2", deltas }));
+  }
+
+  /**
+   * Takes one message and answers on its link. `notice` is called at once, and `act` when its durable facts are on disk.
+   * @throws MalformedError for a message, or a part of one, that no correct member sends; the rest was taken
+   */
+  receive(
+    payload: Uint8Array,
+    link: Link,
+    notice: (received: Received) => void,
+    act: (received: Received) => void,
+  ): void {
+    const message = decodeGossip(new Reader(this.#options.primitives.text, payload));
+    if (message.kind === "syn" && message.self.instance !== link.hello.instance)
+      throw new MalformedError("gossip in the name of another instance than the one that greeted");
+    const received = this.#options.facts.receive(message, link.hello.instance, act);
+    const { reply, problem } = received;
+    notice(received);
+    if (reply !== undefined) link.reply(0, this.#encode(reply));
+    if (problem !== undefined) throw new MalformedError(`invalid gossip: ${problem}`);
+  }
+
+  #round(): void {
+    const { clock, facts, rng, peers, addressOf, onRound, onAsked } = this.#options;
+    const now = clock.monotonicMs();
+    onRound(this.#lateMs);
+    this.#lastMs = now;
+    facts.gossip.beat();
+    const disputed = clock.disputed.flatMap((instance) => addressOf(instance) ?? []);
+    const chosen = [...new Set([...choosePeers(rng, peers()), ...disputed])];
+    this.open(chosen);
+    for (const peer of chosen) onAsked(peer);
+  }
+
+  /** All get the same message, because making it takes time for each member of the cluster. */
+  open(peers: readonly Address[]): void {
+    if (peers.length === 0) return;
+    const { calls, facts } = this.#options;
+    const syn = this.#encode(facts.gossip.syn());
+    this.bytesSent += (peers.length - 1) * syn.payload.length;
+    for (const peer of peers) calls.tell(peer, syn);
+  }
+
+  #encode(message: GossipMessage): Gossip {
+    this.#writer.reset();
+    encodeGossip(this.#writer, message);
+    const payload = this.#writer.take();
+    this.bytesSent += payload.length;
+    return { kind: "gossip", payload, clock: this.#options.clock.toSay() };
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * Compares the rings that all members report, and how many partitions each still has to move or to receive. So every
+ * member knows when the cluster is settled.
+ */
+import type { Member } from "../../../ring/members.js";
+import type { FactStore } from "../facts/fact-store.js";
+import { decodeRingState, encodeRingState, ringStateKey, type RingState } from "../facts/facts.js";
+
+type Progress = Omit<RingState, "version">;
+
+export interface RingStatusOptions {
+  readonly self: string;
+  readonly facts: FactStore;
+  readonly members: () => readonly Member[];
+  /** The version of this node's ring. */
+  readonly version: () => string;
+  readonly seemsDown: (member: Member) => boolean;
+}
+
+export class RingStatus {
+  readonly #options: RingStatusOptions;
+  #own: Progress = { syncing: 0, assignments: 0n, changing: 0 };
+
+  constructor(options: RingStatusOptions) {
+    this.#options = options;
+  }
+
+  /** The last report of an instance; undefined if it has sent none since its start. */
+  of(instance: number): RingState | undefined {
+    const { facts } = this.#options;
+    const bytes = facts.gossip.get(instance, ringStateKey);
+    return bytes && decodeRingState(facts.options.primitives, bytes);
+  }
+
+  /**
+   * Reports this node's progress. Returns true if this node has just finished its work for new assignments, because
+   * other members may wait for that.
+   */
+  progressed(progress: Progress): boolean {
+    const isNews = progress.changing === 0 && progress.syncing === 0 && progress.assignments !== this.#own.assignments;
+    this.#own = progress;
+    this.report();
+    return isNews;
+  }
+
+  /** Must be called at the start, and when the ring has changed. */
+  report(): void {
+    const { facts, version } = this.#options;
+    const { syncing, assignments, changing } = this.#own;
+    const state = { version: version(), syncing, assignments, changing };
+    facts.say(ringStateKey, encodeRingState(facts.options.primitives, state));
+  }
+
+  /** Whether all reachable members have this node's ring. */
+  allKnow(): boolean {
+    return this.#everyReachable((state) => state?.version === this.#options.version());
+  }
+
+  /** Whether at least one other member has it. */
+  someKnow(): boolean {
+    const { self, members, version } = this.#options;
+    return members().some(({ name, instance }) => name !== self && this.of(instance)?.version === version());
+  }
+
+  /** Whether all reachable members have this node's ring and assignments. */
+  allKnowAssignments(): boolean {
+    const version = this.#options.version();
+    return this.#everyReachable((state) => state?.version === version && state.assignments === this.#own.assignments);
+  }
+
+  /** Whether all reachable members have the same ring and assignments, and no partition has to be moved or received. */
+  settled(): boolean {
+    const { syncing, changing } = this.#own;
+    if (syncing > 0 || changing > 0) return false;
+    return this.allKnowAssignments() && this.#everyReachable((state) => state?.syncing === 0);
+  }
+
+  #everyReachable(test: (state: RingState | undefined) => boolean): boolean {
+    const { self, members, seemsDown } = this.#options;
+    return members().every((member) => member.name === self || seemsDown(member) || test(this.of(member.instance)));
+  }
+}

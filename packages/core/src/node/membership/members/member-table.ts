@@ -1,0 +1,199 @@
+/** Who is a member, as which instance and at which address, and the ring that follows (Dynamo §4.8.1): all of it read from gossiped facts. */
+import { NO_STAMP, type HybridClock, type Stamp } from "../../../base/hlc.js";
+import type { Member } from "../../../ring/members.js";
+import { membershipEventId, type MembershipEvent } from "../../../ring/membership-log.js";
+import type { Ring } from "../../../ring/ring.js";
+import type { AskStart, StartAnswer } from "../../../wire/start-messages.js";
+import { START_KEY, type PublishedEntry } from "../../../gossip/state.js";
+import type { Environment } from "../../environment.js";
+import type { Callee } from "../../rpc/calls.js";
+import type { FactStore } from "../facts/fact-store.js";
+import * as facts from "../facts/facts.js";
+import { KnownBoots } from "./known-boots.js";
+import { MemberLog } from "./member-log.js";
+
+export interface MemberTableOptions {
+  readonly environment: Environment;
+  readonly facts: FactStore;
+  /** Receives the stamps of membership events, so that this node's next stamps exceed them. */
+  readonly hlc: HybridClock;
+  /** The ring has changed. */
+  readonly onRing: (ring: Ring) => void;
+}
+
+export class MemberTable {
+  readonly #options: MemberTableOptions;
+  readonly #log: MemberLog;
+  /** The starts of the other members' data folders. */
+  readonly boots: KnownBoots;
+  #members = new Map<string, Member>();
+  #names = new Map<number, string>();
+  /** The names in all removals. Some may have joined again. */
+  #removed = new Set<string>();
+  readonly #addresses = new Map<number, facts.AddressFact>();
+  /** The marks and addresses that were read already. Gossip keeps the same bytes until a fact changes. */
+  readonly #read = new WeakSet<Uint8Array>();
+  /** The highest stamp of the events that this node has written or is writing. */
+  #newestRecorded = NO_STAMP;
+  /** Events that this node is publishing instead of their author. */
+  readonly #republishing = new Set<string>();
+
+  /** Owners whose joins this node has lost with a damaged record. */
+  #lost: readonly string[] = [];
+
+  constructor(options: MemberTableOptions) {
+    this.#options = options;
+    const { primitives, identity } = options.environment;
+    const { partitions, replicas } = identity;
+    this.#log = new MemberLog(primitives, { partitions, replicas });
+    this.boots = new KnownBoots((instance) => options.facts.gossip.bootOf(instance));
+  }
+
+  get ring(): Ring {
+    return this.#log.ring;
+  }
+
+  isMember(name: string): boolean {
+    return this.#members.has(name);
+  }
+
+  /**
+   * Whether an owner that an assignment names still counts as one, because it is not known to be removed. The assignment
+   * may be newer than this node's membership log: an owner whose join it has not heard of counts (I313).
+   */
+  readonly isCounted = (name: string): boolean => this.#members.has(name) || !this.#removed.has(name);
+
+  /** Whether members are missing from the ring, until gossip brings their joins again. */
+  get isIncomplete(): boolean {
+    return this.#lost.length > 0;
+  }
+
+  /**
+   * Stored facts were unreadable. So those of these owners that are no members may have been lost and not removed. Without
+   * them, this node would compute a ring that gives their partitions to others (I200).
+   */
+  suspectLoss(owners: readonly string[]): void {
+    this.#lost = [...new Set(owners)].filter((name) => !this.isMember(name) && this.isCounted(name));
+  }
+
+  members(): readonly Member[] {
+    return this.ring.members;
+  }
+
+  member(name: string): Member | undefined {
+    return this.#members.get(name);
+  }
+
+  /** The current instance of a member. */
+  instanceOf(name: string): number | undefined {
+    return this.#members.get(name)?.instance;
+  }
+
+  /** The name of the member whose current instance this is. */
+  nameOf(instance: number): string | undefined {
+    return this.#names.get(instance);
+  }
+
+  /** How often the member's data folder was started, as far as this node knows. */
+  bootOf(name: string): number | undefined {
+    const member = this.#members.get(name);
+    return member && this.#options.facts.gossip.bootOf(member.instance);
+  }
+
+  addressOf(name: string): facts.AddressFact | undefined {
+    const member = this.#members.get(name);
+    return member && this.addressOfInstance(member.instance);
+  }
+
+  /** The last address that this instance published, also if it is not a member any more. */
+  addressOfInstance(instance: number): facts.AddressFact | undefined {
+    return this.#addresses.get(instance);
+  }
+
+  /** All members, each with the address that it has published. */
+  places(): { readonly instance: number; readonly address: string | undefined }[] {
+    return this.members().map(({ instance }) => ({ instance, address: this.addressOfInstance(instance)?.address }));
+  }
+
+  /** The instance and address of a member; undefined if its address is unknown. */
+  callee(name: string): Callee | undefined {
+    const member = this.#members.get(name);
+    const address = member && this.addressOfInstance(member.instance)?.address;
+    return address === undefined ? undefined : { instance: (member as Member).instance, address };
+  }
+
+  /** Compares the starts that an instance names with those that this node has heard of. */
+  judgeStart({ instance, starts }: Pick<AskStart, "instance" | "starts">): StartAnswer {
+    return this.boots.judge(instance, starts);
+  }
+
+  /** Why this instance is not a member any more. Undefined for a member, and for an unknown instance. */
+  refusalOf(name: string, instance: number): string | undefined {
+    return this.#log.refusalOf(name, instance);
+  }
+
+  /** Whether the instance has recorded its own removal, which means that it left on request. */
+  hasLeftByItself(instance: number): boolean {
+    return this.#log.hasLeftByItself(instance);
+  }
+
+  /**
+   * The stamp that the next event must exceed: the highest of all known events, and of those that are being written.
+   */
+  get newestStamp(): Stamp {
+    return Math.max(this.#newestRecorded, this.ring.events.at(-1)?.stamp ?? NO_STAMP) as Stamp;
+  }
+
+  /** Writes a membership event to disk, then gossips it. `done` receives false if the disk refused it. */
+  record(event: MembershipEvent, done: (kept: boolean) => void): void {
+    const { environment, facts: store } = this.#options;
+    this.#newestRecorded = Math.max(this.#newestRecorded, event.stamp) as Stamp;
+    const key = facts.memberPrefix + membershipEventId(event);
+    store.publish(key, facts.encodeMemberFact(environment.primitives, event), (error) => {
+      if (error === undefined) this.understand();
+      done(error === undefined);
+    });
+  }
+
+  /** Reads the facts about members that are new. */
+  understand(): void {
+    const { environment, facts: store, hlc } = this.#options;
+    const { primitives, clock } = environment;
+    // First the marks: the start that a new address comes from has published its mark before.
+    for (const { instance, value } of this.#unread(START_KEY)) this.boots.heardMark(instance, value);
+    for (const { instance, value } of this.#unread(facts.addressKey)) {
+      const address = facts.decodeAddressFact(primitives, value);
+      if (address === undefined) continue;
+      this.#addresses.set(instance, address);
+      this.boots.heard(instance, address.starts);
+    }
+    const stamped = (stamp: Stamp): void => void hlc.observe(clock.wallMs(), stamp);
+    const published = store.entries(facts.memberPrefix);
+    const hasChanged = this.#log.learn(published, stamped);
+    for (const event of this.#log.unpublished(published)) this.#republish(event);
+    if (!hasChanged) return;
+    const { ring } = this;
+    this.#members = new Map(ring.members.map((member) => [member.name, member]));
+    this.#names = new Map(ring.members.map(({ name, instance }) => [instance, name]));
+    this.#removed = new Set(ring.events.flatMap(({ kind, name }) => (kind === "removed" ? name : [])));
+    this.suspectLoss(this.#lost);
+    this.#options.onRing(ring);
+  }
+
+  #unread(key: string): PublishedEntry[] {
+    const unread = this.#options.facts.entries(key).filter(({ value }) => !this.#read.has(value));
+    for (const { value } of unread) this.#read.add(value);
+    return unread;
+  }
+
+  /**
+   * Publishes an event instead of its author, which has lost it. Otherwise members that join later would have another
+   * ring, and so would this node after its next start.
+   */
+  #republish(event: MembershipEvent): void {
+    const id = membershipEventId(event);
+    if (this.#republishing.has(id)) return;
+    this.#republishing.add(id);
+    this.record(event, () => void this.#republishing.delete(id));
+  }
+}

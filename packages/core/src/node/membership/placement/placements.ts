@@ -1,0 +1,142 @@
+/**
+ * Says who owns a partition now (I57). The ring only says who *shall* own it. The partition's *assignment* says who has
+ * it, and may still be changing. Reads, writes and repair all use this class.
+ */
+import { keyIdOfBytes, type KeyId } from "../../../base/key-id.js";
+import type { Assignment, AssignmentEpoch } from "../../../ring/assignment.js";
+import { fallbacksOf } from "../../../ring/fallbacks.js";
+import { placementOf, type Placement } from "../../../ring/placement.js";
+import type { Ring } from "../../../ring/ring.js";
+import type { Environment } from "../../environment.js";
+import type { AssignmentTable } from "./assignment-table.js";
+import type { MemberTable } from "../members/member-table.js";
+
+interface KnownPlacement {
+  readonly record: Assignment;
+  readonly placement: Placement;
+  /** Whether this node is an owner. */
+  readonly isOwn: boolean;
+}
+
+export interface PlacementsOptions {
+  readonly environment: Environment;
+  readonly table: AssignmentTable;
+  readonly memberTable: MemberTable;
+  /** The partitions that this instance has merged from every other owner. */
+  readonly synced: { has(partition: number): boolean; hasVotes(partition: number): boolean };
+}
+
+/** The owners of all partitions. They are computed once for each assignment. */
+export class Placements {
+  readonly #options: PlacementsOptions;
+  #known: (KnownPlacement | undefined)[];
+  /** Equal placements are one object. There are few of them, so they stay in the processor's cache. */
+  readonly #shared = new Map<string, Placement>();
+  /** The partitions that this node owned when its assignments had this digest. */
+  #owned: { readonly digest: bigint; readonly partitions: readonly number[] } | undefined;
+  /** Whether the data folder may still be an old copy (boot/clone-check.ts). Until then no partition counts as merged. */
+  isFolderInQuestion = false;
+
+  constructor(options: PlacementsOptions) {
+    this.#options = options;
+    this.#known = nothingKnown(options.table.partitions);
+  }
+
+  /** The ring: the owners that each partition shall have. */
+  get ring(): Ring {
+    return this.#options.memberTable.ring;
+  }
+
+  of(partition: number): Placement {
+    return this.#knownOf(partition).placement;
+  }
+
+  /** Sent with each request to a replica, which refuses it if it has another assignment (I59). */
+  epochOf(partition: number): AssignmentEpoch {
+    const { epoch, phase } = this.of(partition);
+    return { epoch, phase };
+  }
+
+  /** Whether this node is an owner of the partition. */
+  isOwner(partition: number): boolean {
+    return this.#knownOf(partition).isOwn;
+  }
+
+  /** The partitions of which this node is an owner, in ascending order. Among many members they are few. */
+  get owned(): readonly number[] {
+    const { digest, partitions: count } = this.#options.table;
+    if (this.#owned?.digest === digest) return this.#owned.partitions;
+    const partitions = Array.from({ length: count }, (_, partition) => partition).filter((each) => this.isOwner(each));
+    this.#owned = { digest, partitions };
+    return partitions;
+  }
+
+  /**
+   * Whether this node is the one owner that acts for a version: the node that has created it, or the first owner if that
+   * node owns the partition no more. `instance`: the node that has created it.
+   */
+  actsFor(partition: number, instance: number): boolean {
+    const { environment, memberTable } = this.#options;
+    const { self, identity } = environment;
+    if (instance === identity.instance) return true;
+    const { all } = this.of(partition);
+    return all[0] === self && !all.includes(memberTable.nameOf(instance) ?? "");
+  }
+
+  /**
+   * Whether this node is an owner, but has not merged the partition from every other owner yet. Keys that it lacks may
+   * exist on them (I27).
+   */
+  isSyncing(partition: number): boolean {
+    const isMerged = !this.isFolderInQuestion && this.#options.synced.has(partition);
+    return !isMerged && this.isOwner(partition);
+  }
+
+  /** Whether this node may lack writes of the partition that it has voted for, as after a start with an empty folder. */
+  isEmptied(partition: number): boolean {
+    return !this.#options.synced.hasVotes(partition) && this.isOwner(partition);
+  }
+
+  /** All members that do not own the partition, in the order in which they serve as fallbacks. */
+  fallbacks(partition: number): readonly string[] {
+    const { ring } = this;
+    const { all } = this.of(partition);
+    const target = ring.owners(partition);
+    const isAtRest = all.length === target.length && all.every((owner) => target.includes(owner));
+    return isAtRest ? ring.fallbacks(partition) : fallbacksOf(partition, all, ring.members);
+  }
+
+  /** Computes the address of a key from its id (`bucket/key`). */
+  keyOf(id: Uint8Array): KeyId {
+    const { primitives, identity } = this.#options.environment;
+    return keyIdOfBytes(primitives, identity.partitions, id);
+  }
+
+  #knownOf(partition: number): KnownPlacement {
+    const record = this.#options.table.record(partition);
+    const known = this.#known[partition];
+    return known?.record === record ? known : this.#compute(partition, record);
+  }
+
+  #compute(partition: number, record: Assignment): KnownPlacement {
+    const { memberTable, environment } = this.#options;
+    const computed = placementOf(record, memberTable.isCounted);
+    const text = JSON.stringify(computed);
+    const placement = this.#shared.get(text) ?? computed;
+    if (this.#shared.size >= this.#known.length) this.#shared.clear();
+    this.#shared.set(text, placement);
+    const found = { record, placement, isOwn: placement.all.includes(environment.self) };
+    this.#known[partition] = found;
+    return found;
+  }
+
+  /** Must be called when a member was added or removed. */
+  membersChanged(): void {
+    this.#owned = undefined;
+    this.#known = nothingKnown(this.#options.table.partitions);
+  }
+}
+
+function nothingKnown(partitions: number): undefined[] {
+  return Array.from({ length: partitions }, () => undefined);
+}

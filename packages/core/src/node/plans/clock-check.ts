@@ -1,0 +1,54 @@
+/** Refuses the requests whose result would depend on a clock that may be wrong (I81; decision 29). */
+import { clockErrorText, durationText } from "../../base/duration-text.js";
+import { fail, ok, type Outcome } from "../../base/failure.js";
+import { expiryAt } from "../../base/ttl.js";
+import type { KeyState } from "../../versions/key-state.js";
+import { isWide, type ClockDoubt } from "../membership/clock/cluster-clock.js";
+import type { States } from "../replica/states.js";
+
+const GUIDE = "which needs no restart (docs/guide/operating.md#clock-skew)";
+
+/** For a write to a bucket that keeps the newest by time, at a node whose clock most members contradict by `offMs`. */
+export function wrongClockRefusal(offMs: number): Outcome<never> {
+  const detail =
+    `this bucket keeps the newest write by time, and this node's clock is ${clockErrorText(offMs)}: use another ` +
+    `node, and correct the clock, ${GUIDE}`;
+  return fail("clock-skew", detail);
+}
+
+/** For a write that takes its expiry or its place among other writes from the time, and needs `copies` on disk. */
+export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<never> | undefined {
+  // Such a write needs another member anyway, whose clock may contradict this one.
+  if (doubt.isAlone && copies > 1) {
+    const detail =
+      "this write depends on the time, and this node has heard no other member's clock since its start; try again, or ask another node";
+    return fail("quorum-not-met", detail, "none", { needed: copies, received: 0 });
+  }
+  return isWide(doubt) ? disagreement(doubt, "this write depends on the time") : undefined;
+}
+
+/** When a register's value with this TTL expires, in milliseconds since the epoch. Of clocks that differ a little the latest counts, so that no value ends early. */
+export function agreedExpiry(
+  nowMs: number,
+  doubt: ClockDoubt | undefined,
+  ttlSeconds: number | undefined,
+  copies: number,
+): Outcome<number | undefined> {
+  if (!ttlSeconds) return ok(undefined);
+  const refusal = doubt && timedWriteRefusal(doubt, copies);
+  return refusal ?? ok(expiryAt(Math.max(nowMs, doubt?.latestMs ?? 0), ttlSeconds, undefined));
+}
+
+/** For a read of a key with a value that has expired by one clock and not by another. */
+export function timedReadRefusal(states: States, doubt: ClockDoubt, state: KeyState): Outcome<never> | undefined {
+  const isUnclear =
+    isWide(doubt) && states.live(state, doubt.earliestMs).length !== states.live(state, doubt.latestMs).length;
+  return isUnclear ? disagreement(doubt, "this key has expired by one member's clock only") : undefined;
+}
+
+function disagreement({ earliestMs, latestMs }: ClockDoubt, what: string): Outcome<never> {
+  const detail =
+    `${what}; the members' clocks are ${durationText(latestMs - earliestMs)} apart, and too few members are up ` +
+    `to tell which is right: start the others, or correct the wrong clock, ${GUIDE}`;
+  return fail("clock-skew", detail);
+}

@@ -1,0 +1,10 @@
+/** What the classes of this folder depend on, down to the methods that they may call. compose/requests.ts passes it in. */
+import type { Environment } from "../environment.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+import type { LinkFacts } from "../membership/link-facts.js";
+
+/** Deciding whether a key may be written at all. */
+export interface WriteCheckParts extends Pick<Environment, "primitives"> {
+  readonly buckets: Pick<Buckets, "configOf" | "nameOf" | "isStray">;
+  readonly linkFacts: Pick<LinkFacts, "narrowCallOf">;
+}

@@ -1,0 +1,39 @@
+/**
+ * A member that has missed the creation of a consistent or ordered bucket takes it for an empty plain one. The members that know
+ * better keep it from finding a quorum for its plain keys, the *strays*, so that it neither reports a key as absent
+ * nor acknowledges a write that no read will show (I357).
+ */
+import { fail } from "../../base/failure.js";
+import type { Message } from "../../wire/messages.js";
+import type { Buckets } from "../membership/buckets/buckets.js";
+
+type Answer = (message: Message) => void;
+
+const REFUSAL: Message = { kind: "failed", failure: fail("kind-fixed", "the bucket is consistent or ordered").failure };
+
+/**
+ * Returns `answer`, changed so that what it says of strays counts for no quorum. States are stored all the same: a hint
+ * may bring a write that was acknowledged.
+ */
+export function fencingStrays(buckets: Pick<Buckets, "kinds" | "isStray">, request: Message, answer: Answer): Answer {
+  if (buckets.kinds.size === 0) return answer;
+  if (request.kind === "digests" || request.kind === "stores") {
+    const asked = request.kind === "digests" ? request.keys : request.states;
+    const isStray = asked.map(({ id }) => buckets.isStray(id));
+    return isStray.includes(true) ? (reply) => answer(withoutStrays(reply, isStray)) : answer;
+  }
+  const id = request.kind === "list" ? request.prefix : "id" in request ? request.id : undefined;
+  if (id === undefined || !buckets.isStray(id)) return answer;
+  return (reply) => {
+    const isFailure = reply.kind === "fenced" || (reply.kind === "stored" && reply.status !== "durable");
+    answer(isFailure ? reply : REFUSAL);
+  };
+}
+
+function withoutStrays(reply: Message, isStray: readonly boolean[]): Message {
+  if (reply.kind === "stores-said")
+    return { ...reply, statuses: reply.statuses.map((status, at) => (isStray[at] ? "refused" : status)) };
+  if (reply.kind !== "digests-said") return reply;
+  const unknown = { status: "unknown", digest: 0n } as const;
+  return { ...reply, digests: reply.digests.map((said, at) => (isStray[at] ? unknown : said)) };
+}

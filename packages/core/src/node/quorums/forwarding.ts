@@ -1,0 +1,340 @@
+/**
+ * Forwards a request to an owner of its key. If the owner does not answer, a read goes to the next owner. So does a
+ * write with an operation id: the next owner searches for the earlier attempt, and if both create a version, these
+ * merge into one. A write without an id goes to the next owner only if the first certainly did not start it. A request
+ * is forwarded once: a member that receives a forwarded one and does not own the key refuses it, and sends its
+ * assignment. With a newer one, this node tries the new owners. If no owner seems
+ * alive, this node coordinates a sloppy request itself (Dynamo §4.6), and gives the write an operation id if the client
+ * gave none.
+ *
+ * Prompt owners are asked first. A read is hedged if its owner falls behind. A write never is, so it waits until its owner
+ * has answered a recent ping (decision 99).
+ */
+import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
+import { contentTypeProblem } from "../../base/names.js";
+import { forwardedOperation, OPERATION_ID_BYTES } from "../../versions/operation.js";
+import type { TracedAnswer } from "../../base/trace.js";
+import type { FunctionReply } from "../../wire/function-messages.js";
+import type { GetCommand, Got, Message, OperationTag, PutCommand, PutDone } from "../../wire/messages.js";
+import { packAlias } from "../../wire/release-0.2/alias-messages.js";
+import type { Fenced } from "../../wire/ring-messages.js";
+import type { Reply } from "../api/api.js";
+import type { CallRecord, Request } from "../api/request.js";
+import type { NoReply } from "../rpc/calls.js";
+import { tooBusy } from "../rpc/busy.js";
+import { isBlindDelete } from "../plans/command-check.js";
+import type { ForwardingParts } from "./collaborators.js";
+
+/**
+ * A repeatable request goes to the next owner when the first has not answered within this share of the remaining time.
+ */
+const FIRST_TRY_SHARE = 1 / 3;
+/**
+ * The owner gets slightly less than the remaining time, so that its own error, which explains more, arrives before this
+ * node gives up.
+ */
+const OWNER_SHARE = 0.9;
+
+interface Passed<T extends Got | PutDone | FunctionReply> {
+  readonly request: Request;
+  /** The message for the next owner. `again`: an owner that was asked earlier may have started the request. */
+  readonly message: (again: boolean, owner: string) => Message;
+  readonly reply: Reply<T>;
+  readonly wanted: T["kind"];
+  /** The request may go to the next owner even if an earlier one may have started it. */
+  readonly isRepeatable: boolean;
+  /** Coordinates the request on this node. */
+  readonly here: (again: boolean, reply: Reply<T>) => void;
+  /** It may do so as a fallback, if no owner answers. */
+  readonly asFallback: boolean;
+  /** Which of these owners to ask, and in which order. By default all, the prompt ones first and in random order, so that they coordinate equally often. */
+  readonly rank?: (owners: readonly string[]) => readonly string[];
+  /** Whether it waits for a busy owner, and takes an overloaded one's refusal, because the next owner would make a sibling. */
+  readonly staysWithBusy?: boolean;
+}
+
+/** When a request stops waiting for one owner alone. */
+interface Patience {
+  readonly patienceMs: number;
+  /** For how long the owner's answer is still taken. */
+  readonly leftMs: number;
+  /** Whether the next owner may be asked. */
+  readonly isWatched: boolean;
+  readonly isWrite: boolean;
+  /** Whether the requests of the key must meet at this owner. */
+  readonly hasRole: boolean;
+}
+
+export class Forwarding {
+  constructor(readonly node: ForwardingParts) {}
+
+  /** `here` coordinates the request on this node: if it turns out to be an owner, or `asFallback` if no owner answers. */
+  get(
+    request: Request,
+    command: GetCommand,
+    reply: Reply<Got>,
+    here: (reply: Reply<Got>) => void,
+    asFallback: boolean,
+  ): void {
+    if (command.hops > 0) return reply(notOwner(this.node.self));
+    const message = { ...command, hops: 1 };
+    this.pass({
+      request,
+      message: () => message,
+      reply,
+      wanted: "got",
+      isRepeatable: true,
+      here: (_, answer) => here(answer),
+      asFallback,
+      ...this.#routeOf(request, command),
+    });
+  }
+
+  /** `here` gets the command with the operation id that the owners got, and the function that answers the client. */
+  put(
+    request: Request,
+    command: PutCommand,
+    reply: Reply<PutDone>,
+    here: (command: PutCommand, reply: Reply<PutDone>) => void,
+    asFallback: boolean,
+  ): void {
+    if (command.hops > 0) return reply(notOwner(this.node.self));
+    // A blind delete that found nothing leaves its receipt only with the owners that answer. If a silent owner
+    // executed it late, it would delete what was written since. So it is never sent to a second owner.
+    const isTraceless = isBlindDelete(command);
+    const operation = command.operation ?? (asFallback && !isTraceless ? this.#name() : undefined);
+    const named = (again: boolean): PutCommand =>
+      operation === undefined
+        ? command
+        : { ...command, operation: again ? { ...operation, maybeRetry: true } : operation };
+    // An embedded node takes content types of any length, but an owner would close the connection over such a command.
+    const problem = contentTypeProblem(command.contentType);
+    if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
+    this.pass({
+      ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
+      message: (again, owner) => this.#packed({ ...named(again), hops: 1 }, owner),
+      reply,
+      here: (again, answer) => here(named(again), answer),
+      asFallback,
+      ...this.#routeOf(request, command),
+    });
+  }
+
+  /** A member of release 0.4 knows no limits of grants, and would close the connection. */
+  #packed(put: PutCommand, owner: string): Message {
+    const { resultBytesMax } = put;
+    const isLimited = resultBytesMax !== undefined && put.operation?.alias === undefined;
+    return isLimited && this.node.releases.protocolOf(owner) >= 5
+      ? { kind: "limited-put", resultBytesMax, put }
+      : packAlias(put);
+  }
+
+  /** Whether this node is the one to coordinate: any owner, but for a document the first that seems alive and is not slow. */
+  isHere(request: Request, command: GetCommand | PutCommand): boolean {
+    if (!request.placement.all.includes(this.node.self)) return false;
+    if (command.hops > 0 || !isOfDocument(command)) return true;
+    return this.#inOrder(request, true, this.#routeOf(request, command).rank).length === 0;
+  }
+
+  /** The requests of a document meet at one owner. An owner asks only those before itself. */
+  #routeOf(request: Request, command: GetCommand | PutCommand): Pick<Passed<Got>, "rank" | "staysWithBusy"> {
+    if (!isOfDocument(command)) return {};
+    const { self, slowMembers } = this.node;
+    const rank = (owners: readonly string[]): readonly string[] => {
+      const { reads, all } = request.placement;
+      const order = [...slowMembers.slowLast(reads), ...all, self];
+      const isBefore = (owner: string): boolean => order.indexOf(owner) < order.indexOf(self);
+      return slowMembers.slowLast(owners).filter((owner) => isBefore(owner) && !slowMembers.isSilent(owner));
+    };
+    return { rank, staysWithBusy: true };
+  }
+
+  /** Creates an operation id for a write whose client gave none. Only this node will repeat that write. */
+  #name(): OperationTag {
+    const random = Uint8Array.from({ length: OPERATION_ID_BYTES }, () => Math.floor(this.node.rng.float() * 256));
+    const { id, check } = forwardedOperation(this.node.identity.instance, random);
+    return { id, check, maybeRetry: false };
+  }
+
+  pass<T extends Got | PutDone | FunctionReply>(passed: Passed<T>): void {
+    const { request, message, wanted, isRepeatable, here, asFallback } = passed;
+    const { deadlineAtMs } = request;
+    let owners: string[] = [];
+    let refusal: Outcome<never> | undefined;
+    /** An owner that was asked may have started the write. A later refusal by another owner does not change that. */
+    let mayHaveBegun = false;
+    let answered = false;
+    const isWrite = wanted !== "got";
+    const reply: Reply<T> = (outcome) => {
+      if (answered) return;
+      answered = true;
+      const isUnknown = isWrite && mayHaveBegun && !outcome.ok;
+      passed.reply(isUnknown ? { ok: false, failure: { ...outcome.failure, effect: "unknown" } } : outcome);
+    };
+    const attempt = (index: number): void => {
+      if (request.isCancelled) return reply(CLIENT_GONE);
+      const leftMs = deadlineAtMs - this.node.clock.monotonicMs();
+      const owner = owners[index];
+      if (owner === undefined || leftMs <= 0) {
+        // If an owner is up but refused (overloaded, clock skew), do not coordinate here: that would only move its load.
+        if (leftMs > 0 && refusal === undefined && asFallback) return here(mayHaveBegun, reply);
+        return reply(refusal ?? unreachable(new Set(owners).size, "none"));
+      }
+      const { slowMembers } = this.node;
+      const hasRole = passed.staysWithBusy === true;
+      if (index === 0 && (isWrite || hasRole) && slowMembers.defers(owner, hasRole, start)) return;
+      const isLast = index === owners.length - 1 && !asFallback;
+      const isWatched = isRepeatable && !isLast;
+      const patienceMs = isWatched && !hasRole ? leftMs * FIRST_TRY_SHARE : leftMs;
+      let isPassed = false;
+      this.#askOnce(
+        request,
+        owner,
+        message(mayHaveBegun, owner),
+        { patienceMs, leftMs: isWrite ? leftMs : patienceMs, isWatched, isWrite, hasRole },
+        (answer) => {
+          if (answer.kind === wanted) return reply(ok(answer as T));
+          // This owner was given up, and its late answer is an error: the next owner has been asked already.
+          if (isPassed) return;
+          isPassed = true;
+          if (answer.kind === "fenced") return fenced(index, answer);
+          mayHaveBegun ||= !neverBegan(answer);
+          if (answer.kind === "busy") refusal = tooBusy(1, "none");
+          const mayGoOn = isRepeatable || !mayHaveBegun;
+          if (answer.kind === "failed") {
+            const failed: Outcome<never> = { ok: false, failure: answer.failure };
+            if (!isPassing(failed.failure) || !mayGoOn) return reply(failed);
+            if (isBusy(failed.failure)) refusal = failed;
+          }
+          if (passed.staysWithBusy === true && refusal?.ok === false && refusal.failure.code === "overloaded")
+            return reply(refusal);
+          if (!mayGoOn) return reply(unreachable(new Set(owners).size, "unknown"));
+          attempt(index + 1);
+        },
+      );
+    };
+    const fenced = (index: number, answer: Fenced): void => {
+      const { self, fence, placements } = this.node;
+      const { partition } = request.key;
+      const owner = owners[index] as string;
+      fence.reconcile(owner, partition, answer, (isLevel) => {
+        if (answered) return;
+        if (placements.of(partition).epoch === request.placement.epoch) {
+          // The owner was behind. It gets a second turn.
+          if (isLevel && owners.indexOf(owner) === index) owners.push(owner);
+          return attempt(index + 1);
+        }
+        request.placement = placements.of(partition);
+        if (request.placement.all.includes(self)) return here(mayHaveBegun, reply);
+        start();
+      });
+    };
+    const start = (): void => {
+      owners = this.#inOrder(request, asFallback, passed.rank);
+      attempt(0);
+    };
+    if (!isWrite) this.node.slowMembers.judge.countRead();
+    start();
+  }
+
+  /**
+   * Calls `done` with "lost" when the next owner should be asked, and a second time if the answer still comes within `leftMs`: an owner
+   * that has started a write may need all the remaining time.
+   */
+  #askOnce(
+    request: Request,
+    owner: string,
+    message: Message,
+    patience: Patience,
+    done: (answer: Message | NoReply) => void,
+  ): void {
+    const { clock, deadlines } = this.node;
+    const { patienceMs, leftMs } = patience;
+    const nowMs = clock.monotonicMs();
+    const call: CallRecord = { member: owner, asked: "coordinate", askedAtMs: nowMs, endedAtMs: 0, answer: "none" };
+    request.calls.push(call);
+    let requestId = 0;
+    let replied = false;
+    const unwatch = this.#watch(owner, patience, () => done({ kind: "lost" }));
+    let deadline = deadlines.at(nowMs + patienceMs, () => {
+      unwatch?.();
+      const abandon = (): void => this.node.peers.abandon(requestId);
+      if (leftMs > patienceMs) deadline = deadlines.at(nowMs + leftMs, abandon);
+      else abandon();
+      if (!replied) done({ kind: "lost" });
+    });
+    requestId = this.node.peers.ask(owner, message, leftMs * OWNER_SHARE, (answer) => {
+      replied = true;
+      unwatch?.();
+      deadline.cancel();
+      call.endedAtMs = clock.monotonicMs();
+      call.answer = outcomeOf(answer);
+      if ("trace" in answer) request.passedOn = answer.trace;
+      done(answer);
+    });
+  }
+
+  /** Calls `askNext` if a watched owner falls silent, or if a read should be hedged. */
+  #watch(owner: string, { isWatched, isWrite, hasRole }: Patience, askNext: () => void): (() => void) | undefined {
+    if (!isWatched) return undefined;
+    const { slowMembers } = this.node;
+    const promptness = slowMembers.of(owner);
+    // The read of an update takes its turn at the owner that will write, so it follows only when that role moves.
+    const { rank } = promptness;
+    const isBehind = (): boolean => promptness.rank > rank && (promptness.isSlow || !hasRole);
+    // A request without a role has a time limit too, which serves if all owners are silent.
+    const isGone = (): boolean =>
+      hasRole ? promptness.isSilent || promptness.line.isDown() : promptness.isSilent && promptness.isLate;
+    return promptness.until(() => isGone() || (!isWrite && isBehind() && slowMembers.judge.takeHedge()), askNext);
+  }
+
+  /** The owners that seem alive. A strict request also gets the others, at the end; a sloppy one does not wait for them. */
+  #inOrder(
+    { placement }: Request,
+    isSloppy: boolean,
+    rank: Passed<Got>["rank"] = (owners) => this.node.slowMembers.promptFirst(this.node.rng.shuffle(owners)),
+  ): string[] {
+    const { reads, all } = placement;
+    const others = all.filter((owner) => !reads.includes(owner));
+    // While a partition changes owners, those that have all its data come before those that are still receiving it.
+    const owners = [...rank(reads), ...rank(others)];
+    const alive = owners.filter((owner) => this.node.membership.seemsAlive(owner));
+    return isSloppy ? alive : [...alive, ...owners.filter((owner) => !alive.includes(owner))];
+  }
+}
+
+function isOfDocument(command: GetCommand | PutCommand): boolean {
+  return (command.kind === "get" ? command.lostForMs : command.document) !== undefined;
+}
+
+function outcomeOf(answer: Message | NoReply): TracedAnswer {
+  if (answer.kind === "fenced") return "moved";
+  if (answer.kind === "failed" || answer.kind === "busy") return "refused";
+  return answer.kind === "unsent" || answer.kind === "lost" ? "unreachable" : "done";
+}
+
+/** Whether the owner certainly did not start the write. */
+function neverBegan(answer: Message | NoReply): boolean {
+  return (
+    answer.kind === "unsent" || answer.kind === "busy" || (answer.kind === "failed" && answer.failure.effect === "none")
+  );
+}
+
+/** Failures that are specific to one node, so that another owner may succeed. */
+function isPassing(failure: Failure): boolean {
+  return ["not-owner", "overloaded", "stopping", "storage-full", "storage-failed", "clock-skew"].includes(failure.code);
+}
+
+/** Failures of an owner that is up but cannot take the request now. */
+function isBusy(failure: Failure): boolean {
+  return failure.code === "overloaded" || failure.code === "clock-skew";
+}
+
+export function notOwner(self: string): ReturnType<typeof fail> {
+  return fail("not-owner", `${self} does not own this key; the ring may be changing, try again`);
+}
+
+function unreachable(owners: number, effect: "none" | "unknown"): ReturnType<typeof fail> {
+  const detail = `none of the key's ${owners} replicas could accept the request in time; try again`;
+  return fail("quorum-not-met", detail, effect, { needed: 1, received: 0 });
+}

@@ -1,0 +1,42 @@
+/** Read repair (Dynamo §4.5): sends the merged state of a key to a member whose copy was older. */
+import type { KeyId } from "../../base/key-id.js";
+import { limits } from "../../base/limits.js";
+import type { CopyNotes } from "../../replication/copy-notes.js";
+import type { Placements } from "../membership/placement/placements.js";
+import type { Replica } from "../replica/replica.js";
+import type { States } from "../replica/states.js";
+import type { Peers } from "../rpc/peers.js";
+
+export interface ReadRepairOptions {
+  readonly self: string;
+  readonly peers: Peers;
+  readonly placements: Placements;
+  readonly replica: Replica;
+  readonly states: States;
+  readonly notes: Pick<CopyNotes, "use">;
+}
+
+export class ReadRepair {
+  readonly #options: ReadRepairOptions;
+  /** The number of states sent to members or merged on this node. */
+  count = 0;
+
+  constructor(options: ReadRepairOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * `complete`: the state contains the copies of all owners. So if the member's record was damaged, it lacks nothing
+   * any more.
+   */
+  repair(name: string, key: KeyId, body: Uint8Array, complete: boolean): void {
+    const { self, peers, placements, replica, states } = this.#options;
+    this.count++;
+    if (name === self) return replica.merge(key, states.parse(body), complete, () => {});
+    this.#options.notes.use(key.partition);
+    const { epoch, phase } = placements.epochOf(key.partition);
+    const message = { kind: "store", id: key.id, body, complete, epoch, phase } as const;
+    // The reply is ignored. But the state counts as in flight until it arrives, which delays the removal of tombstones.
+    peers.askWithin(name, message, limits.repairAnswerMs, () => {});
+  }
+}

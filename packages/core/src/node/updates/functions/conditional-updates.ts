@@ -1,0 +1,174 @@
+/**
+ * Writes the usual update of a document as a conditional put: it replaces this node's one version, if that is still the one that
+ * the update has read (decision 84, I1110). Every other write of a document runs in a round (rounds.ts), and so does an update
+ * for which a condition here is not met.
+ *
+ * A round reads a quorum first, to find a version that this node lacks. But while the node holds all permits of the partition, no
+ * member that reaches it writes a document there. So if it has held them since the update's own read began, that read is enough.
+ */
+import { equalBytes, low32, type TextCodec } from "../../../base/bytes.js";
+import { isOffloaded } from "../../../base/computation.js";
+import { ok } from "../../../base/failure.js";
+import { nestingProblem } from "../../../base/json-text.js";
+import type { KeyId } from "../../../base/key-id.js";
+import type { DocumentEdit } from "../../../merging/write/document-edits.js";
+import { hasReceipt } from "../../../merging/record/codec.js";
+import { startIn } from "../../../merging/write/derived.js";
+import { RECORD_CHANGES } from "../../../merging/write/patching.js";
+import { recordChanges } from "../../../merging/write/recording.js";
+import { withReleases } from "../../../merging/record/release-0.2.js";
+import { RulesAt } from "../../../merging/values/rules.js";
+import { contentOf } from "../../../merging/record/contents.js";
+import { bodyIn, digestIn } from "../../../replication/record.js";
+import type { Got, PutDone } from "../../../wire/messages.js";
+import { receiptOf } from "../../../wire/operation-tag.js";
+import type { Reply } from "../../api/api.js";
+import type { FunctionParts } from "../collaborators.js";
+import type { DocumentPlan, VersionPlan } from "../../plans/plans.js";
+import type { WriteOrder, Writes } from "../../writes/put.js";
+import type { Show } from "./documents.js";
+import type { Permits } from "./permits.js";
+import type { Rounds } from "./rounds.js";
+import type { Settling } from "./settling.js";
+
+/** The read of an update, from a quorum of owners. */
+interface Read {
+  readonly context: Uint8Array;
+  readonly tenure: number;
+  readonly begunAtMs: number;
+}
+
+/** Other members write without this node's permit only after it has been silent for longer (base/promptness.ts). */
+const READ_VALID_MS = 500;
+/** Keys share the slots. An update whose read was displaced runs in a round. */
+const SLOTS = 4_096;
+const NO_RULES = {};
+
+export class ConditionalUpdates {
+  readonly #reads = new Array<Read | undefined>(SLOTS).fill(undefined);
+  readonly node: FunctionParts;
+  readonly writes: Writes;
+  readonly permits: Permits;
+  readonly settling: Settling;
+
+  constructor(
+    rounds: Rounds,
+    readonly show: Show,
+  ) {
+    this.node = rounds.node;
+    this.writes = rounds.writes;
+    this.permits = rounds.permits;
+    this.settling = rounds.settling;
+  }
+
+  /** Call it when the read of an update begins. Returns the function that takes the read's answer. */
+  noting({ hash, partition }: KeyId, reply: Reply<Got>): Reply<Got> {
+    const tenure = this.permits.tenureOf(partition);
+    if (tenure === undefined) return reply;
+    const begunAtMs = this.node.clock.monotonicMs();
+    return (outcome) => {
+      if (outcome.ok && outcome.value.fallbacks === 0)
+        this.#reads[low32(hash) % SLOTS] = { context: outcome.value.context, tenure, begunAtMs };
+      reply(outcome);
+    };
+  }
+
+  /** Returns false, and has done nothing, if the write needs a round. */
+  start(order: WriteOrder<DocumentPlan>, reply: Reply<PutDone>): boolean {
+    const { request, plan, context, copies } = order;
+    const { key } = request;
+    const version = this.#followsRead(key, plan) ? this.#versionOf(order) : undefined;
+    if (version === undefined) return false;
+    // The answer shows the state, with a context that serves the write too.
+    request.wantsContext = false;
+    const fast = this.writes.fast({ request, plan: version, context, copies });
+    if (fast === undefined) return false;
+    const { confirmedStates, mergedUpdates, states } = this.node;
+    const { body } = fast;
+    const entry = this.permits.enterAlone(key.partition);
+    const spread = entry.spread();
+    const onSpread = (isOnAllOwners: boolean): void => {
+      if (!isOnAllOwners)
+        mergedUpdates.doubt(
+          key,
+          states.decode(body).siblings.map(({ dot }) => dot),
+        );
+      // A version with an operation passes on no receipts in any case.
+      if (version.operation === undefined) confirmedStates.spread(key, states.copyOf(key, body).digest, isOnAllOwners);
+      spread();
+    };
+    this.writes.store({ request, w: plan.w, sloppy: plan.sloppy, onSpread }, fast, (outcome) => {
+      reply(outcome.ok ? ok(doneOf(outcome.value, this.show(key, body, outcome.value), fast.expiresAtMs)) : outcome);
+      entry.leave();
+    });
+    return true;
+  }
+
+  /** A context is sealed for its key, so another key's read in the slot does not match. */
+  #followsRead({ hash, partition }: KeyId, { isImmediate, operation, context }: DocumentPlan): boolean {
+    const read = isImmediate && operation?.maybeRetry !== true ? this.#reads[low32(hash) % SLOTS] : undefined;
+    return (
+      read !== undefined &&
+      read.tenure === this.permits.tenureOf(partition) &&
+      this.node.clock.monotonicMs() - read.begunAtMs <= READ_VALID_MS &&
+      equalBytes(read.context, context)
+    );
+  }
+
+  /** The version that a round would make, if this node's record has exactly the one that the update has read. */
+  #versionOf({ request, plan, context }: WriteOrder<DocumentPlan>): VersionPlan | undefined {
+    const { buckets, clock, confirmedStates, membership, primitives, releases, replica, settings, states } = this.node;
+    const { key } = request;
+    const { edit, operation } = plan;
+    const { value, contentType, writer, ttlSeconds, expiresAtMs } = edit;
+    const { conflicts: mode, merge: rules = NO_RULES, changes: setting } = buckets.configOf(key.id);
+    // Without an expiry, the round finds the one to keep.
+    if ((ttlSeconds ?? expiresAtMs) === undefined) return undefined;
+    if (membership.clockDoubt !== undefined || value.length > settings.valueBytesMax) return undefined;
+    const record = replica.glance(key);
+    if (record === undefined || record === "absent") return undefined;
+    const state = states.decode(bodyIn(record));
+    const { siblings, vector } = state;
+    const [read] = siblings;
+    if (read === undefined || siblings.length > 1 || !vector.equals(context.vector)) return undefined;
+    if (read.deleted || (read.expiresAtMs ?? Infinity) <= clock.wallMs() || this.settling.isDue(request, state))
+      return undefined;
+    const versions = withReleases(siblings, releases.timeOfRelease02);
+    const { text, keyedHash, mergeText } = primitives;
+    const weight = RECORD_CHANGES.weightOf({ versions, written: edit, rules, changes: setting });
+    if (isOffloaded(primitives, weight + (edit.start?.length ?? 0))) return undefined;
+    const receipt = operation && receiptOf(primitives, operation);
+    if (receipt !== undefined && hasReceipt(siblings, receipt)) return undefined;
+    const start = startIn(edit.start, text);
+    const options = { text, keyedHash, mergeText, changes: mode === "lww" ? "off" : setting, receipt, start } as const;
+    const changes = recordChanges(versions, edit, rules, options);
+    if (!isJson(edit, changes !== undefined, text)) return undefined;
+    // Counters need the versions of both attempts, for their receipts.
+    const isCounting = RulesAt.root(rules).maySum;
+    return {
+      value,
+      contentType,
+      writer,
+      operation: isCounting ? undefined : operation,
+      receipt: isCounting ? operation : undefined,
+      passedOnMax: confirmedStates.passedOnMax(key, digestIn(record), 1, operation !== undefined),
+      mode,
+      expiresAtMs,
+      ttlSeconds: expiresAtMs === undefined ? ttlSeconds : undefined,
+      changes,
+      followsRead: true,
+      replacesOwn: false,
+    };
+  }
+}
+
+/** Making a change record parses all that differs from the value before. Only the depth of the whole is then left to check. */
+function isJson(edit: DocumentEdit, isRecorded: boolean, text: TextCodec): boolean {
+  const { value, contentType } = edit;
+  if (!isRecorded || contentType !== "application/json") return contentOf(edit, text).kind === "json";
+  return nestingProblem(text.decode(value, 0, value.length)) === undefined;
+}
+
+function doneOf({ siblings, needed, received, fallbacks }: PutDone, after: Got, expiresAtMs?: number): PutDone {
+  return { kind: "put-done", context: after.context, siblings, expiresAtMs, after, needed, received, fallbacks };
+}

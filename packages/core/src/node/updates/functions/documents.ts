@@ -1,0 +1,97 @@
+/** A write of a document is a function that runs in a round at the key's first owner (decision 84). */
+import { equalBytes } from "../../../base/bytes.js";
+import { ok } from "../../../base/failure.js";
+import type { KeyId } from "../../../base/key-id.js";
+import { EDIT_DOCUMENT, type DocumentEdit } from "../../../merging/write/document-edits.js";
+import { isCurrentContext } from "../../../versions/context-token.js";
+import type { Got, PutDone } from "../../../wire/messages.js";
+import { isReadOnRequest } from "../../../wire/put-messages.js";
+import { receiptOf } from "../../../wire/operation-tag.js";
+import type { Reply } from "../../api/api.js";
+import { checkPatch } from "../../plans/patch-check.js";
+import type { DocumentPlan } from "../../plans/plans.js";
+import type { WriteDone } from "../../quorums/put-driver.js";
+import type { WriteOrder } from "../../writes/put.js";
+import type { Applied, Call } from "./call.js";
+import type { Rounds } from "./rounds.js";
+import { NOTHING_TO_FOLLOW } from "./versions-round.js";
+
+const NO_VALUE = new Uint8Array();
+/** A write may overtake the one that it follows, and its client may be gone by then. So the node tries again after these pauses. */
+const FOLLOWING_WAITS_MS = [20, 100, 400];
+
+/** A state as a read answers it. */
+export type Show = (
+  key: KeyId,
+  body: Uint8Array | undefined,
+  counted: Pick<Got, "needed" | "received" | "fallbacks">,
+) => Got;
+
+export function startDocument(
+  rounds: Rounds,
+  { request, context, plan, copies }: WriteOrder<DocumentPlan>,
+  show: Show,
+  reply: Reply<PutDone>,
+): void {
+  const { primitives, buckets, clock } = rounds.node;
+  const { edit, patch, operation, read, follows, r, w, sloppy, isRemembered } = plan;
+  const { action } = edit;
+  const { id } = request.key;
+  const bucket = buckets.configOf(id);
+  const hasContext = plan.context.length > 0 && !isCurrentContext(plan.context);
+  const call: Call = {
+    request,
+    function: EDIT_DOCUMENT,
+    argument: edit,
+    operation,
+    receipt: operation && receiptOf(primitives, operation),
+    needs: "quorum",
+    // A write for which one copy is enough must not fail for want of a second reader, unless this read is its only one.
+    r: r ?? (copies === 1 && !isRemembered ? 1 : bucket.r),
+    w,
+    sloppy,
+    copies,
+    seen: hasContext || action === "update" || follows ? { context, body: read } : undefined,
+    follows,
+    action,
+    isRemembered,
+    judgesAttempt: plan.judgesAttempt,
+    hasBase: edit.base !== undefined,
+    resultBytesMax: patch?.resultBytesMax,
+    checksSize: true,
+    isUnprovenFine: (action === "update" && !isRemembered && !edit.ifExists) || (action === "put" && !edit.ifAbsent),
+  };
+  let waits = 0;
+  const done: WriteDone<Applied> = (outcome) => {
+    if (!outcome.ok && outcome.failure === NOTHING_TO_FOLLOW.failure && waits < FOLLOWING_WAITS_MS.length)
+      return void clock.after(FOLLOWING_WAITS_MS[waits++] as number, () => rounds.start(call, done));
+    if (!outcome.ok) return reply(outcome);
+    const { value, needed, received, fallbacks } = outcome.value;
+    const shown = show(request.key, value.body, outcome.value);
+    const after = isReadOnRequest(read) && !value.isRepeat ? withoutValue(rounds.node.states, shown, edit) : shown;
+    const { ownContext, siblings, declined } = value;
+    reply(
+      ok({
+        kind: "put-done",
+        context: ownContext,
+        siblings,
+        expiresAtMs: value.expiresAtMs,
+        after,
+        declined,
+        needed,
+        received,
+        fallbacks,
+      }),
+    );
+  };
+  if (patch === undefined) rounds.start(call, done);
+  else rounds.start(call, done, (checked) => checkPatch(primitives, patch, buckets.nameOf(id), bucket, checked));
+}
+
+/** Empties the key's only version if that has the value which the client has sent. No document is empty, so the client can tell. */
+function withoutValue(states: Rounds["node"]["states"], got: Got, { value }: DocumentEdit): Got {
+  const state = got.body.length === 0 ? undefined : states.decode(got.body);
+  const own = state?.siblings.length === 1 ? state.siblings[0] : undefined;
+  if (state === undefined || own === undefined || !equalBytes(own.value, value)) return got;
+  return { ...got, body: states.encode({ siblings: [{ ...own, value: NO_VALUE }], vector: state.vector }) };
+}

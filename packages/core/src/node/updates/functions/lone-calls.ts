@@ -1,0 +1,134 @@
+/**
+ * Writes the usual patch as a conditional put (decision 96, I1330). If a round has only one call, and its read has found exactly
+ * this node's one version, there is nothing to merge or to search. The function runs on that version, and the fast path makes the
+ * state that versions-round.ts would make. Anything else, also a refusal, is left to that class.
+ */
+import { computedHere, isOffloaded } from "../../../base/computation.js";
+import { hasReceipt } from "../../../merging/record/codec.js";
+import { withReleases } from "../../../merging/record/release-0.2.js";
+import type { FunctionInput } from "../../../merging/write/versions-function.js";
+import { digestIn } from "../../../replication/record.js";
+import type { KeyState } from "../../../versions/key-state.js";
+import { PlainState } from "../../../versions/plain/plain-state.js";
+import type { FastWrite } from "../../fast-path/fast-writes.js";
+import type { Copy } from "../../replica/states.js";
+import type { FunctionParts } from "../collaborators.js";
+import { kindRefusal } from "../../plans/kind-check.js";
+import type { Writes } from "../../writes/put.js";
+import type { Applied, Call } from "./call.js";
+import { attemptOn, orderOf } from "./new-versions.js";
+import type { Settling } from "./settling.js";
+
+/** Its state must be stored at once. */
+export interface LoneWrite {
+  readonly write: FastWrite;
+  readonly digest: bigint;
+  readonly applied: Applied;
+}
+
+const NOTHING = new Uint8Array();
+const NO_RULES = {};
+
+export class LoneCalls {
+  readonly #plain = new PlainState();
+
+  constructor(
+    readonly node: FunctionParts,
+    readonly writes: Writes,
+    readonly settling: Settling,
+  ) {}
+
+  /** Undefined if the call needs the general path. Nothing has happened then. `found`: the result of the round's read. */
+  apply(call: Call, found: Copy, isFromQuorum: boolean): LoneWrite | undefined {
+    const { clock, confirmedStates, mergedUpdates, primitives, states } = this.node;
+    const { request } = call;
+    const { key } = request;
+    const state = this.#stateFor(call, found);
+    const input = state && this.#inputOf(call, state, isFromQuorum);
+    if (state === undefined || input === undefined) return undefined;
+    if (isOffloaded(primitives, call.function.weightOf(input))) return undefined;
+    const made = computedHere(primitives, call.function, input);
+    if (
+      !made.ok ||
+      made.value.isPreparation === true ||
+      made.value.isDraft === true ||
+      made.value.keepsContext === true ||
+      made.value.versions.length !== 1
+    )
+      return undefined;
+    const [version] = made.value.versions;
+    if (version?.value === undefined || version.isTouch === true) return undefined;
+    const passedOnMax = confirmedStates.passedOnMax(key, found.digest, 1, call.operation !== undefined);
+    const order = orderOf(this.node, call, version, input, state, { name: call.operation, passedOnMax });
+    if (!order.ok) return undefined;
+    // The context is sealed below, where the answer to a document's write and the next read find it again.
+    request.wantsContext = false;
+    const write = this.writes.fast(order.value);
+    if (write === undefined) return undefined;
+    mergedUpdates.met(key, state);
+    const { body, expiresAtMs } = write;
+    const copy = states.copyOf(key, body);
+    const plain = states.sealPlain(key, copy, clock);
+    const context = plain ?? states.sealContextOf(key, states.decode(body));
+    const applied = {
+      result: made.value.result ?? NOTHING,
+      isRepeat: false,
+      context,
+      ownContext: context,
+      body,
+      // Otherwise the value has expired already.
+      siblings: plain === undefined ? 0 : 1,
+      expiresAtMs: plain === undefined ? undefined : expiresAtMs,
+      declined: undefined,
+    };
+    return { write, digest: copy.digest, applied };
+  }
+
+  /** The state that the read has found, if it is this node's own, has one value, and nothing about it calls for a round. */
+  #stateFor(
+    { request, operation, receipt, seen, isRemembered, judgesAttempt }: Call,
+    found: Copy,
+  ): KeyState | undefined {
+    const { buckets, membership, replica, states } = this.node;
+    if (this.writes.node.fastWrites === undefined || operation?.maybeRetry === true || isRemembered === true)
+      return undefined;
+    // The other owners must hear of such an update before it is applied.
+    if (judgesAttempt === true && operation !== undefined) return undefined;
+    if (membership.clockDoubt !== undefined || kindRefusal(buckets, request) !== undefined) return undefined;
+    const record = replica.glance(request.key);
+    if (record === undefined || record === "absent" || digestIn(record) !== found.digest) return undefined;
+    if (!this.#plain.read(found.body) || this.#plain.isDeleted) return undefined;
+    const state = states.decode(found.body);
+    if (seen !== undefined && !state.vector.equals(seen.context.vector)) return undefined;
+    // The fast path looks for another attempt in the state and the journal. But the counter may be all that knows of it.
+    if (receipt !== undefined && hasReceipt(state.siblings, receipt)) return undefined;
+    return this.settling.isDue(request, state) ? undefined : state;
+  }
+
+  /** Undefined if the value has expired. */
+  #inputOf(call: Call, { siblings, vector }: KeyState, isFromQuorum: boolean): FunctionInput<unknown> | undefined {
+    const { buckets, clock, primitives, releases, settings } = this.node;
+    const { argument, operation, receipt, request, seen } = call;
+    const nowMs = clock.wallMs();
+    if (this.#plain.expiresAtMs <= nowMs) return undefined;
+    const { merge = NO_RULES, changes, conflicts } = buckets.configOf(request.key.id);
+    const versions = withReleases(siblings, releases.timeOfRelease02);
+    return {
+      argument,
+      versions,
+      seen: seen && { context: seen.context, versions },
+      vector,
+      isFromQuorum,
+      attempt: "first",
+      isPrepared: false,
+      operation: operation && attemptOn(primitives, operation, vector),
+      receipt,
+      settled: undefined,
+      nowMs,
+      rules: merge,
+      changes: conflicts === "lww" ? "off" : changes,
+      gone: undefined,
+      valueBytesMax: Math.min(settings.valueBytesMax, call.resultBytesMax ?? Infinity),
+    };
+  }
+}

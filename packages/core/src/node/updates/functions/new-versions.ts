@@ -1,0 +1,93 @@
+/** Turns a version that a function has made into the order to create it. */
+import { equalBytes, Writer } from "../../../base/bytes.js";
+import { ok, type Outcome } from "../../../base/failure.js";
+import { limits } from "../../../base/limits.js";
+import type { Primitives } from "../../../base/primitives.js";
+import type { FunctionInput, Made, NewVersion } from "../../../merging/write/versions-function.js";
+import { newestStamp, type KeyState } from "../../../versions/key-state.js";
+import { isOfFunction, isRestoring, marked, type Operation } from "../../../versions/operation.js";
+import { touchOf } from "../../../versions/touch.js";
+import { encodeVector } from "../../../versions/vector-codec.js";
+import { VersionVector } from "../../../versions/version-vector.js";
+import { isKnown } from "../../../versions/write.js";
+import type { OperationTag } from "../../../wire/messages.js";
+import type { FunctionParts } from "../collaborators.js";
+import type { VersionPlan } from "../../plans/plans.js";
+import { isTooLarge, keepsRecord, tooLarge, ttlOf } from "../../plans/write-plan.js";
+import type { WriteOrder } from "../../writes/put.js";
+import type { Call } from "./call.js";
+
+const NOTHING = new Uint8Array();
+
+/**
+ * `input`: what the function was given. `state` also has the call's earlier versions. `name`: the call's, if this version must
+ * have it, as its operation or as a receipt.
+ */
+export function orderOf(
+  { buckets, primitives, settings }: FunctionParts,
+  { request, copies, checksSize }: Call,
+  version: NewVersion,
+  input: FunctionInput<unknown>,
+  state: KeyState,
+  { name, passedOnMax }: { readonly name: OperationTag | undefined; readonly passedOnMax: number },
+): Outcome<WriteOrder<VersionPlan>> {
+  const { value, contentType = "", replaces, expiresAtMs, writer, isTouch = false } = version;
+  const { versions, vector } = input;
+  const siblings = replaces ? versions.filter(({ dot }) => replaces.vector.covers(dot)) : versions;
+  const context = replaces ?? { vector, stamp: newestStamp({ siblings, vector }) };
+  const operation = isTouch ? touchOn(primitives, context.vector, value) : version.operation;
+  // An undo brings back versions that the key has held.
+  const bytesMax = checksSize === true || isRestoring(operation) ? limits.valueBytesCeiling : settings.valueBytesMax;
+  if (value !== undefined && isTooLarge(request.key.id, value, bytesMax)) return tooLarge(value, bytesMax);
+  const bucket = buckets.configOf(request.key.id);
+  const followsRead = !context.vector.isEmpty;
+  const isRecorded = value !== undefined && (version.isCopy === true || keepsRecord(bucket, followsRead));
+  const own = operation && !isKnown(state, operation) ? operation : undefined;
+  const isNamed = own !== undefined && name !== undefined && equalBytes(own.id, name.id);
+  const plan: VersionPlan = {
+    value,
+    contentType: value === undefined ? "" : contentType,
+    writer,
+    operation: own && {
+      id: own.id,
+      check: own.check,
+      maybeRetry: false,
+      ...(isNamed && name.alias && { alias: name.alias }),
+    },
+    receipt: isNamed ? undefined : name,
+    passedOnMax,
+    mode: bucket.conflicts,
+    expiresAtMs,
+    ttlSeconds: ttlOf(version, bucket),
+    touch: isTouch ? touchOf(siblings.filter(({ deleted }) => !deleted)) : undefined,
+    changes: isRecorded && version.changes?.length !== 0 ? version.changes : undefined,
+    followsRead,
+    replacesOwn: false,
+  };
+  return ok({ request, plan, context, copies });
+}
+
+/** A worker's answer has the fields of a version vector, but not its class. */
+export function reviveContexts({ versions }: Made): void {
+  for (const { replaces } of versions)
+    if (replaces) Object.assign(replaces, { vector: VersionVector.ofLifetimes(replaces.vector.lifetimes) });
+}
+
+/** Attempts that have replaced different versions are different writes: removing one of them would lose what it has replaced. */
+export function attemptOn(
+  primitives: Primitives,
+  { id, check }: Operation,
+  seen: VersionVector,
+): Operation | undefined {
+  return isOfFunction(check) ? marked({ id, check }, primitives.hash64(bytesOf(primitives, seen)) >> 32n) : undefined;
+}
+
+function touchOn(primitives: Primitives, seen: VersionVector, value: Uint8Array = NOTHING): Operation {
+  return { id: primitives.keyedHash(NOTHING, bytesOf(primitives, seen)).slice(0, 16), check: primitives.hash64(value) };
+}
+
+function bytesOf({ text }: Primitives, vector: VersionVector): Uint8Array {
+  const writer = new Writer(text, 64);
+  encodeVector(writer, vector);
+  return writer.view();
+}

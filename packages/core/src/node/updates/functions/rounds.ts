@@ -1,0 +1,326 @@
+/**
+ * Runs functions on available keys (decision 82). The calls that wait for a key share one read from a quorum and one
+ * write, and each makes versions of its own (versions-round.ts). Most calls are alone, and take the fast path (lone-calls.ts).
+ */
+import { compute, isOffloaded, NOT_COMPUTED } from "../../../base/computation.js";
+import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base/failure.js";
+import { limits } from "../../../base/limits.js";
+import type { QuorumArg } from "../../../base/quorum-arg.js";
+import type { Dot } from "../../../versions/actor.js";
+import type { PastOperation } from "../../../versions/past-operation.js";
+import type { Reply } from "../../api/api.js";
+import type { Request } from "../../api/request.js";
+import { NOT_SEARCHED } from "../../receipts/dot-search.js";
+import type { Held } from "../../replica/held.js";
+import type { FunctionParts } from "../collaborators.js";
+import type { ReadDone, ReadResult } from "../../quorums/get-driver.js";
+import { PutDriver, type PutOrder, type WriteDone, type WriteResult } from "../../quorums/put-driver.js";
+import type { Writes } from "../../writes/put.js";
+import type { Deadline } from "../../rpc/deadlines.js";
+import { RoundQueue, type KeyLine } from "../../rpc/round-queue.js";
+import type { Applied, Call } from "./call.js";
+import { LoneCalls } from "./lone-calls.js";
+import type { RoundPermit, Permits } from "./permits.js";
+import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
+import { Settling, type Settled } from "./settling.js";
+import { reviveContexts } from "./new-versions.js";
+import { VersionsRound, type Ahead, type Gathered, type Pending } from "./versions-round.js";
+
+interface Waiting extends Pending {
+  readonly reply: WriteDone<Applied>;
+  deadline: Deadline | undefined;
+  /** Set when a round has applied or refused the call. */
+  result: Outcome<Applied> | undefined;
+  /** It has its answer. */
+  isGivenUp: boolean;
+  /** A round has found that its work is too long to be done in place. */
+  isLong: boolean;
+  /** Set while its work is done elsewhere. */
+  stopWork: (() => void) | undefined;
+}
+
+type Counted = Omit<WriteResult<unknown>, "value">;
+
+/** A check of the argument that need not hold up the key. It returns what `compute` does. */
+type Check = (reply: Reply<undefined>) => (() => void) | undefined;
+
+const UNREAD: ReadResult = { merged: undefined, needed: 0, received: 0, fallbacks: 0 };
+/** Most functions weigh no more than this multiple of their key's state. One that does costs a second round. */
+const WEIGHT_OF_STATE = 4;
+/** Stops the round's write. No caller gets it. */
+const UNCHANGED = fail("unpatchable", "no function has made a version");
+
+export class Rounds {
+  readonly #queue: RoundQueue<Waiting>;
+  readonly settling: Settling;
+  readonly #lone: LoneCalls;
+
+  constructor(
+    readonly node: FunctionParts,
+    readonly writes: Writes,
+    readonly permits: Permits,
+  ) {
+    this.#queue = new RoundQueue(node.clock, (line) => this.#run(line));
+    this.settling = new Settling(node);
+    this.#lone = new LoneCalls(node, writes, this.settling);
+  }
+
+  start(call: Call, reply: WriteDone<Applied>, check?: Check): void {
+    const waiting: Waiting = {
+      call,
+      reply,
+      isPrepared: false,
+      deadline: undefined,
+      result: undefined,
+      isGivenUp: false,
+      isLong: false,
+      stopWork: undefined,
+    };
+    this.#watchDeadline(waiting);
+    if (check === undefined) return void this.#queue.submit(call.request.key, waiting);
+    const stopWork = check((checked) => {
+      waiting.stopWork = undefined;
+      if (checked.ok) this.#queue.submit(call.request.key, waiting);
+      else answer(waiting, refusedWith(waiting, checked.failure));
+    });
+    waiting.stopWork ??= stopWork;
+  }
+
+  /** Calls that the round leaves unanswered stay in the line. */
+  #run(line: KeyLine<Waiting>): void {
+    const round = sharers(line.waiting);
+    // The request with the most time left reads and writes for all, and those steps observe its deadline.
+    const lead = round.reduce((a, b) => (b.call.request.deadlineAtMs > a.call.request.deadlineAtMs ? b : a));
+    lead.deadline?.cancel();
+    const { request, needs, sloppy } = lead.call;
+    request.enter();
+    const run = (entry: RoundPermit | undefined): void => {
+      const next = (): void => {
+        if (!lead.isGivenUp) this.#watchDeadline(lead);
+        request.leave();
+        entry?.leave();
+        this.#queue.next(line);
+      };
+      const end = (outcome: Outcome<Counted>, hasBegun: boolean): void => {
+        for (const each of round) {
+          if (each.result !== undefined || !hasBegun) answer(each, outcomeFor(each, outcome));
+        }
+        next();
+      };
+      this.#read(lead.call, round, (read, w) => {
+        if (!read.ok) return end(read, false);
+        const order = { request, w, sloppy, isOneEnough: needs !== "quorum" };
+        if (round.length === 1 && this.#writeAlone(order, lead, read.value, entry, end)) return;
+        this.#gather(request, round, read.value, (gathered) =>
+          entry?.isCurrent() === false ? next() : this.#write(order, round, gathered, entry, end),
+        );
+      });
+    };
+    const needsPermits = round.some(({ call }) => call.action !== undefined);
+    if (needsPermits) this.permits.enter(request, run);
+    else run(undefined);
+  }
+
+  #read(lead: Call, round: readonly Waiting[], done: (read: Outcome<ReadResult>, w: QuorumArg) => void): void {
+    const isUnprovenFine = round.every(({ call }) => call.isUnprovenFine === true);
+    const read = (request: Request, r: QuorumArg, reply: ReadDone): void =>
+      this.writes.read({ request, r, sloppy: lead.sloppy, isUnprovenFine }, reply);
+    if (lead.needs === "quorum") return read(lead.request, lead.r, (outcome) => done(outcome, lead.w));
+    readQuorumOrOne(this.node, lead.request, read, (outcome, r) => {
+      if (!isUnreached(outcome) || livingOwners(this.node, lead.request).length > 0) return done(outcome, r);
+      for (const each of round) if (each.call.needs !== "nothing") answer(each, outcomeFor(each, outcome));
+      done(ok(UNREAD), r);
+    });
+  }
+
+  /** Returns false, and has done nothing, if the call needs the general path. */
+  #writeAlone(
+    { request, w, sloppy, isOneEnough = false }: PutOrder,
+    waiting: Waiting,
+    read: ReadResult,
+    entry: RoundPermit | undefined,
+    done: (outcome: Outcome<Counted>, hasBegun: boolean) => void,
+  ): boolean {
+    const { call, isGivenUp, isPrepared } = waiting;
+    if (read.merged === undefined || isGivenUp || isPrepared || entry?.isCurrent() === false) return false;
+    const lone = call.follows ? undefined : this.#lone.apply(call, read.merged, isQuorum(request, read));
+    if (lone === undefined) return false;
+    const { confirmedStates, mergedUpdates, putting, states } = this.node;
+    const { write, digest, applied } = lone;
+    const spread = entry?.spread();
+    const doubt = (): void => {
+      if (call.action === "update")
+        mergedUpdates.doubt(
+          request.key,
+          states.decode(write.body).siblings.map(({ dot }) => dot),
+        );
+    };
+    const isAlone = entry?.isAlone !== false;
+    if (!isAlone) doubt();
+    const onSpread = (isOnAllOwners: boolean): void => {
+      if (isAlone && !isOnAllOwners) doubt();
+      confirmedStates.spread(request.key, digest, isOnAllOwners);
+      spread?.();
+    };
+    waiting.result = ok(applied);
+    const order = { request, w, sloppy, isOneEnough, onSpread };
+    new PutDriver(putting, order, (outcome) => done(outcome, true)).startWith(write, undefined);
+    return true;
+  }
+
+  /** Asks the owners for the first attempts of possible retries, and at the same time for what is settled. */
+  #gather(request: Request, round: readonly Waiting[], read: ReadResult, done: (gathered: Gathered) => void): void {
+    const { dotSearch, states } = this.node;
+    const found = read.merged && states.parse(read.merged.body);
+    const reached = read.received - read.fallbacks;
+    const isFromQuorum = isQuorum(request, read);
+    const operations = round.flatMap(({ call }) => call.operation ?? []);
+    const ids = [...operations.map(({ id }) => id), ...round.flatMap(({ call }) => call.follows ?? [])];
+    let settled: Settled | undefined;
+    let searched = NOT_SEARCHED;
+    let open = 2;
+    const answered = (result = searched): void => {
+      searched = result;
+      if (--open === 0) done({ found, isFromQuorum, searched, settled });
+    };
+    if (round.some(({ call }) => asksOwners(call))) dotSearch.searchOwners(request, ids, reached, answered);
+    else dotSearch.searchHere(request.key, ids, answered);
+    this.settling.ask(request, found, (result) => {
+      settled = result;
+      answered();
+    });
+  }
+
+  #write(
+    order: PutOrder,
+    round: readonly Waiting[],
+    gathered: Gathered,
+    entry: RoundPermit | undefined,
+    done: (outcome: Outcome<Counted>, hasBegun: boolean) => void,
+  ): void {
+    const roundOn = (held: Held): VersionsRound =>
+      new VersionsRound(this.node, this.writes, order.request.key, held, gathered);
+    const first = round.find(({ isGivenUp }) => !isGivenUp);
+    let ahead: Ahead | undefined;
+    let hasBegun = false;
+    // To weigh a call, the state is merged and decoded once more. That is not worth it for a small one.
+    const mayBeLong =
+      first?.isLong === true || isOffloaded(this.node.primitives, WEIGHT_OF_STATE * (gathered.found?.body.length ?? 0));
+    if (first && mayBeLong) this.#workAhead(first, roundOn, (work) => (ahead = work));
+    const { request, w, sloppy, isOneEnough = false } = order;
+    const { confirmedStates, mergedUpdates, noEffect, states } = this.node;
+    let withoutEffect: readonly PastOperation[] = [];
+    const end: WriteDone<undefined> = (outcome) =>
+      noEffect.keep(request, withoutEffect, first?.call.copies ?? 1, () =>
+        done(outcome === UNCHANGED ? ok(UNREAD) : outcome, hasBegun),
+      );
+    const spread = entry?.spread();
+    let updates: readonly Dot[] = [];
+    let digest: bigint | undefined;
+    const onSpread = (isOnAllOwners: boolean): void => {
+      if (!isOnAllOwners) mergedUpdates.doubt(request.key, updates);
+      if (digest !== undefined) confirmedStates.spread(request.key, digest, isOnAllOwners);
+      spread?.();
+    };
+    // Its turn at the record is the next one.
+    new PutDriver(this.node.putting, { request, w, sloppy, isOneEnough, onSpread }, end).start((held) => {
+      hasBegun = true;
+      const applying = roundOn(held);
+      for (const each of round.filter(({ isGivenUp }) => !isGivenUp)) {
+        each.result = applying.apply(each, each === first ? ahead : undefined);
+        each.isLong = each.result === undefined;
+        if (each.isLong) break;
+      }
+      if (entry?.isAlone === false) mergedUpdates.doubt(request.key, applying.updates);
+      else updates = applying.updates;
+      withoutEffect = applying.withoutEffect;
+      const change = applying.change();
+      digest = change && states.copyOf(request.key, change.body).digest;
+      return change === undefined ? UNCHANGED : ok({ change, value: undefined });
+    });
+  }
+
+  /** If the call needs long work, holds the key's record until that is done, or until the call's time is over. */
+  #workAhead(waiting: Waiting, roundOn: (held: Held) => VersionsRound, take: (ahead: Ahead) => void): void {
+    const { primitives, replica } = this.node;
+    const { request, function: computation } = waiting.call;
+    replica.hold(request.key, (held, release) => {
+      try {
+        const input = roundOn(held).inputOf(waiting);
+        if (waiting.isGivenUp || !input.ok || !isOffloaded(primitives, computation.weightOf(input.value))) return;
+        waiting.stopWork = compute(primitives, computation, input.value, (outcome) => {
+          waiting.stopWork = undefined;
+          if (outcome.ok) reviveContexts(outcome.value);
+          take({ input: input.value, outcome });
+          release();
+        });
+      } finally {
+        if (waiting.stopWork === undefined) release();
+      }
+    });
+  }
+
+  #watchDeadline(waiting: Waiting): void {
+    waiting.deadline = this.node.deadlines.at(waiting.call.request.deadlineAtMs, () =>
+      answer(waiting, tooLate(waiting)),
+    );
+  }
+}
+
+/** The first call of a line, and those behind it that can share its round. A trace tells of one request, so an explained call shares none. */
+function sharers(line: readonly Waiting[]): readonly Waiting[] {
+  const a = (line[0] as Waiting).call;
+  const mayShare = (b: Call): boolean =>
+    a.r === b.r &&
+    a.w === b.w &&
+    a.sloppy === b.sloppy &&
+    (a.needs === "quorum") === (b.needs === "quorum") &&
+    !a.request.isExplained &&
+    !b.request.isExplained;
+  const end = line.findIndex(({ call }, at) => at === limits.patchesSharedMax || (at > 0 && !mayShare(call)));
+  return line.slice(0, end < 0 ? line.length : end);
+}
+
+/** For an update from HTTP, the question also tells the other owners that this node is about to apply it (recent-searches.ts). */
+function asksOwners({ operation, judgesAttempt }: Call): boolean {
+  return operation !== undefined && (operation.maybeRetry || judgesAttempt === true);
+}
+
+function isQuorum({ placement }: Request, { received, fallbacks }: ReadResult): boolean {
+  return 2 * (received - fallbacks) > placement.reads.length;
+}
+
+function answer(waiting: Waiting, outcome: Outcome<WriteResult<Applied>>): void {
+  if (waiting.isGivenUp) return;
+  waiting.isGivenUp = true;
+  waiting.deadline?.cancel();
+  waiting.stopWork?.();
+  waiting.reply(outcome);
+}
+
+function outcomeFor(waiting: Waiting, written: Outcome<Counted>): Outcome<WriteResult<Applied>> {
+  const { result } = waiting;
+  if (result?.ok === false) return refusedWith(waiting, result.failure);
+  if (!written.ok) return failedWith(waiting, written.failure);
+  const { needed, received, fallbacks } = written.value;
+  return ok({ value: (result as { value: Applied }).value, needed, received, fallbacks });
+}
+
+/** Only a lack of room says nothing about an earlier attempt. */
+function refusedWith(waiting: Waiting, failure: Failure): Outcome<never> {
+  return failure.code === "overloaded" ? failedWith(waiting, failure) : { ok: false, failure };
+}
+
+function tooLate(waiting: Waiting): Outcome<never> {
+  const detail = "the replicas did not confirm this write, or those before it, in time; try again";
+  return failedWith(
+    waiting,
+    fail("quorum-not-met", detail, "none", { needed: waiting.call.copies, received: 0 }).failure,
+  );
+}
+
+/** A retry that was not applied here may have taken effect with its first attempt. */
+function failedWith({ call, result, stopWork }: Waiting, failure: Failure): Outcome<never> {
+  const effect: Effect = result?.ok === true || call.operation?.maybeRetry === true ? "unknown" : "none";
+  return { ok: false, failure: stopWork === undefined ? { ...failure, effect } : { ...NOT_COMPUTED, effect } };
+}

@@ -1,0 +1,118 @@
+/** Gives a new version its change record, and marks it as a touch (decision 63). */
+import { computedHere, isOffloaded } from "../../base/computation.js";
+import { NO_STAMP, type Stamp } from "../../base/hlc.js";
+import { RECORD_CHANGES, type Recording } from "../../merging/write/patching.js";
+import { withReleases } from "../../merging/record/release-0.2.js";
+import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
+import { isDead, newestStamp, type KeyState } from "../../versions/key-state.js";
+import { seenVersions } from "../../versions/reading/seen-versions.js";
+import { withSharedExpiry } from "../../versions/shared-expiry.js";
+import { isExpired, type Extension, type Sibling, type Touch } from "../../versions/sibling.js";
+import { parseTouch } from "../../versions/touch.js";
+import type { VersionVector } from "../../versions/version-vector.js";
+import type { Request } from "../api/request.js";
+import type { RecentState } from "../replica/recent-states.js";
+import type { ExtensionParts } from "./collaborators.js";
+import type { VersionPlan } from "../plans/plans.js";
+
+interface Extended {
+  readonly request: Request;
+  readonly context: CausalContext;
+  readonly plan: VersionPlan;
+}
+
+const NO_RULES = {};
+
+export function hasExtension({ plan }: Extended): boolean {
+  return plan.changes !== undefined || (plan.touch !== undefined && plan.value !== undefined);
+}
+
+/**
+ * Only for a write that {@link hasExtension}. `held` returns this node's state of the key before the write. Undefined if the
+ * record is long work, which must be done ahead.
+ */
+export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension | undefined {
+  const { changes } = write.plan;
+  const touch = touchOf(write);
+  if (changes !== "compare") return { changes, touch };
+  const input = comparisonOf(node, write, held());
+  if (input !== undefined && isLongWork(node, input)) return undefined;
+  const record = input && computedHere(node.states.primitives, RECORD_CHANGES, input);
+  return { changes: record?.ok === true ? record.value : undefined, touch };
+}
+
+/** To compare with one version costs half as much as a merge. */
+export function isLongWork({ states }: ExtensionParts, input: Recording): boolean {
+  return isOffloaded(states.primitives, RECORD_CHANGES.weightOf(input) / (input.versions.length < 2 ? 2 : 1));
+}
+
+export function touchOf({ plan, context }: Extended): Touch | undefined {
+  if (plan.touch === undefined) return undefined;
+  const { repeats, stamp } = parseTouch(plan.touch);
+  // Only the context is signed. With a stamp beyond it, the value would win over later writes.
+  return { repeats, stamp: Math.min(stamp, context.stamp) as Stamp };
+}
+
+/** The new value, and what its writer had read. If that is forgotten, the record does not guess what the write has changed. */
+export function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
+  const { request, plan, context } = write;
+  const { value, contentType, writer } = plan;
+  if (value === undefined) return undefined;
+  const read = versionsRead(node, request.key.hash, context, [held], () => node.states.encode(held));
+  const { merge = NO_RULES, changes } = node.buckets.configOf(request.key.id);
+  const written = { value, contentType };
+  const hasSeenAll = held.siblings.every(({ dot }) => context.vector.covers(dot));
+  if (read !== undefined) {
+    const beside = hasSeenAll ? undefined : { versions: held.siblings, seen: context.vector };
+    return { versions: read, written, rules: merge, changes, beside, isPut: hasFoundNothing(context) };
+  }
+  return hasSeenAll
+    ? undefined
+    : { versions: held.siblings, written, rules: merge, changes, forgotten: { context, writer } };
+}
+
+/** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. `stored` returns the state in this node's record. */
+export function versionsRead(
+  node: ExtensionParts,
+  hash: bigint,
+  { vector: seen, stamp }: CausalContext,
+  held: readonly KeyState[],
+  stored: () => Uint8Array | undefined,
+): readonly Sibling[] | undefined {
+  // The read has returned no version: all that the context covers had expired.
+  if (stamp === NO_STAMP) return [];
+  const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
+  if (read === undefined) return undefined;
+  const nowMs = node.clock.wallMs();
+  const shared = withSharedExpiry(read, node.states.sharedFromMs());
+  // A value that has expired by now may not have been shown to the writer. Of values that expire together, the context's
+  // stamp tells that. It matters only while a later write keeps the key alive.
+  const wasShown =
+    !shared.some((version) => isExpired(version, nowMs)) ||
+    (shared.every(({ expiresAtMs }) => expiresAtMs === shared[0]?.expiresAtMs) &&
+      stamp === newestStamp({ siblings: read, vector: seen }) &&
+      held.some((state) => !isDead(state, nowMs)));
+  return wasShown ? withReleases(read, node.releases.timeOfRelease02) : undefined;
+}
+
+/** The held states, and then those replaced ones that add a version which the writer has seen (I627). */
+function* knownStates(
+  seen: VersionVector,
+  held: readonly KeyState[],
+  recent: Iterable<RecentState>,
+): Iterable<KeyState> {
+  yield* held;
+  const covered = ({ siblings }: KeyState): Sibling[] => siblings.filter(({ dot }) => seen.covers(dot));
+  const found = held.flatMap(covered);
+  for (const { outline, restore } of recent) {
+    const isNew = ({ dot }: Sibling): boolean => !found.some(({ clock }) => clock.covers(dot));
+    if (outline.vector.equals(seen) || covered(outline).some(isNew)) {
+      const state = restore();
+      if (state === undefined) return;
+      found.push(...covered(state));
+      yield state;
+    }
+    // The writer has seen the writes that replaced all earlier states.
+    if (seen.dominates(outline.vector)) return;
+  }
+}
