@@ -97,13 +97,14 @@ async function writeSharedEntries(workspace, to) {
 async function bundleModules({ folder, manifest }, outdir, lines) {
   const resolveDir = join(folder, "dist");
   await build({
-    ...{
-      stdin: { contents: lines.join("\n"), resolveDir },
-      absWorkingDir: resolveDir,
-      outdir,
-      entryNames: "first-copy",
-    },
-    ...{ bundle: true, splitting: true, packages: "external", format: "esm" },
+    stdin: { contents: lines.join("\n"), resolveDir },
+    absWorkingDir: resolveDir,
+    outdir,
+    entryNames: "first-copy",
+    bundle: true,
+    splitting: true,
+    packages: "external",
+    format: "esm",
     // Node.js prints the line that threw an uncaught error, and programs get their errors from the client.
     ...(manifest.private && COMPACT),
   });

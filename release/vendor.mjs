@@ -34,16 +34,16 @@ export async function vendor(name, folder, modules) {
   const names = Object.keys(require(name)).filter((each) => each !== "default");
   const footer = { js: `0 && (module.exports = { ${names.map((each) => `${each}: _`).join(", ")} });` };
   await build({
-    ...{ stdin: { contents: `module.exports = require("${name}");`, resolveDir: folder }, outfile, footer },
-    ...{
-      bundle: true,
-      external: SHARED,
-      format: "cjs",
-      plugins: [licences.plugin],
-      minify: true,
-      keepNames: true,
-      lineLimit: 200,
-    },
+    stdin: { contents: `module.exports = require("${name}");`, resolveDir: folder },
+    outfile,
+    footer,
+    bundle: true,
+    external: SHARED,
+    format: "cjs",
+    plugins: [licences.plugin],
+    minify: true,
+    keepNames: true,
+    lineLimit: 200,
   });
   const packages = licences.packages();
   const { version, license } = packages.find((each) => each.name === name);

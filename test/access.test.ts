@@ -29,11 +29,9 @@ const admin = (): string => cluster().node(0).http.token as string;
 const run = (args: readonly string[], token: string | undefined, stdin?: string): Promise<Ended> =>
   kvorum(args, {
     env: {
-      ...{
-        KVORUM_URL: cluster().node(0).http.url,
-        KVORUM_TLS: cluster().authority,
-        XDG_CONFIG_HOME: join(cluster().folder, "home"),
-      },
+      KVORUM_URL: cluster().node(0).http.url,
+      KVORUM_TLS: cluster().authority,
+      XDG_CONFIG_HOME: join(cluster().folder, "home"),
       ...(token !== undefined && { KVORUM_TOKEN: token }),
     },
     ...(stdin !== undefined && { stdin }),
@@ -147,7 +145,8 @@ it("a refusal takes as long for a key or token that exists as for one that does 
     }
     return slower / 400;
   };
-  const [there, missing] = [kv("mine", "large"), kv("none", "other")];
+  const there = kv("mine", "large");
+  const missing = kv("none", "other");
   expect(Math.abs((await slowerShare([foreign, there], [foreign, missing])) - 0.5)).toBeLessThan(0.15);
   expect(Math.abs((await slowerShare([nearlyRight, there], [WRONG, there])) - 0.5)).toBeLessThan(0.15);
   // The comparison does notice a node that looks at the key.
@@ -214,13 +213,17 @@ describe("on the peer port", () => {
   it("answers no message of a client, a joiner or a member without the right credential", async () => {
     const foreign = await create("foreign-peer", ALL, "theirs");
     const { cluster: id } = await cluster().node(0).http.json<ClusterView>("/v1/cluster");
-    const [HELLO, REFUSED, FAILED, RING_TABLE] = [1, 2, 13, 26];
+    const HELLO = 1;
+    const REFUSED = 2;
+    const FAILED = 13;
+    const RING_TABLE = 26;
     // All kinds that docs/formats/frame.md has, and some that do not exist.
     const kinds = Array.from({ length: 120 }, (_, at) => at + 2);
     await cluster().certify("node", "x");
     await cluster().certify("client", "nobody");
     const none = { ca: await readFile(cluster().authority) };
-    const [stranger, ofNobody] = [await tlsOf("x"), await tlsOf("nobody")];
+    const stranger = await tlsOf("x");
+    const ofNobody = await tlsOf("nobody");
     const cases: readonly {
       readonly role: keyof typeof roles;
       readonly credential: string;
@@ -270,18 +273,14 @@ describe("on the peer port", () => {
   it("runs a transaction only with the right for each operation, as HTTP does, and keeps idempotency keys apart", async () => {
     const { http } = cluster().node(0);
     for (const bucket of ["own", "foreign"]) await http.put(`/v1/buckets/${bucket}`, '{"consistency":"consistent"}');
-    const [writer, reader] = [
-      await create("teller", ["read", "write"], "own"),
-      await create("auditor", ["read"], "own"),
-    ];
+    const writer = await create("teller", ["read", "write"], "own");
+    const reader = await create("auditor", ["read"], "own");
     const post = async (token: string, ...operations: object[]): Promise<number> => {
       const headers = { authorization: `Bearer ${token}`, "idempotency-key": "same" };
       return (await http.send("POST", "/v1/transactions", headers, JSON.stringify({ operations }))).status;
     };
-    const [get, put] = [
-      { op: "get", bucket: "own", key: "k" },
-      { op: "put", bucket: "own", key: "k", value: "v" },
-    ];
+    const get = { op: "get", bucket: "own", key: "k" };
+    const put = { op: "put", bucket: "own", key: "k", value: "v" };
     const statuses = [
       post(writer, put, { ...get, bucket: "foreign" }),
       post(reader, put),
@@ -290,10 +289,8 @@ describe("on the peer port", () => {
     ];
     expect(await Promise.all(statuses)).toEqual([403, 403, 200, 200]);
     const program = await connectWith({ token: reader });
-    const [own, foreign] = [
-      program.consistentBucket("own", { codec: text() }),
-      program.consistentBucket("foreign", { codec: text() }),
-    ];
+    const own = program.consistentBucket("own", { codec: text() });
+    const foreign = program.consistentBucket("foreign", { codec: text() });
     expect(await program.transaction((tx) => tx.get(own, "k"))).toBe("v");
     await expect(program.transaction((tx) => tx.delete(own, "k"))).rejects.toMatchObject({ code: "forbidden" });
     const both = program.transaction((tx) => Promise.all([tx.get(own, "k"), tx.get(foreign, "k")]));
@@ -307,7 +304,8 @@ describe("with TLS", () => {
   it("lets a program use a consistent bucket that its token may not create", async () => {
     const seatsOf = async (name: string, rights: readonly string[]) =>
       (await connectWith({ token: await create(name, rights, "seats") })).consistentBucket("seats", { codec: text() });
-    const [booking, feed] = [await seatsOf("booking", ["read", "write"]), await seatsOf("feed", ["write"])];
+    const booking = await seatsOf("booking", ["read", "write"]);
+    const feed = await seatsOf("feed", ["write"]);
     await expect(booking.put("1", "ada")).rejects.toThrow("kvorum bucket seats --consistent");
     await expect(feed.put("1", "ada")).rejects.toMatchObject({ code: "kind-fixed", effect: "none" });
     await (await seatsOf("planning", ["read", "configure"])).get("1");
@@ -319,7 +317,8 @@ describe("with TLS", () => {
     "I610: applies a write once for each token, at all entrances (%s)",
     async (kind) => {
       const bucket = `visits-${kind}`;
-      const [first, second] = [await create(`${kind}-1`, ALL, bucket), await create(`${kind}-2`, ALL, bucket)];
+      const first = await create(`${kind}-1`, ALL, bucket);
+      const second = await create(`${kind}-2`, ALL, bucket);
       const patch = { increment: { "/n": 1 } };
       const byClient = async (token: string): Promise<unknown> => {
         await using program = await connectWith({ token });
@@ -462,7 +461,8 @@ describe("the command line", () => {
   });
 
   it("admits a new member with a token for its name alone", async () => {
-    const [httpPort, peerPort] = [await freePort(), await freePort()];
+    const httpPort = await freePort();
+    const peerPort = await freePort();
     await cluster().certify("node", "n5", "n6");
     const start = (name: string, ...flags: readonly string[]): Promise<Ended> => {
       const tls = ["--tls", join(cluster().folder, "certs", name)];
@@ -471,7 +471,8 @@ describe("the command line", () => {
       return kvorum(["start", "--name", name, ...addresses, ...data, ...tls, ...flags]);
     };
     const token = (await run(["join-token", "n4"], admin())).stdout.toString().trim();
-    const [without, other] = [await start("n5"), await start("n6", "--join-token", token)];
+    const without = await start("n5");
+    const other = await start("n6", "--join-token", token);
     expect([without.code, other.code]).toEqual([2, 2]);
     expect(without.stderr).toContain("kvorum join-token n5");
   });

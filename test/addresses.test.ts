@@ -82,7 +82,8 @@ describe("a member with several addresses", () => {
   });
 
   it("logs a warning when another member advertises its address, and both keep running", async () => {
-    const [first, second] = [cluster().node(0), cluster().node(1)];
+    const first = cluster().node(0);
+    const second = cluster().node(1);
     await second.stop();
     await second.start({ flags: [...cluster().flags, "--advertise", first.peer] });
     await until("the first tells", () => first.log.some((line) => line.includes("give each its own --advertise")));

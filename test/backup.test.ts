@@ -186,7 +186,12 @@ it("the backups of all members together start a new cluster that holds every wri
   for (const { name } of nodes) {
     const data = join(folder, `${name}-new`);
     const { cluster: id } = await json<{ cluster: string }>(
-      ...["restore", join(folder, `backup-${name}`), "--data", data, "--new-cluster", "monday"],
+      "restore",
+      join(folder, `backup-${name}`),
+      "--data",
+      data,
+      "--new-cluster",
+      "monday",
     );
     ids.add(id);
   }

@@ -111,7 +111,8 @@ interface TailLine {
 test.concurrent("tail: every caller keeps its rate through each event, and no request is malformed", async () => {
   const folder = await mkdtemp(join(tmpdir(), "kvorum-bench-test-"));
   try {
-    const [out, plot] = [join(folder, "tail.json"), join(folder, "tail.svg")];
+    const out = join(folder, "tail.json");
+    const plot = join(folder, "tail.svg");
     const events = isLong
       ? ["none", "restart", "crash", "hang", "limp", "slow-disk", "join", "leave"]
       : ["limp", "slow-disk"];

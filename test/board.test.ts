@@ -119,7 +119,8 @@ beforeAll(async () => {
     "Chromium has opened both pages",
     Promise.all([openPage(url, { viewport: { width: 1280, height: 700 } }), openPage(url, looks.dark)]),
   );
-  [ada, bob] = [light.page, dark.page];
+  ada = light.page;
+  bob = dark.page;
   ada.on("websocket", (socket) => (adasNode = new URL(socket.url()).host));
   await Promise.all([click(ada, "Sign in as Ada"), click(bob, "Sign in as Bob")]);
   for (const page of [ada, bob]) await page.getByText("Saved", { exact: true }).waitFor({ timeout: DEADLINE_MS });
@@ -338,7 +339,8 @@ it(
   "I1301: the next user of a browser neither sees nor uploads the local copy, which waits for its own user",
   { timeout: TIMEOUT_MS },
   async () => {
-    const [context, address] = [ada.context(), ada.url()];
+    const context = ada.context();
+    const address = ada.url();
     await context.setOffline(true);
     await moveTo(ada, "Home");
     await ada.keyboard.type("unsent ");

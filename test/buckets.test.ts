@@ -123,7 +123,8 @@ it("deleting a bucket needs the rights to configure it and to write", async () =
 });
 
 it("a revocation outlives the member that answered, and without a majority it is not acknowledged", async () => {
-  const [first, second] = [await bearer("first", ["read"]), await bearer("second", ["read"])];
+  const first = await bearer("first", ["read"]);
+  const second = await bearer("second", ["read"]);
   expect((await http(0).delete("/v1/tokens/first")).status).toBe(200);
   await cluster().node(0).kill();
   for (const at of [1, 2]) expect((await http(at).get("/v1/buckets/shop", first)).status).toBe(401);

@@ -252,7 +252,8 @@ describe("configuration of start", () => {
 
   it("flags win over environment, environment over file; the file can hold every setting of a node", async () => {
     const nameOf = async (flags: readonly string[], env: Readonly<Record<string, string>>): Promise<string> => {
-      const [httpPort, peerPort] = [await freePort(), await freePort()];
+      const httpPort = await freePort();
+      const peerPort = await freePort();
       const file = join(folder, `${httpPort}.toml`);
       const settings = [
         'name = "from-file"',

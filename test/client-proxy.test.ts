@@ -23,7 +23,8 @@ async function expectServed(url: string, options: object): Promise<void> {
 
 test("below a prefix of nginx, while two of its three members are down", async (context) => {
   const { http } = cluster().node(0);
-  const [port, closed] = [await freePort(), await freePort()];
+  const port = await freePort();
+  const closed = await freePort();
   const guide = await readFile(new URL("../docs/guide/deployment.md", import.meta.url), "utf8");
   const lines = /## WebSocket clients\n.*?```nginx\n(.*?)```/s
     .exec(guide)[1]
@@ -37,7 +38,8 @@ test("below a prefix of nginx, while two of its three members are down", async (
 
 test("directly, where a client's certificate stands in for the token of its name", async () => {
   const { http } = cluster().node(0);
-  const [url, ca] = [`https://localhost:${http.port}`, await fileOf("ca.crt")];
+  const url = `https://localhost:${http.port}`;
+  const ca = await fileOf("ca.crt");
   await expect(connect(url, { tls: { ca } })).rejects.toThrow(/token/);
   const order = JSON.stringify({ name: "shop", rights: ["read", "write", "configure"] });
   expect((await http.send("POST", "/v1/tokens", { "content-type": "application/json" }, order)).status).toBe(201);

@@ -38,8 +38,10 @@ describe("one wrong clock of three", () => {
     ["ahead", 2 * HOUR],
     ["behind", -2 * HOUR],
   ])("two hours %s hides no live value, shows no expired one and gives no held lock away", async (word, aheadMs) => {
-    const [lock, brief] = [`lock-${word}`, `brief-${word}`];
-    const [right, wrong] = [cluster().node(0).http, cluster().node(1)];
+    const lock = `lock-${word}`;
+    const brief = `brief-${word}`;
+    const right = cluster().node(0).http;
+    const wrong = cluster().node(1);
     expect((await put(right, lock, "held", { "Kvorum-TTL": "600" })).status).toBe(204);
     expect((await put(right, brief, "v", { "Kvorum-TTL": "3" })).status).toBe(204);
     await clocks.set(wrong.name, aheadMs);
@@ -64,7 +66,8 @@ describe("one wrong clock of three", () => {
   });
 
   test("refuses to decide which write is the newest, says what to do, and takes the write as soon as the clock is right", async () => {
-    const [right, wrong] = [cluster().node(0).http, cluster().node(1)];
+    const right = cluster().node(0).http;
+    const wrong = cluster().node(1);
     await until("the bucket is configured", async () => (await configure(right, { conflicts: "lww" })) === 200);
     await until(
       "n2 knows",
@@ -90,7 +93,8 @@ test("a founder whose clock was two hours ahead from the start is corrected by t
   };
   const cluster = await Cluster.start({ prefix: "f", env });
   try {
-    const [founder, other] = [cluster.node(0).http, cluster.node(1).http];
+    const founder = cluster.node(0).http;
+    const other = cluster.node(1).http;
     await until("f1 knows that its clock is wrong", async () =>
       (await founder.get("/metrics")).body.toString().includes("kvorum_clock_ahead_seconds 72"),
     );

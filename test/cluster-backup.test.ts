@@ -170,7 +170,12 @@ it("brings back every acknowledged write of the moment, and nothing deleted", as
 
 it("a rehearsal says what a backup contains, and refuses another key", async () => {
   const rehearsal = await json<{ buckets: readonly { name: string; keys: number }[]; members: readonly unknown[] }>(
-    ...["restore", "--rehearse", "--from", PLACE, "--key", keyFile],
+    "restore",
+    "--rehearse",
+    "--from",
+    PLACE,
+    "--key",
+    keyFile,
   );
   expect(rehearsal.members).toHaveLength(3);
   expect(rehearsal).toHaveProperty("paused", true);

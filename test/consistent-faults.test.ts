@@ -65,10 +65,8 @@ it(`exactly one of ${CLAIMANTS} clients creates a name while nodes are killed, a
 
 it(`${INCREMENTS} increments of one key add up exactly, with kills and a split`, async () => {
   const callers = await callersOf("counts");
-  const [increment, get] = [
-    { key: "n", action: "increment" },
-    { key: "n", action: "get" },
-  ] as const;
+  const increment = { key: "n", action: "increment" } as const;
+  const get = { key: "n", action: "get" } as const;
   await underFaults(splitAndKills(net, cluster), { total: INCREMENTS, clients: 32 }, async (at) => {
     const call = await callers.call(increment);
     // As if the answer was lost.
@@ -97,13 +95,16 @@ it("transfers keep their sum in every read, with kills and a split", async () =>
 it("the minority side of a split refuses and says why, while its available buckets go on", async () => {
   const callers = await callersOf("seats");
   await callers.call({ key: "last", action: "put" });
-  const [alone, other] = [cluster.node(0), cluster.node(1)];
+  const alone = cluster.node(0);
+  const other = cluster.node(1);
   const target = `${kv("seats", "last")}?timeout=500`;
   net.cut(["n1"], ["n2", "n3"], "both");
   await until("the majority writes", async () => (await other.http.put(target, "{}")).status === 204);
   for (const reply of await Promise.all([alone.http.get(target), alone.http.put(target, "{}")])) {
     expect(jsonOf<Problem>(reply)).toMatchObject({
-      ...{ status: 503, type: "urn:kvorum:quorum-not-met", needed: 2 },
+      status: 503,
+      type: "urn:kvorum:quorum-not-met",
+      needed: 2,
       detail: expect.stringContaining("majority"),
     });
   }

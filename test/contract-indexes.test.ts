@@ -19,7 +19,8 @@ const http = (index: number): Http => cluster().node(index).http;
 let client: Kvorum;
 
 async function command<Printed>(...words: string[]): Promise<Printed> {
-  const [{ isSecure, authority }, { token, url }] = [cluster(), http(1)];
+  const { isSecure, authority } = cluster();
+  const { token, url } = http(1);
   const env = { KVORUM_URL: url, ...(isSecure && { KVORUM_TOKEN: token as string, KVORUM_TLS: authority }) };
   const { code, stdout, stderr } = await kvorum([...words, "--json"], { env });
   expect(code, stderr).toBe(0);

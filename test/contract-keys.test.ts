@@ -293,7 +293,8 @@ describe("GET and HEAD", () => {
 
   it("HEAD is GET without a body", async () => {
     for (const target of Object.values(targets)) {
-      const [get, head] = [await http(1).get(target), await http(1).send("HEAD", target)];
+      const get = await http(1).get(target);
+      const head = await http(1).send("HEAD", target);
       expect(head.status).toBe(get.status);
       expect(head.body.length).toBe(0);
       for (const name of ["content-type", "content-length", "kvorum-context", "kvorum-siblings"]) {

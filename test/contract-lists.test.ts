@@ -71,7 +71,8 @@ describe("lists of keys", () => {
   });
 
   it("while writes and deletes continue, a key that exists throughout is listed exactly once and a deleted one never", async () => {
-    const [standing, gone] = [numbered("stands", 400), numbered("gone", 100)];
+    const standing = numbered("stands", 400);
+    const gone = numbered("gone", 100);
     await putAll("moving", [...standing, ...gone]);
     await Promise.all(gone.map((key, i) => http(i % 3).delete(kv("moving", key))));
 

@@ -38,7 +38,8 @@ async function connected(): Promise<Kvorum> {
 }
 
 function envOf(node: number): Record<string, string> {
-  const [{ isSecure, authority }, { token, url }] = [cluster(), http(node)];
+  const { isSecure, authority } = cluster();
+  const { token, url } = http(node);
   return { KVORUM_URL: url, ...(isSecure && { KVORUM_TOKEN: token as string, KVORUM_TLS: authority }) };
 }
 
@@ -114,10 +115,8 @@ it.each(["available", "consistent"])("%s: ranges and entries, page by page throu
 });
 
 it("a batch answers each operation on its own, and writes once when it is sent again (I437)", async () => {
-  const [plain, register] = [
-    { bucket: "plain", key: "k" },
-    { bucket: "consistent", key: "b", sort: "s" },
-  ];
+  const plain = { bucket: "plain", key: "k" };
+  const register = { bucket: "consistent", key: "b", sort: "s" };
   const operations = [
     { op: "put", ...plain, value: "one" },
     { op: "put", ...plain, value: "/wA=", encoding: "base64" },

@@ -25,7 +25,8 @@ const keys = Array.from({ length: KEYS }, (_, i) => `damage-${i}`);
 const path = (key: string): string => kv("b", key);
 
 test(`${BITS} flipped bits spread over a node's data are never served, and all are healed`, async () => {
-  const [n1, n2] = [cluster().node(0), cluster().node(1)];
+  const n1 = cluster().node(0);
+  const n2 = cluster().node(1);
   await inTurns(keys, WIDTH, async (key) => {
     const reply = await n1.http.put(`${path(key)}?w=all`, valueOf(key, VALUE_BYTES));
     expect(reply.status).toBe(204);

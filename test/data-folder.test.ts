@@ -134,14 +134,16 @@ describe("a folder that was refused as a copy", () => {
 
 describe("an old copy of a folder that was restored by hand", () => {
   it("is refused at every start, and the member's own folder works afterwards with all its data", async () => {
-    const [first, node] = [cluster().node(0), cluster().node(1)];
+    const first = cluster().node(0);
+    const node = cluster().node(1);
     const { data } = node.options;
     const put = async (key: string, value: string): Promise<void> => {
       expect((await node.http.put(`${kv("copied", key)}?w=all`, value)).status).toBe(204);
     };
     await put("gone", "v");
     await node.stop();
-    const [copy, own] = [join(cluster().folder, "old-copy"), join(cluster().folder, "own")];
+    const copy = join(cluster().folder, "old-copy");
+    const own = join(cluster().folder, "own");
     await cp(data, copy, { recursive: true });
     await node.start();
     await cluster().settled();
@@ -171,7 +173,8 @@ describe("an old copy of a folder that was restored by hand", () => {
 
 describe("an empty folder under a member's name", () => {
   it("is refused while that member is up, and the member keeps serving", async () => {
-    const [first, second] = [cluster().node(0), cluster().node(1)];
+    const first = cluster().node(0);
+    const second = cluster().node(1);
     const data = join(cluster().folder, "usurper");
     expectRefusal(await start({ name: second.name, data, seeds: [first.peer] }), 2, "refused", second.name);
     expect((await second.http.get("/health/ready")).status).toBe(200);
@@ -179,7 +182,8 @@ describe("an empty folder under a member's name", () => {
   });
 
   it("takes over the place of a member that is down, gets its data from the others, and then holds every key", async () => {
-    const [first, lost] = [cluster().node(0), cluster().node(2)];
+    const first = cluster().node(0);
+    const lost = cluster().node(2);
     const keys = Array.from({ length: 500 }, (_, i) => `k${i}`);
     await Promise.all(
       keys.map(async (key, i) => {

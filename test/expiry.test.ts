@@ -74,7 +74,9 @@ test("risk needs one line when all is well; tombstones are reaped once every own
 });
 
 test("a value with a TTL is returned with its expiry time, and after that time by no read, list or single replica", async () => {
-  const [a, b, c] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+  const a = cluster().node(0);
+  const b = cluster().node(1);
+  const c = cluster().node(2);
   const put = await a.http.send("PUT", `${kv("ttl", "short")}?w=all`, { "Kvorum-TTL": "2" }, "v");
   expect(put.status).toBe(204);
   expect((await a.http.put(kv("ttl", "stays"), "v")).status).toBe(204);

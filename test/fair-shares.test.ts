@@ -119,7 +119,8 @@ it("I1265, I1266, I1269: while one user leaks watches and connections and floods
 
 it("I1267: a user who may open no further connection can renew a grant", async () => {
   const { peer } = node();
-  const [narrow, wide] = [await grant("eve", undefined, ["seats"]), await grant("eve")];
+  const narrow = await grant("eve", undefined, ["seats"]);
+  const wide = await grant("eve");
   const grants = [narrow, wide];
   const kv = await client(peer, () => grants.shift() ?? wide);
   await Promise.all(times(47, () => client(peer, narrow)));
@@ -162,7 +163,8 @@ it("I1270: each kind of write over HTTP counts towards writesPerSecond, and no r
 });
 
 it("I1274: each kind of write over HTTP, and each value of putMany, keeps to valueBytes", async () => {
-  const [liz, value] = [await grant("liz", { valueBytes: 10 }), "12345678901"];
+  const liz = await grant("liz", { valueBytes: 10 });
+  const value = "12345678901";
   const writes = [
     send(liz, "PUT", "/v1/kv/notes/liz", value),
     send(liz, "PUT", "/v1/kv/notes/liz?siblings=document", value),

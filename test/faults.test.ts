@@ -24,7 +24,8 @@ const written = new Map<string, string>();
 /** Writes through the members that have no fault. Every answer must be an acknowledgement. */
 async function write(count: number, bytes = 10): Promise<void> {
   for (let i = 0; i < count; i++) {
-    const [key, value] = [`k${written.size}`, `${written.size}`.padEnd(bytes, ".")];
+    const key = `k${written.size}`;
+    const value = `${written.size}`.padEnd(bytes, ".");
     expect(
       (
         await cluster()
@@ -147,7 +148,9 @@ test("I488: a disk that is full of data takes deletes of keys, items and tables,
   onTestFinished(() => db.destroy());
   const TableName = "big";
   await db.createTable({
-    ...{ TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: [{ AttributeName: "pk", KeyType: "HASH" }] },
+    TableName,
+    BillingMode: "PAY_PER_REQUEST",
+    KeySchema: [{ AttributeName: "pk", KeyType: "HASH" }],
     AttributeDefinitions: [{ AttributeName: "pk", AttributeType: "S" }],
   });
   const value = "v".repeat(30_000);

@@ -105,10 +105,13 @@ test("I941: deleting a table with indexes and a stream frees a full disk", async
   const credentials = { accessKeyId: "a", secretAccessKey: "b" };
   const db = new DynamoDB({ endpoint: node.dynamodb, region: "local", credentials, maxAttempts: 1 });
   onTestFinished(() => db.destroy());
-  const [TableName, names] = ["big", ["pk", "a", "b"]];
+  const TableName = "big";
+  const names = ["pk", "a", "b"];
   const keyedBy = (AttributeName: string) => [{ AttributeName, KeyType: "HASH" as const }];
   await db.createTable({
-    ...{ TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: keyedBy("pk") },
+    TableName,
+    BillingMode: "PAY_PER_REQUEST",
+    KeySchema: keyedBy("pk"),
     AttributeDefinitions: names.map((AttributeName) => ({ AttributeName, AttributeType: "S" })),
     GlobalSecondaryIndexes: names
       .slice(1)
@@ -154,7 +157,8 @@ test.runIf(isLong)(
   "I1165: so does that of named writes in a linked bucket, at both sites",
   async () => {
     const flags = ["--reap-interval", "1s"];
-    const [[hq, hqDisk], [shop, shopDisk]] = [await started({ count: 1, flags }), await started({ count: 1, flags })];
+    const [hq, hqDisk] = await started({ count: 1, flags });
+    const [shop, shopDisk] = await started({ count: 1, flags });
     const node = hq.node(0);
     const invited = await node.http.put("/v1/links/shop", '{"buckets":["big"]}');
     const link = { to: node.http.url, token: JSON.parse(invited.body.toString()).token, insecure: true };

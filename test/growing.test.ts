@@ -76,7 +76,8 @@ async function join(all: Cluster, name: string): Promise<void> {
 /** Removes `leaver` by a request to `by`; the leaver's process must then end by itself with exit code 0. */
 async function leave(all: Cluster, leaver: KvorumNode, by: KvorumNode): Promise<void> {
   const stay = all.running.filter((node) => node !== leaver);
-  const [movedBefore, held] = [await moved(stay), await metric(leaver, "kvorum_keys")];
+  const movedBefore = await moved(stay);
+  const held = await metric(leaver, "kvorum_keys");
   const url = `http://${by.http.host}:${by.options.httpPort}`;
   const { code } = await kvorum(["leave", leaver.name, "--url", url]);
   expect(code).toBe(0);

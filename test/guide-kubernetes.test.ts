@@ -29,7 +29,8 @@ async function startKubernetes(context: TestContext): Promise<Kubectl> {
     const child = spawn("setpriv", ["--pdeathsig", "KILL", installed(name, context), ...args], { stdio: "ignore" });
     onTestFinished(() => void child.kill("SIGKILL"));
   };
-  const [etcd, port] = [`http://127.0.0.1:${await freePort()}`, await freePort()];
+  const etcd = `http://127.0.0.1:${await freePort()}`;
+  const port = await freePort();
   await cluster().certify("init");
   await cluster().certify("node", "api");
   const key = file("certs/api/tls.key");

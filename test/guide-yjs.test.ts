@@ -93,7 +93,8 @@ it("docs/guide/yjs.md", async () => {
     const viewer = await openPage(`${ORIGIN}/viewer`, {});
     const warnings: string[] = [];
     viewer.page.on("console", (message) => message.text().includes("KVORUM") && warnings.push(message.text()));
-    const [one, other] = [await openPage(ORIGIN, {}), await openPage(ORIGIN, {})];
+    const one = await openPage(ORIGIN, {});
+    const other = await openPage(ORIGIN, {});
     const shown = ({ page }: typeof one) =>
       expect.poll(
         async () => (await page.textContent("[contenteditable]"))?.replaceAll(name, "").replaceAll("\u2060", ""),

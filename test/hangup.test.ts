@@ -27,7 +27,8 @@ it("without a terminal, a node and a backup schedule go on after SIGHUP, and wit
   server.kill("SIGHUP");
   expect((await node.http.put(kv("b", "k"), "v")).status).toBe(204);
 
-  const [url, to] = [`http://127.0.0.1:${node.options.httpPort}`, join(cluster().folder, "backups")];
+  const url = `http://127.0.0.1:${node.options.httpPort}`;
+  const to = join(cluster().folder, "backups");
   const backups = spawnKvorum(["backup", "--url", url, "--to", to, "--every", "1s", "--json"]);
   backups.stdout.destroy();
   await until("a backup has begun", () => existsSync(to));
@@ -46,7 +47,8 @@ it("without a terminal, a node and a backup schedule go on after SIGHUP, and wit
 
 it("a node whose terminal closes stops cleanly, although it gets SIGHUP twice", async () => {
   const node = await nodeNamed("shown");
-  const [data, codeFile] = [node.options.data, join(cluster().folder, "code")];
+  const data = node.options.data;
+  const codeFile = join(cluster().folder, "code");
   // `script` holds the terminal. The shell outlives it, and passes SIGHUP on as an interactive one does.
   const line = `trap 'kill -HUP $!; sleep 0.1; kill -HUP $!' HUP; "$@" --drain 1s <&1 & wait $!; wait $!; echo $? > ${codeFile}`;
   const command = `set -- ${[process.execPath, bin, ...node.args].join(" ")}; ${line}`;

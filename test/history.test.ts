@@ -105,7 +105,9 @@ describe("replaced values that return", () => {
 describe("phantom values", () => {
   it("are values that no client wrote to this key, that were refused, or that carry the tag of a delete", () => {
     const clients = new Clients();
-    const [done, refused, unknown] = [clients.put("done"), clients.put("not-done"), clients.put("unknown")];
+    const done = clients.put("done");
+    const refused = clients.put("not-done");
+    const unknown = clients.put("unknown");
     const removal = clients.delete("done", done);
     const elsewhere = clients.history.begin("put", "other", []);
     expect(clients.phantoms(done.tag, unknown.tag)).toBe(0);

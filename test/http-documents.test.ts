@@ -75,7 +75,8 @@ it.each([
 it("I1590: a write that has failed in an outage keeps its condition, however its caller numbers the retry", async () => {
   const [first, second, last, context] = await stored("outage", { seats: 10 });
   await Promise.all([first.kill(), second.kill()]);
-  const [numbered, unchanged] = [named("1"), named()];
+  const numbered = named("1");
+  const unchanged = named();
   try {
     for (const headers of [numbered, unchanged]) {
       const all = { ...headers, "kvorum-context": context };

@@ -41,7 +41,8 @@ function pod({ isReady = true, deletedAt = -1, grace = 3600 } = {}): object {
 }
 
 beforeEach(async () => {
-  [replicas, refusal] = [5, undefined];
+  replicas = 5;
+  refusal = undefined;
   pods = Object.fromEntries([0, 1, 2, 3, 4].map((at) => [`kv-${at}`, pod()]));
   await writeFile(tokenFile(), cluster().node(0).http.token ?? "");
 });
@@ -85,8 +86,12 @@ function preStop(node: KvorumNode): Hook {
   const hook = spawn(process.execPath, [path("deploy/pre-stop.mjs")], {
     env: {
       PATH: `${join(cluster().folder, "bin")}:${process.env["PATH"]}`,
-      ...{ POD_NAME: node.name, STATEFUL_SET: "kv", SERVICE_ACCOUNT_FOLDER: account, KVORUM_URL: node.http.url },
-      ...{ KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: String((api.address() as AddressInfo).port) },
+      POD_NAME: node.name,
+      STATEFUL_SET: "kv",
+      SERVICE_ACCOUNT_FOLDER: account,
+      KVORUM_URL: node.http.url,
+      KUBERNETES_SERVICE_HOST: "127.0.0.1",
+      KUBERNETES_SERVICE_PORT: String((api.address() as AddressInfo).port),
       TOKEN_FILE: tokenFile(),
     },
   });
@@ -144,7 +149,8 @@ it("a member does not wait if all stop, if a probe has failed, or if its time is
   pods["kv-4"] = pod({ deletedAt: 0 });
   replicas = 0;
   expect(await stop(), "paused").toBe(0);
-  [replicas, refusal] = [5, 403];
+  replicas = 5;
+  refusal = 403;
   expect(await stop(), "uninstalled").toBe(0);
 });
 

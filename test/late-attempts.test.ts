@@ -92,7 +92,9 @@ it("I1141, I1142: the late attempts of today's client and of earlier ones undo n
 it.each([true, false])(
   "I1140, I1142: late requests over HTTP undo nothing (the caller hangs up: %s)",
   async (hangsUp) => {
-    const [filled, emptied, name] = [`filled-${hangsUp}`, `emptied-${hangsUp}`, `name-${hangsUp}`];
+    const filled = `filled-${hangsUp}`;
+    const emptied = `emptied-${hangsUp}`;
+    const name = `name-${hangsUp}`;
     const headers = { ...JSON_TYPE, authorization: `Bearer ${http(0).token}` };
     const made = async (method: string, path: string, body?: object) =>
       until(

@@ -20,8 +20,10 @@ async function run({ http }: KvorumNode, line: string, wanted = 0): Promise<{ ou
 }
 
 it("a shop has two narrow links to one head office", { timeout: 180_000 }, async () => {
-  const [hq, shop] = [inviting().node(0), calling().node(0)];
-  const [backup, file] = [join(calling().folder, "backup"), join(calling().folder, "prices.jsonl")];
+  const hq = inviting().node(0);
+  const shop = calling().node(0);
+  const backup = join(calling().folder, "backup");
+  const file = join(calling().folder, "prices.jsonl");
   const post = (path: string, body: object) => shop.http.send("POST", `/v1/${path}`, JSON_BODY, JSON.stringify(body));
   const keysAt = async ({ http }: KvorumNode, bucket: string) => (await http.json(`/v1/kv/${bucket}`)).keys.toSorted();
   for (const key of ["shop7/1", "shop8/1"]) await hq.http.put(kv("sales", key), "1", JSON_BODY);

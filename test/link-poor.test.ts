@@ -34,7 +34,8 @@ async function arrive({ http }: KvorumNode, paths: readonly string[]): Promise<v
 }
 
 it("all keys arrive, and a value that is too large waits for a better line", { timeout: 900_000 }, async () => {
-  const [hq, shop] = [inviting().node(0), calling().node(0)];
+  const hq = inviting().node(0);
+  const shop = calling().node(0);
   const status = async () => (await shop.http.json<{ links }>("/v1/links")).links[0];
   using line = await SlowLine.to(hq.http.port);
   Object.assign(line, { bytesPerMs: 2 * SPEED, roundTripMs: 1_000 / SPEED, lifeMs: 30_000 / SPEED });

@@ -26,8 +26,11 @@ async function adviceAt(node: KvorumNode): Promise<string> {
 }
 
 it("sites with old data diverge, and become equal again without a deleted key", { timeout: 180_000 }, async () => {
-  const [hq, shop] = [inviting().node(0), calling().node(0)];
-  const [backup, old, first] = [join(calling().folder, "backup"), join(inviting().folder, "old"), shop.options.data];
+  const hq = inviting().node(0);
+  const shop = calling().node(0);
+  const backup = join(calling().folder, "backup");
+  const old = join(inviting().folder, "old");
+  const first = shop.options.data;
   const link = (node: KvorumNode, line: string) => run("link", ...line.split(" "), "--url", urlOf(node));
   const expectEqual = async (): Promise<void> => {
     await until("the link flows", async () => (await shop.http.get("/v1/links")).body.includes('"live"'));

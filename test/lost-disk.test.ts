@@ -41,7 +41,8 @@ it("started without seeds, it is not ready and takes no write, and new clients f
 });
 
 it("if it has taken a write before the others found it, it keeps that, and new clients still find the data", async () => {
-  const [n1, others] = [cluster().node(0), cluster().nodes.slice(1)];
+  const n1 = cluster().node(0);
+  const others = cluster().nodes.slice(1);
   await loseFirstDisk();
   for (const { pid } of others) process.kill(pid, "SIGSTOP");
   try {
@@ -56,7 +57,8 @@ it("if it has taken a write before the others found it, it keeps that, and new c
 });
 
 it("with the list of all nodes it joins again, also while another node is down", async () => {
-  const [n1, n2] = [cluster().node(0), cluster().node(1)];
+  const n1 = cluster().node(0);
+  const n2 = cluster().node(1);
   await Promise.all([loseFirstDisk(), n2.kill()]);
   const seeds = cluster().nodes.map(({ peer }) => peer);
   await n1.start({ seeds });

@@ -147,7 +147,8 @@ it("git and Docker ignore the key of `certs init`, in this checkout and in any o
   expect(await read("../.dockerignore")).toMatch(/^\*\*\/ca\.key$/m);
   const folder = await mkdtemp(join(tmpdir(), "kvorum-project-"));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  const [project, cwd] = [join(folder, "shop"), join(folder, "shop", "ops")];
+  const project = join(folder, "shop");
+  const cwd = join(folder, "shop", "ops");
   await mkdir(cwd, { recursive: true });
   await writeFile(join(folder, "Dockerfile"), "");
   await writeFile(join(project, ".dockerignore"), "node_modules");

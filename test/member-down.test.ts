@@ -16,8 +16,16 @@ const deleted = keys.filter((_, at) => at % 2 === 0);
 const cluster = useCluster({
   count: 8,
   flags: [
-    ...["--partitions", String(PARTITIONS), "--gossip-interval", "400ms", "--handoff-interval", "1s"],
-    ...["--reap-interval", "500ms", "--message-life", "300ms"],
+    "--partitions",
+    String(PARTITIONS),
+    "--gossip-interval",
+    "400ms",
+    "--handoff-interval",
+    "1s",
+    "--reap-interval",
+    "500ms",
+    "--message-life",
+    "300ms",
   ],
 });
 
@@ -52,7 +60,8 @@ async function reaped(node: KvorumNode, key: string): Promise<void> {
 
 test("a ninth member takes its share, tombstones are reaped, and the dead one brings nothing back", async () => {
   const all = cluster();
-  const [entry, dead] = [all.node(0), all.node(4)];
+  const entry = all.node(0);
+  const dead = all.node(4);
   await inTurns(keys, AT_ONCE, (key) => write(entry, key, key, "all"));
   const before = await ownersAt(entry);
   const isFree = (partition: number): boolean => before[partition]?.includes(dead.name) === false;

@@ -147,7 +147,8 @@ describe("PATCH", () => {
   });
 
   it("takes effect once under its idempotency key, through any node, and refuses another patch under it", async () => {
-    const [target, headers] = [kv("shop", "ink"), { ...OWN_PATCH, "idempotency-key": randomUUID() }];
+    const target = kv("shop", "ink");
+    const headers = { ...OWN_PATCH, "idempotency-key": randomUUID() };
     for (const index of [0, 0, 1, 2])
       expect(said(await patch(target, '{"increment":{"/stock":5}}', headers, index))).toBe('200 {"stock":5}');
     for (const index of [0, 1])

@@ -45,10 +45,8 @@ interface Fault {
   readonly bites: readonly [string, string];
 }
 
-const [a, b] = [
-  ["n1", "n2"],
-  ["n3", "n4", "n5"],
-];
+const a = ["n1", "n2"];
+const b = ["n3", "n4", "n5"];
 
 const faults: readonly Fault[] = [
   {

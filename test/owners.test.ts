@@ -49,7 +49,8 @@ describe.skipIf(process.geteuid?.() !== 0)("as root", () => {
   });
 
   it("backups and restores keep the owner, and a read-only backup can be restored", async () => {
-    const [service, single] = [prepared("service"), join(top, "single")];
+    const service = prepared("service");
+    const single = join(top, "single");
     const node = await nodeOn(join(top, "source"));
     await node.start();
     await succeeds("backup", "--url", node.http.url, "--to", join(service, "backups"));

@@ -18,7 +18,9 @@ async function write({ http }: KvorumNode, value: string, query = ""): Promise<v
 }
 
 async function putAllBack(cluster: Cluster): Promise<void> {
-  const [n1, n2, n3] = [cluster.node(0), cluster.node(1), cluster.node(2)];
+  const n1 = cluster.node(0);
+  const n2 = cluster.node(1);
+  const n3 = cluster.node(2);
   const settings = JSON.stringify({ consistency: "consistent" });
   expect((await n1.http.put("/v1/buckets/seats", settings, { "content-type": "application/json" })).status).toBe(200);
   await cluster.settled();
@@ -57,7 +59,9 @@ describe.each([
   const cluster = useCluster({ flags: ["--engine", engine] });
 
   it("the last node ends none that has taken writes, and no such write is lost", async () => {
-    const [n1, n2, n3] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+    const n1 = cluster().node(0);
+    const n2 = cluster().node(1);
+    const n3 = cluster().node(2);
     await putAllBack(cluster());
     for (const at of reinstated) await reinstate(cluster().node(at));
     await Promise.all([n1.start(), n2.start()]);
@@ -71,7 +75,9 @@ describe("an older directory that starts after the youngest, and was not reinsta
   const cluster = useCluster();
 
   it("is first advised to keep its data, and that advice works", async () => {
-    const [n1, n2, n3] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+    const n1 = cluster().node(0);
+    const n2 = cluster().node(1);
+    const n3 = cluster().node(2);
     await putAllBack(cluster());
     await n3.start();
     for (const node of [n1, n2]) {

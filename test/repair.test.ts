@@ -58,7 +58,8 @@ test("repairs exactly the writes that a node missed, at a cost that depends on t
     }
     const costOf = (keys: number, missed: number): number =>
       rows.find((row) => row.keys === keys && row.missed === missed)?.bytesSent ?? Number.NaN;
-    const [fewest, most] = [Math.min(...sizes), Math.max(...sizes)];
+    const fewest = Math.min(...sizes);
+    const most = Math.max(...sizes);
     // The larger store has ten or a hundred times as many keys. The factor 3 allows for old states that are sent in one run and not in the other.
     expect(costOf(most, 100)).toBeLessThan(3 * costOf(fewest, 100));
     expect(costOf(most, 100)).toBeGreaterThan(3 * costOf(most, 10));
@@ -75,7 +76,9 @@ const flags = ["--no-hints", "--no-read-repair", "--anti-entropy-interval", "1s"
 const cluster = useCluster({ flags });
 
 test("a node that was down gets all missed writes without a request to any of the keys", async () => {
-  const [n1, n2, n3] = [cluster().node(0), cluster().node(1), cluster().node(2)];
+  const n1 = cluster().node(0);
+  const n2 = cluster().node(1);
+  const n3 = cluster().node(2);
   await n3.kill();
   for (let i = 0; i < KEYS; i++) {
     const reply = await n1.http.put(`${kv("b", `k${i}`)}?w=2&sloppy=false`, valueOf(`v${i}`));

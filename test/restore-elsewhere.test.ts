@@ -23,7 +23,9 @@ async function started(options: Parameters<typeof Cluster.start>[0]): Promise<Cl
 describe("into a cluster with TLS and tokens", () => {
   const target = useCluster({ count: 1, isSecure: true, flags: ["--auth"] });
   const env = (token = target().node(0).http.token as string) => ({
-    ...{ KVORUM_URL: target().node(0).http.url, KVORUM_TLS: target().authority, KVORUM_TOKEN: token },
+    KVORUM_URL: target().node(0).http.url,
+    KVORUM_TLS: target().authority,
+    KVORUM_TOKEN: token,
   });
 
   it("an encrypted backup is restored without a call to the addresses of its cluster", async () => {
@@ -37,7 +39,8 @@ describe("into a cluster with TLS and tokens", () => {
     for (const bucket of ["carts", "seats"]) for (const key of ["a", "b"]) await set(http, kv(bucket, key), key);
     await http.put(kv("carts", "a"), "a sibling");
     const saved = { carts: await contentOf(http, "carts"), seats: await contentOf(http, "seats") };
-    const [key, place] = [join(lost.folder, "key"), join(lost.folder, "place")];
+    const key = join(lost.folder, "key");
+    const place = join(lost.folder, "place");
     const recipient = (await kvorum(["backup-key", key])).stdout.toString().trim();
     expectDone(
       await run(["backup", "--url", http.url, "--token", `${http.token}`, "--to", place, "--encrypt-to", recipient]),
@@ -117,7 +120,8 @@ describe("into a cluster with TLS and tokens", () => {
 
 it("at a terminal, the restore of a linked bucket warns and asks", async () => {
   const [hq, shop] = await Promise.all([started({ count: 1, prefix: "h" }), started({ count: 1, prefix: "s" })]);
-  const [{ http }, { http: far }] = [hq.node(0), shop.node(0)];
+  const { http } = hq.node(0);
+  const { http: far } = shop.node(0);
   const { token } = await run(["link", "invite", "shop7", "--bucket", "stock", "--url", http.url]);
   const added = await far.put("/v1/links/hq", JSON.stringify({ to: http.url, token }));
   expect(added.status, added.body.toString()).toBe(200);

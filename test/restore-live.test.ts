@@ -50,7 +50,10 @@ async function tableContent(TableName: string): Promise<Answer> {
   const paid = { KeyConditionExpression: "#s = :s", ExpressionAttributeNames: { "#s": "state" } };
   const query = { TableName, IndexName: "byState", ...paid, ExpressionAttributeValues: { ":s": { S: "paid" } } };
   return {
-    ...{ KeySchema, AttributeDefinitions, StreamSpecification, DeletionProtectionEnabled },
+    KeySchema,
+    AttributeDefinitions,
+    StreamSpecification,
+    DeletionProtectionEnabled,
     ...(await call("ListTagsOfResource", { ResourceArn: Table.TableArn })),
     ...(await call("DescribeTimeToLive", { TableName })),
     items: (await call("Scan", { TableName }))["Items"].filter((item: Answer) => item["until"] === undefined),
@@ -85,7 +88,8 @@ const dotsOf = async (bucket: string) =>
 
 /** Clients that write other buckets, with transactions too, until the returned function is called. */
 function startLoad(): () => Promise<number> {
-  let [isStopped, written] = [false, 0];
+  let isStopped = false;
+  let written = 0;
   const clients = [0, 1, 2].map(async (at) => {
     const { http: own } = cluster().node(at);
     for (; !isStopped; await sleep(count(250, 20))) {
@@ -186,7 +190,8 @@ it("under load, a bucket that a script has spoiled and a deleted table equal the
   await http().delete(kv("carts", "k2"));
   await call("DeleteTable", { TableName: "Orders" });
   await set(http(), kv("prices", "k0"), "newer than the backup");
-  const [spoiled, others] = [await contentOf(http(), "carts"), await dotsOf("prices")];
+  const spoiled = await contentOf(http(), "carts");
+  const others = await dotsOf("prices");
   await sleep(Math.max(0, expiresAtMs - Date.now()));
 
   expect(await restore("--bucket", "carts")).toMatchObject({ code: 1, type: "urn:kvorum:not-empty" });
@@ -226,12 +231,11 @@ it("a client that read before the restore adds its increment to the restored num
   const keys = ["k4", "k5", "k6", "k7", "raced", "k8"];
   for (const key of keys)
     await documents.update(key, (cart) => ({ ...cart, n: 500, ...(cart?.name && { name: "script" }) }));
-  const [form, read, overHttp] = [
-    await documents.get("k4"),
-    await bucket.get("k5"),
-    await http().envelope(kv("carts", "k6")),
-  ];
-  const [ofRaced, ofDeleted] = [await documents.get("raced"), await documents.get("k8")];
+  const form = await documents.get("k4");
+  const read = await bucket.get("k5");
+  const overHttp = await http().envelope(kv("carts", "k6"));
+  const ofRaced = await documents.get("raced");
+  const ofDeleted = await documents.get("k8");
   await documents.delete("k8");
   expectDone(await restore("--bucket", "carts", ...REPLACE), { added: 1, overwritten: 5 });
 

@@ -29,7 +29,8 @@ describe.each(["log", "lmdb"])("a snapshot of a running node with the engine %s"
   const cluster = useCluster({ flags: ["--engine", engine, "--reap-interval", "200ms", "--message-life", "300ms"] });
 
   it("brings no deleted key back, and an empty directory takes its place", async () => {
-    const [keys, n3] = [names(50), cluster().node(2)];
+    const keys = names(50);
+    const n3 = cluster().node(2);
     expect(await statuses(cluster(), keys, "PUT", "?w=all")).toEqual([204]);
     const putBack = await takeSnapshot(n3);
     expect(await statuses(cluster(), keys, "DELETE", "?w=all")).toEqual([204]);
@@ -48,7 +49,10 @@ describe.each(["log", "lmdb"])("a snapshot of a running node with the engine %s"
   });
 
   it("lets no seat be booked twice, and runs again when it is reinstated", async () => {
-    const [seats, n1, n2, n3] = [names(60), cluster().node(0), cluster().node(1), cluster().node(2)];
+    const seats = names(60);
+    const n1 = cluster().node(0);
+    const n2 = cluster().node(1);
+    const n3 = cluster().node(2);
     const settings = JSON.stringify({ consistency: "consistent" });
     const created = await n1.http.put("/v1/buckets/seats", settings, { "content-type": "application/json" });
     expect(created.status).toBe(200);

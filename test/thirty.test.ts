@@ -21,7 +21,9 @@ const cluster = useCluster({ flags: ["--gossip-interval", "1s"] });
 
 test("no request fails, and nothing is lost or comes back when the dead member returns", async () => {
   const all = cluster();
-  const [first, second, dead] = [all.node(0), all.node(1), all.node(2)];
+  const first = all.node(0);
+  const second = all.node(1);
+  const dead = all.node(2);
   const client = await connect([first.peer, second.peer], { timeout: TIMEOUT_MS });
   onTestFinished(() => client.close());
   const bucket = client.bucket("growth", { codec: text(), resolve: resolvers.lww() });

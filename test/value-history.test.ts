@@ -48,12 +48,16 @@ test("overwritten and deleted values are listed and restored, by the command lin
 
 test.each([10, 300_000])("a discarded candidate of a document with %i bytes is listed and restored", async (size) => {
   const seeds = [cluster().node(0).peer];
-  const [ada, bob] = [await connect(seeds, { name: "ada" }), await connect(seeds, { name: "bob" })];
+  const ada = await connect(seeds, { name: "ada" });
+  const bob = await connect(seeds, { name: "bob" });
   onTestFinished(async () => void (await Promise.all([ada.close(), bob.close()])));
-  const [hers, his] = [ada.documents<object>("trips"), bob.documents<object>("trips")];
-  const [key, pad] = [`k${size}`, "x".repeat(size)];
+  const hers = ada.documents<object>("trips");
+  const his = bob.documents<object>("trips");
+  const key = `k${size}`;
+  const pad = "x".repeat(size);
   await hers.put(key, { title: "Trip", pad });
-  const [first, second] = [await hers.get(key), await his.get(key)];
+  const first = await hers.get(key);
+  const second = await his.get(key);
   await hers.put(key, { title: "Rome", pad }, { context: first!.context });
   await his.put(key, { title: "Paris", pad }, { context: second!.context });
   await his.update(key, (trip) => ({ ...trip, title: "Oslo" }));

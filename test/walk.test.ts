@@ -25,7 +25,8 @@ function descends(clock: Sibling["clock"], old: Sibling["clock"]): boolean {
 /** Two clients, both knowing `first`, write through two nodes without hearing of each other. */
 async function diverge(key: string, first: string, left: string, right: string): Promise<Envelope> {
   const target = kv("carts", key);
-  const [a, b] = [cluster().node(0).http, cluster().node(1).http];
+  const a = cluster().node(0).http;
+  const b = cluster().node(1).http;
   const json = { "content-type": "application/json" };
   expect((await a.put(target, first, json)).status).toBe(204);
   const old = contextOf(await b.get(target));

@@ -89,16 +89,35 @@ export function parseArguments(args: string[]): BenchArguments {
     valueBytes: whole("--value-size", values["value-size"] ?? "1024"),
     systems: list(values.systems ?? systems.join()).map((name) => oneOf("--systems", name, ownSystems)),
     peers: !values["no-peers"] && (values.peers ?? (isWhole && "ready")),
-    ...{ members, check: values.check ?? false, out: values.out, before: values.before },
+    members,
+    check: values.check ?? false,
+    out: values.out,
+    before: values.before,
   };
 }
 
 function flagsOf(args: string[]) {
-  const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
+  const text = { type: "string" } as const;
+  const flag = { type: "boolean" } as const;
   const options = {
-    ...{ seconds: text, warmup: text, rounds: text, concurrency: text, rates: text, rows: text, workloads: text },
-    ...{ records: text, "value-size": text, members: text, systems: text, out: text, before: text },
-    ...{ peers: flag, "no-peers": flag, quick: flag, check: flag, help: flag },
+    seconds: text,
+    warmup: text,
+    rounds: text,
+    concurrency: text,
+    rates: text,
+    rows: text,
+    workloads: text,
+    records: text,
+    "value-size": text,
+    members: text,
+    systems: text,
+    out: text,
+    before: text,
+    peers: flag,
+    "no-peers": flag,
+    quick: flag,
+    check: flag,
+    help: flag,
   };
   try {
     return parseArgs({ args, options }).values;

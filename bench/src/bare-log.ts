@@ -45,8 +45,13 @@ export class BareLog {
   readonly #flush = (): void => {
     this.#isScheduled = false;
     this.#isFlushing = true;
-    const [bytes, length, waiting] = [this.#slab, this.#used, this.#waiting];
-    [this.#slab, this.#other, this.#used, this.#waiting] = [this.#other, bytes, 0, []];
+    const bytes = this.#slab;
+    const length = this.#used;
+    const waiting = this.#waiting;
+    this.#slab = this.#other;
+    this.#other = bytes;
+    this.#used = 0;
+    this.#waiting = [];
     const at = this.#length > FILE_BYTES_MAX ? 0 : this.#length;
     fs.write(this.#descriptor, bytes, 0, length, at, (error) => {
       if (error !== null) throw error;

@@ -105,8 +105,16 @@ export class Cluster {
   async startNode(name: string): Promise<Child> {
     const { flags = [], isSecure, hasDynamodb, program = KVORUM } = this.options;
     const args = [
-      ...["start", "--name", name, "--data", this.dataOf(name), ...flags],
-      ...["--http", this.#address(name, 0), "--listen", this.#address(name, 1)],
+      "start",
+      "--name",
+      name,
+      "--data",
+      this.dataOf(name),
+      ...flags,
+      "--http",
+      this.#address(name, 0),
+      "--listen",
+      this.#address(name, 1),
       ...(hasDynamodb ? ["--dynamodb", `127.0.0.1:${this.dynamodbPorts[this.names.indexOf(name)]}`] : []),
       ...(name === "n1" ? [] : ["--seeds", this.#address("n1", 1)]),
       ...(isSecure ? ["--auth", "--join-token", this.#joinToken, "--tls", join(this.folder, "certs", name)] : []),

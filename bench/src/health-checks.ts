@@ -30,7 +30,8 @@ export async function startHealthChecks(checks: HealthChecks): Promise<() => Pro
 
 async function checkUntilTold({ ports, isSecure, request, patienceMs }: HealthChecks): Promise<void> {
   const check = async (port: number): Promise<number> => {
-    const [caller, sentMs] = [new BareCaller(port, isSecure), performance.now()];
+    const caller = new BareCaller(port, isSecure);
+    const sentMs = performance.now();
     const status = await Promise.race([caller.send(request), sleep(patienceMs)]);
     caller.close();
     return status === 200 ? performance.now() - sentMs : patienceMs;

@@ -15,9 +15,11 @@ export interface Measured extends LoadResult {
 
 export async function measureLoad(pids: readonly number[], load: LoadOptions): Promise<Measured> {
   if (load.warmupMs > 0) await runLoad({ ...load, warmupMs: 0, durationMs: load.warmupMs });
-  const [before, client] = [cpuMicros(pids), process.cpuUsage()];
+  const before = cpuMicros(pids);
+  const client = process.cpuUsage();
   const result = await runLoad({ ...load, warmupMs: 0 });
-  const [after, { user, system }] = [cpuMicros(pids), process.cpuUsage(client)];
+  const after = cpuMicros(pids);
+  const { user, system } = process.cpuUsage(client);
   const isKnown = before !== undefined && after !== undefined && result.ops > 0;
   return {
     ...result,

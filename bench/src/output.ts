@@ -19,10 +19,17 @@ export const machine = {
 };
 
 const titles: Readonly<Record<SystemName, string>> = {
-  ...{ null: "baseline", "null-memory": "baseline in memory", "bare-http": "bare `node:http`" },
-  ...{ kvorum: "Kvorum", "kvorum-http": "Kvorum over HTTP" },
-  ...{ before: "the other checkout", "before-http": "the other checkout over HTTP" },
-  ...{ redis: "Redis Cluster with `WAIT 1`", nats: "NATS KV", etcd: "etcd", mongodb: "MongoDB" },
+  null: "baseline",
+  "null-memory": "baseline in memory",
+  "bare-http": "bare `node:http`",
+  kvorum: "Kvorum",
+  "kvorum-http": "Kvorum over HTTP",
+  before: "the other checkout",
+  "before-http": "the other checkout over HTTP",
+  redis: "Redis Cluster with `WAIT 1`",
+  nats: "NATS KV",
+  etcd: "etcd",
+  mongodb: "MongoDB",
 };
 
 export function markdown(lines: readonly Cells[]): string {

@@ -63,6 +63,7 @@ export function text(x: number, y: number, anchor: string, words: string | numbe
 
 /** Maps the first of the values to `from`, and the last to `to`. */
 export function scale(values: readonly number[], from: number, to: number): (value: number) => number {
-  const [first, last] = [values[0] ?? 1, values.at(-1) ?? 1];
+  const first = values[0] ?? 1;
+  const last = values.at(-1) ?? 1;
   return (value) => Math.round(from + ((to - from) * Math.log(value / first)) / (Math.log(last / first) || 1));
 }

@@ -52,10 +52,13 @@ export async function* runRounds(systems: readonly System[], args: BenchArgument
         warm.add(work);
         const warmupMs = args.warmupSeconds * 1000;
         const measured = await measureLoad(system.servers.pids, {
-          ...{ target, concurrency: point.concurrency, rate: point.rate },
+          target,
+          concurrency: point.concurrency,
+          rate: point.rate,
           workload: new Workload(point.workload, args.records, seed),
           values: new ValueSource(args.valueBytes, seed),
-          ...{ warmupMs: Math.min(warmupMs, LEAD_IN_MS), durationMs: seed === 0 ? warmupMs : args.seconds * 1000 },
+          warmupMs: Math.min(warmupMs, LEAD_IN_MS),
+          durationMs: seed === 0 ? warmupMs : args.seconds * 1000,
         });
         if (seed > 0) yield { ...measured, system: system.name, point };
       }

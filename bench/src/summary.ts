@@ -50,7 +50,8 @@ export function goalsOf(lines: readonly Line[]): readonly Goal[] {
     if (!line.system.startsWith("kvorum") || line.concurrency !== IN_FLIGHT || theNull === undefined) return [];
     const isHttp = line.system === "kvorum-http";
     const { share, p99 } = isHttp ? { share: rows[line.row].httpShare, p99: undefined } : rows[line.row];
-    const [speed, slowness] = [line.ofNull ?? 0, line.p99Ms / theNull.p99Ms];
+    const speed = line.ofNull ?? 0;
+    const slowness = line.p99Ms / theNull.p99Ms;
     const goals: Goal[] = [];
     if (share !== undefined) {
       // A cluster that fails requests does not meet a speed goal.
@@ -85,7 +86,9 @@ function lineOf(point: Point, system: SystemName, rounds: readonly Round[]): Omi
     return told.length === 0 ? null : median(told);
   };
   return {
-    ...{ ...point, system, opsPerSecond },
+    ...point,
+    system,
+    opsPerSecond,
     p50Ms: median(rounds.map((round) => slowest(round, "p50Ms"))),
     p99Ms: median(rounds.map((round) => slowest(round, "p99Ms"))),
     p999Ms: median(rounds.map((round) => slowest(round, "p999Ms"))),

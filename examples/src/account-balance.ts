@@ -14,7 +14,8 @@ const options = { codec: json<Balance>(), resolve: resolvers.lww() };
 
 await twoShops(async (here, there) => {
   const key = freshKey("account");
-  const [east, west] = [here.bucket("balances", options), there.bucket("balances", options)];
+  const east = here.bucket("balances", options);
+  const west = there.bucket("balances", options);
   await east.put(key, { cents: 10_000 });
   // Clocks of two machines differ a little, so wait until the second write is later by any of them.
   await pause(50);

@@ -16,10 +16,12 @@ const options = {
 
 await twoShops(async (here, there) => {
   const key = freshKey("page");
-  const [ada, bob] = [here.bucket("pages", options), there.bucket("pages", options)];
+  const ada = here.bucket("pages", options);
+  const bob = there.bucket("pages", options);
   await ada.put(key, { title: "Draft", tags: ["new"], body: "Hello\n\nThe end\n" });
 
-  const [adas, bobs] = [await ada.get(key), await bob.get(key)];
+  const adas = await ada.get(key);
+  const bobs = await bob.get(key);
   await ada.put(
     key,
     { title: "Rings", tags: [], body: "Dear reader\n\nThe end\n" },

@@ -6,7 +6,8 @@ const openPosts = (kv: Kvorum) => kv.documents("posts", { initial: { likes: 0 },
 
 await twoShops(async (here, there) => {
   const key = freshKey("post");
-  const [east, west] = [openPosts(here), openPosts(there)];
+  const east = openPosts(here);
+  const west = openPosts(there);
   const like = { increment: { "/likes": 1 } };
   await Promise.all(Array.from({ length: 10 }, () => [east.patch(key, like), west.patch(key, like)]).flat());
   // An update counts too.

@@ -10,7 +10,8 @@ const options = { codec: text(), resolve: resolvers.manual() };
 
 await twoShops(async (here, there) => {
   const key = freshKey("contract");
-  const [ours, theirs] = [here.bucket("contracts", options), there.bucket("contracts", options)];
+  const ours = here.bucket("contracts", options);
+  const theirs = there.bucket("contracts", options);
   await ours.put(key, "delivery in May");
   await theirs.put(key, "delivery in June");
 

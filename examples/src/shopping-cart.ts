@@ -16,11 +16,13 @@ const shown = (cart?: Cart) => cart?.lines.map(({ sku, qty }) => `${qty} ${sku}`
 
 await twoShops(async (here, there) => {
   const key = freshKey("alice");
-  const [phone, laptop] = [here.bucket("carts", options), there.bucket("carts", options)];
+  const phone = here.bucket("carts", options);
+  const laptop = there.bucket("carts", options);
   await phone.put(key, { lines: [line("book"), line("pen")] });
 
   // Both read the same cart. The phone removes the book and wants three pens, and the laptop adds a lamp.
-  const [onPhone, onLaptop] = [await phone.get(key), await laptop.get(key)];
+  const onPhone = await phone.get(key);
+  const onLaptop = await laptop.get(key);
   await phone.put(key, { lines: [line("pen", 3)] }, { context: onPhone?.context ?? null });
   await laptop.put(key, { lines: [line("book"), line("pen"), line("lamp")] }, { context: onLaptop?.context ?? null });
 

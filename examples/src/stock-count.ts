@@ -14,7 +14,8 @@ const options = { codec: json<Stock>(), resolve: resolvers.max<Stock>(({ count }
 
 await twoShops(async (here, there) => {
   const key = freshKey("pens");
-  const [front, back] = [here.bucket("stock", options), there.bucket("stock", options)];
+  const front = here.bucket("stock", options);
+  const back = there.bucket("stock", options);
 
   // Writes without a context replace nothing, so both counts are kept.
   await front.put(key, { count: 11, countedBy: "front" });

@@ -164,7 +164,8 @@ describe.each(cases)("$name client, $kind bucket", ({ name, kind, client }) => {
   ])("express-session: a logout wins over a request that %s the session later", async (_, path) => {
     const { get, held } = await shop(new KvorumStore(options("sessions")));
     await get("/login");
-    const [waiting, slow] = [held(), get(path)];
+    const waiting = held();
+    const slow = get(path);
     const goOn = await waiting;
     await get("/logout");
     goOn();

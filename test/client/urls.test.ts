@@ -70,7 +70,8 @@ describe.concurrent("a program", () => {
     using line = await balanced();
     line.roundTripMs = 1_000;
     const kv = await connected(context, line.url, { token: () => grant("far", 600) });
-    const [counts, seats] = [kv.documents<{ n: number }>("counts"), kv.consistentBucket("seats", { codec: text() })];
+    const counts = kv.documents<{ n: number }>("counts");
+    const seats = kv.consistentBucket("seats", { codec: text() });
     const events = counts.watch({ key: "far" });
     await events.next();
     const results = await Promise.all([
@@ -133,7 +134,8 @@ describe.concurrent("a program", () => {
     const { peer } = cluster().node(0);
     const refusal = () => connect(peer, { token: grants[0] }).then((kv) => kv.close(), String);
     expect(await until("the grant has expired", () => sleep(200).then(refusal))).toContain("expired");
-    [line.losesResponse, line.isOffline] = [undefined, false];
+    line.losesResponse = undefined;
+    line.isOffline = false;
     expect((await patched).value).toEqual({ n: 1 });
     expect([await counted("lost"), grants.length]).toEqual([1, 2]);
   });
@@ -148,9 +150,11 @@ describe.concurrent("a program", () => {
       const seats = kv.consistentBucket("seats", { codec: text() });
       await seats.putMany([1, 2].map((at) => ({ key: `${kind}/${at}`, value: "free" })));
       await using lock = await kv.lock(kind, { ttl: 20 });
-      const [keys, events] = [seats.keys({ prefix: `${kind}/`, pageSize: 1 }), seats.watch({ key: `${kind}/1` })];
+      const keys = seats.keys({ prefix: `${kind}/`, pageSize: 1 });
+      const events = seats.watch({ key: `${kind}/1` });
       const [first] = await Promise.all([keys.next(), events.next()]);
-      const [event, before] = [events.next(), asked];
+      const event = events.next();
+      const before = asked;
       await until("three grants have expired", () => asked >= before + 3);
       await admin.consistentBucket("seats", { codec: text() }).put(`${kind}/1`, "taken");
       expect((await event).value).toMatchObject({ type: "change", value: "taken" });
@@ -210,7 +214,8 @@ it("two pages count exactly through nginx with TLS and round trips of 300 ms, wh
   const { folder, nodes } = cluster();
   await cluster().certify("init");
   await cluster().certify("node", "proxy");
-  const [port, certificate] = [await freePort(), join(folder, "certs/proxy/tls")];
+  const port = await freePort();
+  const certificate = join(folder, "certs/proxy/tls");
   // The pages can only reach these two, so that each loses its member at least once.
   const reached = nodes.slice(0, 2);
   const lines = `upstream kvorum { ${reached.map(({ http }) => `server 127.0.0.1:${http.port} max_fails=0;`).join(" ")} }

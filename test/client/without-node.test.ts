@@ -51,13 +51,22 @@ test("it loads without timers and random numbers, as edge workers demand, and ru
     };
   const warnings: string[] = [];
   const page = createContext({
-    ...{ setTimeout: notYet(setTimeout), clearTimeout, setInterval: notYet(setInterval), clearInterval },
+    setTimeout: notYet(setTimeout),
+    clearTimeout,
+    setInterval: notYet(setInterval),
+    clearInterval,
     // As in a page without TLS.
     crypto: { getRandomValues: notYet(crypto.getRandomValues.bind(crypto)) },
     console: { warn: (text: string) => warnings.push(text) },
     // As in jsdom, these give arrays that are no instances of the page's `Uint8Array`.
-    ...{ TextEncoder, TextDecoder },
-    ...{ AbortController, MessageChannel, URL, atob, performance, queueMicrotask },
+    TextEncoder,
+    TextDecoder,
+    AbortController,
+    MessageChannel,
+    URL,
+    atob,
+    performance,
+    queueMicrotask,
   });
   runInContext(script, page);
   isLoaded = true;

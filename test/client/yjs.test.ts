@@ -35,7 +35,8 @@ function grant(key: string, rights: ("read" | "write")[], more: Partial<GrantOpt
 
 async function opened(key: string, token: Token, seed = cluster().node(1).http.url) {
   const kv = await connect(seed, { token, timeout });
-  const [provider, errors] = [new KvorumProvider(kv, BUCKET, key, new Y.Doc()), [] as Error[]];
+  const provider = new KvorumProvider(kv, BUCKET, key, new Y.Doc());
+  const errors = [] as Error[];
   provider.on("error", (error) => errors.push(error));
   onTestFinished(() => kv.close());
   return { kv, provider, errors, text: provider.doc.getText() };
@@ -50,7 +51,8 @@ it.each(["restore --replace", "deleteDoc"])(
   async (how) => {
     const key = how.replaceAll(/\W/g, "");
     const token = await grant(key, ["read", "write"]);
-    const [ada, bob] = [await opened(key, token), await opened(key, token, cluster().node(2).peer)];
+    const ada = await opened(key, token);
+    const bob = await opened(key, token, cluster().node(2).peer);
     const { url, token: adminToken } = cluster().node(0).http;
     const run = async (...args: string[]) =>
       expect(await kvorum([...args, "--url", url], { env: { KVORUM_TOKEN: adminToken as string } })).toMatchObject({
@@ -81,7 +83,8 @@ it.each(["restore --replace", "deleteDoc"])(
 
 it("a paste of 5 MB arrives, is compacted, and is loaded", async () => {
   const token = await grant("large", ["read", "write"]);
-  const [ada, bob] = [await opened("large", token), await opened("large", token, cluster().node(2).peer)];
+  const ada = await opened("large", token);
+  const bob = await opened("large", token, cluster().node(2).peer);
   await ada.provider.whenSynced;
   ada.text.insert(0, Array.from({ length: 1_000_000 }, (_, at) => String(at % 9_973).padEnd(5)).join(""));
   await until("the paste has arrived", () => bob.text.length === 5_000_000);
@@ -137,14 +140,21 @@ it("I1510: a Yjs without mergeDeleteSets, as before 13.6.16, is reported, and th
   // Inside the checkout, where the bundle finds its packages.
   const folder = mkdtempSync(join(root, "node_modules/.kvorum-yjs-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const [oldYjs, outfile] = [join(folder, "old-yjs.mjs"), join(folder, "provider.mjs")];
+  const oldYjs = join(folder, "old-yjs.mjs");
+  const outfile = join(folder, "provider.mjs");
   writeFileSync(oldYjs, 'export * from "../yjs/dist/yjs.mjs"; export const mergeDeleteSets = undefined;');
   await build({
-    ...{ entryPoints: [join(root, "packages/client/dist/yjs.js")], outfile, bundle: true, format: "esm" },
-    ...{ platform: "node", alias: { yjs: oldYjs }, external: ["@kvorum/client", "y-protocols", "*/yjs.mjs"] },
+    entryPoints: [join(root, "packages/client/dist/yjs.js")],
+    outfile,
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    alias: { yjs: oldYjs },
+    external: ["@kvorum/client", "y-protocols", "*/yjs.mjs"],
   });
   const old = (await import(outfile)) as { KvorumProvider: typeof KvorumProvider; loadDoc: typeof loadDoc };
-  const [provider, errors] = [new old.KvorumProvider(admin, BUCKET, "old", new Y.Doc()), [] as Error[]];
+  const provider = new old.KvorumProvider(admin, BUCKET, "old", new Y.Doc());
+  const errors = [] as Error[];
   provider.on("error", (error) => errors.push(error));
   provider.doc.getText().insert(0, "Hello");
   await provider.destroy();

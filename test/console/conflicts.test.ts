@@ -25,11 +25,10 @@ const jsonOf = async (path: string): Promise<unknown[]> => (await valuesOf(path)
 
 test("a profile with three writers and a cart each resolve with one click, and the next conflict opens", async () => {
   const { page } = opened;
-  const [cart, profile] = [kv("carts", "alice"), kv("profiles", "mara")];
-  const [pen, lamp] = [
-    { sku: "pen", qty: 1 },
-    { sku: "lamp", qty: 1 },
-  ];
+  const cart = kv("carts", "alice");
+  const profile = kv("profiles", "mara");
+  const pen = { sku: "pen", qty: 1 };
+  const lamp = { sku: "lamp", qty: 1 };
   await race(
     writer(),
     cart,
@@ -70,7 +69,9 @@ test("the last decision can be undone after a reload, and an earlier one from it
 
 test("I300: a rule decides only the keys that it showed, as it showed them, and long values leave its buttons in sight", async () => {
   const { page } = opened;
-  const [long, changed, late] = [kv("carts", "long"), kv("carts", "changed"), kv("carts", "late")];
+  const long = kv("carts", "long");
+  const changed = kv("carts", "changed");
+  const late = kv("carts", "late");
   const both = { one: { a: "x".repeat(5_000) }, other: { b: 2 } };
   await race(writer(), long, {}, both);
   const context = await race(writer(), changed, {}, both);

@@ -42,10 +42,8 @@ async function fillConflicts(node: KvorumNode): Promise<void> {
     mailings: { ...mara, newsletter: true },
     "support-desk": { ...mara, address: { city: "Linz" } },
   });
-  const [bulb, shade] = [
-    { sku: "bulb-e27", qty: 2, price: 4.9 },
-    { sku: "shade-linen", qty: 1, price: 39 },
-  ];
+  const bulb = { sku: "bulb-e27", qty: 2, price: 4.9 };
+  const shade = { sku: "shade-linen", qty: 1, price: 39 };
   const cart = { customer: "8812", lines: [bulb, shade], coupon: "WELCOME", delivery: "pickup" };
   await race(node, "/v1/kv/carts/customer-8812", cart, {
     "checkout-web": { ...cart, lines: [{ ...bulb, qty: 4 }, shade], coupon: "WINTER10" },

@@ -36,7 +36,10 @@ export const scenes: readonly Scene[] = [
   { name: "todos-merged", at: "/data/lists/garden", shows: "merge automatically", isExtra: true },
   { name: "conflict-three", at: "/conflicts/profiles/mara@example.org", shows: "without a conflict", isExtra: true },
   {
-    ...{ name: "conflict-rule", at: "/conflicts", shows: "mobile-sync", isExtra: true },
+    name: "conflict-rule",
+    at: "/conflicts",
+    shows: "mobile-sync",
+    isExtra: true,
     async first(page) {
       await page.getByRole("button", { name: "Resolve many with a rule…" }).click();
       await page.getByText("It resolves 4 keys").waitFor();
@@ -48,7 +51,10 @@ export const scenes: readonly Scene[] = [
   { name: "data-json", at: "/data/carts/alice", shows: "all agree", isExtra: true },
   { name: "data-find", at: "/data?find=ali", shows: "image/svg+xml", isExtra: true },
   {
-    ...{ name: "data-settings", at: "/data/carts", shows: "/lines/*/qty", isExtra: true },
+    name: "data-settings",
+    at: "/data/carts",
+    shows: "/lines/*/qty",
+    isExtra: true,
     first: (page) => page.getByRole("button", { name: "Settings…" }).click(),
   },
   {
@@ -62,7 +68,10 @@ export const scenes: readonly Scene[] = [
   },
   { name: "data-consistent", at: "/data/seats", shows: "only one of two concurrent writers succeeds", isExtra: true },
   {
-    ...{ name: "data-new-consistent", at: "/data", shows: "13 keys", isExtra: true },
+    name: "data-new-consistent",
+    at: "/data",
+    shows: "13 keys",
+    isExtra: true,
     async first(page) {
       await page.getByRole("button", { name: "New bucket…" }).click();
       await page.getByRole("radio", { name: /only one succeed/ }).check();

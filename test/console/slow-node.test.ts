@@ -50,7 +50,8 @@ function viewsOf({ http }: KvorumNode): [string, () => Promise<boolean>][] {
 }
 
 test("a node that limps is named everywhere, and no longer once it has recovered", async () => {
-  const [healthy, limping] = [cluster().node(0), cluster().node(2)];
+  const healthy = cluster().node(0);
+  const limping = cluster().node(2);
   const pages = await Promise.all(looks.map((look) => openConsole(healthy, "/cluster", look)));
   let count = 0;
   repeat(() => Promise.all([healthy.http.put(`/v1/kv/b/k${count++}`, "v"), sleep(100)]));

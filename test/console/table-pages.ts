@@ -40,7 +40,8 @@ export function testTablePages(cluster: () => Cluster): void {
   });
 
   test("a partition key that is a number is found by its value", async () => {
-    const [node, TableName] = [cluster().node(1), "Invoices"];
+    const node = cluster().node(1);
+    const TableName = "Invoices";
     await callTable(node, "CreateTable", {
       TableName,
       BillingMode: "PAY_PER_REQUEST",

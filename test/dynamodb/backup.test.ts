@@ -46,7 +46,10 @@ async function contentOf(TableName: string, node: number) {
   });
   const { TableId, TableArn, KeySchema, TableStatus, LatestStreamLabel } = Table;
   return {
-    ...{ TableId, KeySchema, TableStatus, LatestStreamLabel },
+    TableId,
+    KeySchema,
+    TableStatus,
+    LatestStreamLabel,
     ...(await call("ListTagsOfResource", { ResourceArn: TableArn }, node)),
     ...(await call("DescribeTimeToLive", { TableName }, node)),
     items: (await call("Query", equal("user", user), node))["Items"],

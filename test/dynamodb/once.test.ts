@@ -32,8 +32,10 @@ test("I465, I473: nothing is lost or applied twice, and no write fails because o
     KeySchema: [{ AttributeName: "pk", KeyType: "HASH" }],
   });
   const adding = (pk: string, amount: number) => ({
-    ...{ TableName, Key: { pk } },
-    ...{ UpdateExpression: "ADD n :amount", ExpressionAttributeValues: { ":amount": amount } },
+    TableName,
+    Key: { pk },
+    UpdateExpression: "ADD n :amount",
+    ExpressionAttributeValues: { ":amount": amount },
   });
   // Too large for a receipt, so that each answer with it must be remembered by the owners.
   await db.put({ TableName, Item: { pk: "hot", padding: "x".repeat(500) } });
@@ -91,7 +93,8 @@ test("I465, I473: nothing is lost or applied twice, and no write fails because o
   });
   // In steps, so that the deadline finds a stall and does not ask for a speed.
   const goOn = async (): Promise<void> => {
-    const [callsBefore, transfersBefore] = [calls, transfers];
+    const callsBefore = calls;
+    const transfersBefore = transfers;
     for (let more = STEP_CALLS; more <= CALLS_BETWEEN_FAULTS; more += STEP_CALLS)
       await until("the clients go on", () => errors.length > 0 || calls >= callsBefore + more);
     await until("the transfers go on", () => errors.length > 0 || transfers > transfersBefore + 2);

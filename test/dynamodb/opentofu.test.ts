@@ -20,8 +20,13 @@ const ACCOUNT = "123456789012";
 const cluster = useCluster({
   hasDynamodb: true,
   flags: [
-    ...["--dynamodb-provided", "encryption,recovery", "--dynamodb-account", ACCOUNT],
-    ...["--auth", "--join-token", `kvorum_${"1f".repeat(26)}`],
+    "--dynamodb-provided",
+    "encryption,recovery",
+    "--dynamodb-account",
+    ACCOUNT,
+    "--auth",
+    "--join-token",
+    `kvorum_${"1f".repeat(26)}`,
   ],
 });
 
@@ -104,7 +109,8 @@ async function startProvider(plugins: string, env: NodeJS.ProcessEnv): Promise<s
 }
 
 test("I541: applies a table with recovery and encryption twice, and the second plan is empty", async (context) => {
-  const [program, provider] = [installed("tofu", context), installed("terraform-provider-aws", context)];
+  const program = installed("tofu", context);
+  const provider = installed("terraform-provider-aws", context);
   const { dynamodb: endpoint, http } = cluster().node(0);
   const asAdministrator = { env: { KVORUM_URL: `http://${http.host}:${http.port}`, KVORUM_TOKEN: String(http.token) } };
   const created = await kvorum(
@@ -117,9 +123,15 @@ test("I541: applies a table with recovery and encryption twice, and the second p
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   onTestFinished(() => client.destroy());
   const common = {
-    ...{ TMPDIR: folder, GOGC: "400", TF_LOG_SDK: "off" },
-    ...{ HOME: folder, AWS_EC2_METADATA_DISABLED: "true", AWS_ENDPOINT_URL: endpoint, CHECKPOINT_DISABLE: "1" },
-    ...{ AWS_ACCESS_KEY_ID: credentials.accessKeyId, AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey },
+    TMPDIR: folder,
+    GOGC: "400",
+    TF_LOG_SDK: "off",
+    HOME: folder,
+    AWS_EC2_METADATA_DISABLED: "true",
+    AWS_ENDPOINT_URL: endpoint,
+    CHECKPOINT_DISABLE: "1",
+    AWS_ACCESS_KEY_ID: credentials.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
   };
   const env = { ...common, TF_REATTACH_PROVIDERS: await startProvider(provider, common) };
   const tofu = (...args: string[]) => promisify(execFile)(program, [...args, "-no-color"], { cwd: folder, env });

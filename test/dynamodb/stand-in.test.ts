@@ -29,9 +29,12 @@ const configOf = (endpoint: string) => ({
 
 /** Uses each part that works in the background, or that a setting switches on. */
 async function useEverything(endpoint: string): Promise<void> {
-  const [db, streams] = [new DynamoDB(configOf(endpoint)), new DynamoDBStreams(configOf(endpoint))];
+  const db = new DynamoDB(configOf(endpoint));
+  const streams = new DynamoDBStreams(configOf(endpoint));
   const { TableDescription: table } = await db.createTable({
-    ...{ TableName, BillingMode: "PAY_PER_REQUEST", SSESpecification: { Enabled: true } },
+    TableName,
+    BillingMode: "PAY_PER_REQUEST",
+    SSESpecification: { Enabled: true },
     KeySchema: [{ AttributeName: "id", KeyType: "HASH" }],
     AttributeDefinitions: [{ AttributeName: "id", AttributeType: "S" }],
     StreamSpecification: { StreamEnabled: true, StreamViewType: "KEYS_ONLY" },

@@ -37,7 +37,8 @@ watchdog.unref();
 
 beforeEach(({ task, onTestFinished }) => {
   watchdog.postMessage("a test begins");
-  const [cpu, beganMs] = [process.cpuUsage(), Date.now()];
+  const cpu = process.cpuUsage();
+  const beganMs = Date.now();
   log({ began: task.id, title: task.name });
   onTestFinished(() =>
     log(

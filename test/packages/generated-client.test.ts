@@ -15,7 +15,8 @@ const cluster = useCluster({ count: 1 });
 
 it("a client is generated without a warning, and puts, gets, patches and deletes", async (context) => {
   const generator = installed("openapi-python-client", context);
-  const [{ url }, cwd] = [cluster().node(0).http, cluster().folder];
+  const { url } = cluster().node(0).http;
+  const cwd = cluster().folder;
   // Formatting the result would take longer than making it.
   writeFileSync(join(cwd, "config.json"), '{ "post_hooks": [] }');
   const flags = ["--meta", "none", "--output-path", "kvorum_client", "--config", "config.json", "--fail-on-warning"];

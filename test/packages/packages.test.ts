@@ -163,7 +163,8 @@ describe("from a tarball", { timeout }, () => {
   let installedMb: number;
   beforeAll(async () => {
     await run(root, "npm", "run", "pack", "--", work);
-    [withKvorum, withClient] = [await projectWith(kvorum), await projectWith(client)];
+    withKvorum = await projectWith(kvorum);
+    withClient = await projectWith(client);
     installedMb = await megabytesOf(withKvorum);
     await run(withKvorum, "npm", "install", ...LIBRARIES);
   }, timeout);

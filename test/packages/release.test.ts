@@ -79,7 +79,8 @@ it("npm run release gives all packages one version, and the changelog a heading"
   expect((await release("9.2.0")).said).toContain("nothing under Unreleased");
 
   // A change of the protocol raises the version long before the release.
-  const [frame, table] = ["packages/core/src/wire/frame.ts", "test/upgrade/versions.json"];
+  const frame = "packages/core/src/wire/frame.ts";
+  const table = "test/upgrade/versions.json";
   const python = "clients/python/src/kvorum/__init__.py";
   expect(read(root, python)).toContain(`__version__ = "${String(before)}"`);
   for (const file of [frame, table, python]) {

@@ -131,7 +131,9 @@ describe.each(Object.entries(ends))("%s", (_, leave) => {
 
   it("I1491: what is typed while a save waits for its response is saved too, and counts once", async () => {
     const relay = await relayed();
-    const [page, key, newKey] = [await open([relay.url]), await created(""), `k${keys++}`];
+    const page = await open([relay.url]);
+    const key = await created("");
+    const newKey = `k${keys++}`;
     for (const each of [key, newKey]) await page.evaluate((key) => app.edit(key), each);
     relay.hold();
     await page.evaluate(() => (app.type("a"), app.editors.forEach((editor) => void editor.flush())));
@@ -143,7 +145,8 @@ describe.each(Object.entries(ends))("%s", (_, leave) => {
   });
 
   it("I1490: useEditor, a Yjs provider and a write in the page's own listener save", async () => {
-    const [page, key] = [await open(), await created()];
+    const page = await open();
+    const key = await created();
     await page.evaluate((key) => Promise.all([app.mount(key), app.share(key)]), key);
     await page.evaluate((key) => {
       app.type("b");
@@ -164,7 +167,8 @@ describe.each(Object.entries(ends))("%s", (_, leave) => {
 
 it("I1491: a page that lives on after pagehide, as in the back/forward cache, goes on from the saves that it has sent ahead", async () => {
   const relay = await relayed();
-  const [page, key] = [await open([relay.url]), await created("")];
+  const page = await open([relay.url]);
+  const key = await created("");
   await page.evaluate((key) => app.edit(key, "schema"), key);
   relay.hold();
   for (const [at, more] of ["a", "b", "c"].entries()) {
@@ -180,7 +184,8 @@ it("I1491: a page that lives on after pagehide, as in the back/forward cache, go
 });
 
 it("I1494: useEditor listens to beforeunload only while something is unsaved, and nothing listens to unload", async () => {
-  const [page, key] = [await open(), await created()];
+  const page = await open();
+  const key = await created();
   const devTools = await page.context().newCDPSession(page);
   const listened = async (): Promise<string[]> => {
     const { result } = await devTools.send("Runtime.evaluate", { expression: "window" });

@@ -35,7 +35,9 @@ export async function servePlayground(): Promise<Site> {
   server.prependListener("request", ({ url = "" }) => requests.push(url));
   await once(server.listen(0, "127.0.0.1"), "listening");
   return {
-    ...{ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${FOLDER}`, requests, files },
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${FOLDER}`,
+    requests,
+    files,
     async close() {
       server.close().closeAllConnections();
       await rm(built, { recursive: true });

@@ -23,7 +23,8 @@ beforeAll(async () => {
 
 /** A project with an empty virtual environment. The result runs a script there. */
 async function project(name: string): Promise<(script: string) => Promise<string>> {
-  const [folder, python] = [join(cluster().folder, name), await tool("python")];
+  const folder = join(cluster().folder, name);
+  const python = await tool("python");
   const bin = join(folder, ".venv/bin");
   mkdirSync(folder);
   // The tools' pip installs into it, which saves the seconds that a pip of its own would take.

@@ -113,7 +113,8 @@ it("I1296: new objects for the same source and key restart nothing, and no rende
     page.evaluate((props) => ((probe.renders = []), probe.show(props), [...new Set(probe.renders)]), props);
   await Promise.all([put("keys", "a", "A"), put("keys", "b", "B"), put("others", "b", "O")]);
   await kv.consistentBucket("keys-consistent", { codec: json<string>() }).put("a", "C");
-  const [a, b] = [{ bucket: "keys", id: "a" } as const, { bucket: "keys", id: "b" } as const];
+  const a = { bucket: "keys", id: "a" } as const;
+  const b = { bucket: "keys", id: "b" } as const;
 
   expect(await rendersOf({ ...a, client: "none" })).toEqual(["a loading loading loading"]);
   await show(page, a);
@@ -233,7 +234,8 @@ it("I1298: on a server, the hooks render as loading, with or without a client, a
   const notes = notesIn("server");
   const started = [vi.spyOn(notes, "live"), vi.spyOn(notes, "edit")];
   function Note({ source }: { source: typeof notes | undefined }): string {
-    const [live, editor] = [useLive(source, (each) => each.get("a")), useEditor(source, "a")];
+    const live = useLive(source, (each) => each.get("a"));
+    const editor = useEditor(source, "a");
     return `${live.isLoading} ${editor.status}`;
   }
   for (const source of [notes, undefined]) expect(renderToString(createElement(Note, { source }))).toBe("true loading");

@@ -118,7 +118,8 @@ async function documents({ http }: KvorumNode): Promise<void> {
 async function batches({ http }: KvorumNode): Promise<void> {
   const batch = (each: object): string =>
     JSON.stringify({ operations: times(16, (at) => ({ bucket: "large", key: `k${at}`, ...each })) });
-  const [puts, gets] = [batch({ op: "put", bucket: "batches", value: "x".repeat(900_000) }), batch({ op: "get" })];
+  const puts = batch({ op: "put", bucket: "batches", value: "x".repeat(900_000) });
+  const gets = batch({ op: "get" });
   await Promise.all([puts, gets].map((body) => callers(12, 1, () => http.send("POST", "/v1/batch", JSON_TYPE, body))));
 }
 

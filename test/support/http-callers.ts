@@ -60,7 +60,11 @@ export class HttpCallers {
 
   #transact({ http }: KvorumNode, accesses: readonly Access[], by: string): Promise<Reply> {
     const operations = accesses.map(({ key, action, amount, ifVersion, ifAbsent }) => ({
-      ...{ op: action, bucket: this.bucket, key, ifMatch: ifVersion, ifAbsent },
+      op: action,
+      bucket: this.bucket,
+      key,
+      ifMatch: ifVersion,
+      ifAbsent,
       ...(action === "put" && { value: JSON.stringify({ by, amount }) }),
     }));
     const headers = { "idempotency-key": by, "content-type": "application/json" };

@@ -25,7 +25,8 @@ export async function runInProcess(
   deadlineMs: number,
 ): Promise<Ended> {
   const { run } = await import("../../packages/server/dist/bundle/main.js");
-  const [stdout, stderr] = [new Collected(), new Collected()];
+  const stdout = new Collected();
+  const stderr = new Collected();
   const io = {
     stdin: Readable.from([Buffer.from(stdin)], { objectMode: false }),
     stdout,

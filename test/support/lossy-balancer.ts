@@ -14,7 +14,8 @@ export interface LossyBalancer {
 /** An SDK makes three attempts. One may meet a node that dies, so a call loses no more than one answer here. */
 export async function lossyBalancer(targets: () => readonly string[], losesOneIn: number): Promise<LossyBalancer> {
   const agent = new Agent({ keepAlive: true });
-  let [turn, lost] = [0, 0];
+  let turn = 0;
+  let lost = 0;
   const server = createServer((asked, answer) => {
     const { headers } = asked;
     const isFirst = String(headers["amz-sdk-request"]).includes("attempt=1;");

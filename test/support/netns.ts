@@ -84,7 +84,8 @@ export class Net {
     machine: { readonly namespace: string; readonly mac: string } | undefined,
     address: string,
   ): void {
-    const [near, far] = [`${this.#id}${port}`, `${this.#id}${port}p`];
+    const near = `${this.#id}${port}`;
+    const far = `${this.#id}${port}p`;
     ip("link", "add", near, "type", "veth", "peer", "name", far);
     ip("link", "set", far, "netns", switchNamespace);
     ip("-n", switchNamespace, "link", "set", far, "master", "br0", "up");

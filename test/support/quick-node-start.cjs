@@ -5,7 +5,8 @@ const { debuglog } = require("node:util");
 const { Script } = require("node:vm");
 
 const { bin, bundle } = JSON.parse(readFileSync(`${__dirname}/shipped.json`, "utf8"));
-const [filename, cache] = [`${__dirname}/script.js`, `${__dirname}/cache`];
+const filename = `${__dirname}/script.js`;
+const cache = `${__dirname}/cache`;
 const isRecording = process.env.KVORUM_TEST_RECORD !== undefined;
 const cachedData = isRecording ? undefined : readFileSync(cache);
 const script = new Script(readFileSync(filename, "utf8"), { filename, cachedData });

@@ -11,7 +11,8 @@ import { until } from "./until.js";
 
 const HOST = "127.0.0.1";
 const PARTS = ["master", "volume", "filer", "s3"];
-const [accessKey, secretKey] = ["dummy-id", "dummy-secret"];
+const accessKey = "dummy-id";
+const secretKey = "dummy-secret";
 
 export interface S3Server {
   /** What a command needs to use this server. */
@@ -27,10 +28,19 @@ export async function startS3(folder: string, bucket: string, context: TestConte
   const identities = [{ name: "test", credentials: [{ accessKey, secretKey }], actions: ["Admin"] }];
   await writeFile(join(folder, "s3.json"), JSON.stringify({ identities }));
   const flags: Record<string, string | number | boolean> = {
-    ...{ dir: ".", ip: HOST, "ip.bind": HOST, "master.telemetry": false, "master.peers": "none" },
-    ...{ "master.volumeSizeLimitMB": 64, "volume.max": 64, "volume.minFreeSpace": "1MiB" },
-    ...{ s3: true, "s3.config": "s3.json", "s3.port.iceberg": 0 },
-    ...{ "s3.localSocket": "s3.sock", "filer.localSocket": "filer.sock" },
+    dir: ".",
+    ip: HOST,
+    "ip.bind": HOST,
+    "master.telemetry": false,
+    "master.peers": "none",
+    "master.volumeSizeLimitMB": 64,
+    "volume.max": 64,
+    "volume.minFreeSpace": "1MiB",
+    s3: true,
+    "s3.config": "s3.json",
+    "s3.port.iceberg": 0,
+    "s3.localSocket": "s3.sock",
+    "filer.localSocket": "filer.sock",
   };
   for (const part of PARTS) for (const port of ["port", "port.grpc"]) flags[`${part}.${port}`] = await freePort();
   const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
@@ -38,8 +48,11 @@ export async function startS3(folder: string, bucket: string, context: TestConte
   const ended = once(child, "exit");
   const endpoint = `http://${HOST}:${flags["s3.port"]}`;
   const env = {
-    ...{ AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey },
-    ...{ AWS_ENDPOINT_URL: endpoint, AWS_ENDPOINT_URL_S3: endpoint, AWS_EC2_METADATA_DISABLED: "true" },
+    AWS_ACCESS_KEY_ID: accessKey,
+    AWS_SECRET_ACCESS_KEY: secretKey,
+    AWS_ENDPOINT_URL: endpoint,
+    AWS_ENDPOINT_URL_S3: endpoint,
+    AWS_EC2_METADATA_DISABLED: "true",
   };
   process.env["AWS_EC2_METADATA_DISABLED"] = process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] = "true";
   const credentials = { accessKeyId: accessKey, secretAccessKey: secretKey };

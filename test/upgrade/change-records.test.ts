@@ -67,7 +67,8 @@ it("today's commands that look for a table of a bucket's name work with a node t
 });
 
 it("versions get records after the upgrade, and then it stays outside", async () => {
-  const [first, second] = [cluster().node(0), cluster().node(1)];
+  const first = cluster().node(0);
+  const second = cluster().node(1);
   const old = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;
   const run = (program: string | undefined, ...args: string[]) => kvorum(args, { cwd: cluster().folder, program });
   await expect((await connected(today, first)).configure("shop", { merge: { "/n": "sum" } })).rejects.toThrow(

@@ -34,7 +34,8 @@ describe.each(releasesFrom("4c1a4222").filter(runsAll))("a cluster of %s", (rele
   }
 
   it("declarations add, and removals stay, with members of both releases", async () => {
-    const [first, second] = [cluster().node(0), cluster().node(1)];
+    const first = cluster().node(0);
+    const second = cluster().node(1);
     await run("a", first.peer);
     await run("b", second.peer);
     await expectOnAll("a", "b");

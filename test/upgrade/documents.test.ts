@@ -35,13 +35,15 @@ const entitle =
 describe("a client of 0.3.0", () => {
   const cluster = useCluster({ count: 1 });
   let clients: today.Kvorum[] = [];
-  let [current, old] = [] as unknown as [today.Documents<Note>, today.Documents<Note>];
+  let current: today.Documents<Note>;
+  let old: today.Documents<Note>;
 
   beforeAll(async () => {
     const earlier = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;
     clients = await Promise.all([today, earlier].map((each) => each.connect([cluster().node(0).peer], OPTIONS)));
     await clients[0]!.configure("notes", { merge: { "/body": "text" } });
-    [current, old] = [clients[0]!.documents("notes"), clients[1]!.documents("notes")];
+    current = clients[0]!.documents("notes");
+    old = clients[1]!.documents("notes");
   });
   afterAll(() => Promise.all(clients.map((kv) => kv.close())));
 
@@ -50,7 +52,8 @@ describe("a client of 0.3.0", () => {
     const key = randomUUID();
     const start = await current.put(key, START);
     for (const changes of writers) {
-      let [note, { context }] = [START, start];
+      let note = START;
+      let { context } = start;
       for (const change of changes) {
         note = change(note);
         ({ context } = await current.put(key, note, { context, idempotencyKey: randomUUID() }));
@@ -107,7 +110,8 @@ describe("a client of 0.3.0", () => {
     });
 
     it("when it edits another field", async () => {
-      const [list, text] = [await lists(), await texts()];
+      const list = await lists();
+      const text = await texts();
       for (const key of [list, text]) await edit(key, entitle("Oslo"));
       await expectKept(list, "items", ITEMS);
       await expectKept(text, "body", ["a1 a2 a3 a4", "b1 b2 b3 b4"]);
@@ -188,7 +192,8 @@ describe("a member of 0.3.0", () => {
   it.each(["calls", "is called by"])("%s a site of today's release over a link", async (role) => {
     const urls = [cluster, todays].map((each) => each().node(0).http.url);
     const [caller, called] = (role === "calls" ? urls : urls.toReversed()) as [string, string];
-    const [{ folder }, name] = [cluster(), role.replaceAll(" ", "-")];
+    const { folder } = cluster();
+    const name = role.replaceAll(" ", "-");
     for (const url of urls) {
       await send(url, "PUT", `buckets/${name}`, { merge: { "/count": "sum" } });
       await add(url, `${name}/k`, 2);

@@ -13,7 +13,8 @@ import { kvorum } from "../support/program.js";
 import { until } from "../support/until.js";
 import { upgradeAllAtOnce, useRelease } from "./releases.js";
 
-const [release03, release04] = [useRelease("e7eaa80e"), useRelease("4c1a4222")];
+const release03 = useRelease("e7eaa80e");
+const release04 = useRelease("4c1a4222");
 
 interface Article {
   readonly price: number;

@@ -10,7 +10,8 @@ import { runsAll, upgradeAllAtOnce, useRelease } from "./releases.js";
 import { add, documentAt, send } from "./sites.mjs";
 import { nodeOn, succeeds } from "./stored.js";
 
-const [release02, release03] = [useRelease("cddfcbf4"), useRelease("e7eaa80e")];
+const release02 = useRelease("cddfcbf4");
+const release03 = useRelease("e7eaa80e");
 const WAYS = ["get", "update", "document", "patch", "put over HTTP"];
 
 async function bucketOf(client, node, name, options) {
@@ -126,7 +127,8 @@ describe("a cluster whose members are all stopped", () => {
 
   it("ends the time of 0.2 at the first start, also while a member stays down", async () => {
     await goThrough(cluster(), []);
-    const [first, second] = [cluster().node(0), cluster().node(1)];
+    const first = cluster().node(0);
+    const second = cluster().node(1);
     await Promise.all(cluster().nodes.map((node) => node.stop()));
     await Promise.all([first, second].map((node) => node.start({ program: undefined })));
     await cluster().sees(second.name, "up");

@@ -19,10 +19,8 @@ async function keysOf(results: AsyncIterable<{ readonly key: string }>): Promise
 it("indexes wait for the last member, and then outlive the settings of an old program", async () => {
   const earlier = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;
   const peers = cluster().nodes.map(({ peer }) => peer);
-  const [kv, old] = [
-    await today.connect(peers, { timeout: 60_000 }),
-    await earlier.connect(peers, { timeout: 60_000 }),
-  ];
+  const kv = await today.connect(peers, { timeout: 60_000 });
+  const old = await earlier.connect(peers, { timeout: 60_000 });
   onTestFinished(async () => void (await Promise.all([kv.close(), old.close()])));
   const documents = kv.documents("b");
   for (const n of [10, 9]) await old.documents("b").put(`k${n}`, { n });

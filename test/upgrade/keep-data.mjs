@@ -69,7 +69,8 @@ async function configure() {
 }
 
 async function answers(paths) {
-  const [keys, buckets] = [{}, {}];
+  const keys = {};
+  const buckets = {};
   for (const path of paths) {
     const { siblings = [], context } = await read(path);
     keys[path] = { siblings, context };

@@ -129,7 +129,9 @@ for (const [moment, laterMs] of Object.entries(MOMENTS)) {
 }
 
 const told = [...histories, ...copies].map(({ bucket, key, story }, at) => ({
-  ...{ bucket, key, story },
+  bucket,
+  key,
+  story,
   ...Object.fromEntries(Object.keys(MOMENTS).map((moment) => [moment, readings[moment][at]])),
 }));
 writeFileSync(join(cwd, "contents.json"), JSON.stringify({ endedAt, hasDocuments, histories: told }));

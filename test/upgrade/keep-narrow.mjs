@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { found, officeContent, signedIn } from "./narrow.mjs";
 import { send } from "./sites.mjs";
 
-const [OFFICE, SHOP] = [5, 6];
+const OFFICE = 5;
+const SHOP = 6;
 
 /** Runs in a process with the release's package and clock, so it can use nothing else of this file. Returns a grant. */
 async function write({ connect, json, signGrant }, { peer, token, grantKey }) {
@@ -37,7 +38,8 @@ async function write({ connect, json, signGrant }, { peer, token, grantKey }) {
 
   const notes = kv.documents("notes");
   for (const key of ["red/plan", "blue/plan", "raced", "discarded"]) await notes.put(key, { title: "Trip" });
-  const [raced, disputed] = [await notes.get("raced"), await notes.get("discarded")];
+  const raced = await notes.get("raced");
+  const disputed = await notes.get("discarded");
   await notes.put("raced", { title: "Oslo" }, { context: raced.context });
   await notes.delete("raced", { context: raced.context });
   for (const title of ["Rome", "Paris"])
@@ -56,9 +58,11 @@ async function write({ connect, json, signGrant }, { peer, token, grantKey }) {
 export async function narrow({ start, httpOf, peerOf, kvorum, node, cwd }, packageUrl) {
   const startOffice = () => start(OFFICE, "narrow/office", "--partitions", "64", "--auth");
   const startShop = () => start(SHOP, "narrow/shop", "--partitions", "64");
-  let [stopOffice, stopShop] = [await startOffice(), await startShop()];
+  let stopOffice = await startOffice();
+  let stopShop = await startShop();
   const token = readFileSync(join(cwd, "narrow/office/admin-token"), "utf8").trim();
-  const [office, shop] = [{ url: `http://${httpOf(OFFICE)}`, token }, { url: `http://${httpOf(SHOP)}` }];
+  const office = { url: `http://${httpOf(OFFICE)}`, token };
+  const shop = { url: `http://${httpOf(SHOP)}` };
   const run = (site, ...args) => kvorum(...args, "--url", site.url, ...(site.token ? ["--token", site.token] : []));
   const put = (site, key, value) => send(site.url, "PUT", `kv/${key}`, value, signedIn(site));
 

@@ -31,7 +31,8 @@ export async function sites({ start, call, until, httpOf, peerOf, kvorumBeside, 
   };
   const synced = () => run(shop, "link", "wait", "office");
 
-  let [stopOffice, stopShop] = [await startOffice(), await startShop()];
+  let stopOffice = await startOffice();
+  let stopShop = await startShop();
   await send(office, "PUT", "buckets/shelf", { merge: { "/count": "sum" } });
   await send(office, "PUT", "buckets/tickets", { consistency: "consistent" });
   const token = join(scratch, "link.token");

@@ -5,7 +5,8 @@ import { useCluster } from "../support/cluster.js";
 import { kv } from "../support/http.js";
 import { useRelease } from "./releases.js";
 
-const [release, release03] = [useRelease("cddfcbf4"), useRelease("e7eaa80e")];
+const release = useRelease("cddfcbf4");
+const release03 = useRelease("e7eaa80e");
 const cluster = useCluster({ program: release.program });
 
 interface Page {

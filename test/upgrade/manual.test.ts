@@ -28,7 +28,8 @@ const { pages, files } = JSON.parse(
 function useBuilds(): readonly [Build, Build] {
   const folder = mkdtempSync(fileURLToPath(new URL("../../node_modules/.kvorum-manual-", import.meta.url)));
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
-  const [before, now] = [join(folder, "before"), join(folder, "now")];
+  const before = join(folder, "before");
+  const now = join(folder, "now");
   mkdirSync(now);
   for (const [name, text] of Object.entries(files)) {
     const file = join(before, "node_modules", name);

@@ -13,7 +13,9 @@ export async function migrate(data, engine) {
   let converted = 0;
   const log = (_level, _event, about) => (converted = about.records ?? 0);
   const { storage } = await openMigrated(folder, await loadEngine(engine), await createPrimitives(), log);
-  const [records, entries, facts] = [[], [], []];
+  const records = [];
+  const entries = [];
+  const facts = [];
   const text = (bytes) => Buffer.from(bytes).toString("latin1");
   const visit = ({ key, value }) => records.push([text(key), text(value)]) > 0;
   for (let partition = 0; partition < PARTITIONS; partition++) {

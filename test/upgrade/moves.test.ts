@@ -31,7 +31,8 @@ async function dragTwice(boards: today.Documents<Board>): Promise<void> {
 it("a write of its client keeps the move that this client has seen only in a conflict", async () => {
   const earlier = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;
   const { peer } = current().node(0);
-  const [boards, old] = [await boardsAt(today, peer), await boardsAt(earlier, peer)];
+  const boards = await boardsAt(today, peer);
+  const old = await boardsAt(earlier, peer);
   await dragTwice(boards);
   expect(await boards.get("k")).toMatchObject({ value: board("cabdeghf"), questions: [] });
   expect(await old.get("k")).toMatchObject({ value: board("abcdeghf"), questions: { length: 1 } });

@@ -40,7 +40,10 @@ export async function officeContent(office, user) {
     racedDelete: await documentOf(office, "notes/raced"),
     discarded: await get("kv/notes/discarded/history"),
     links: (await get("links")).links.map(({ name, buckets, prefix = null, readOnly = false }) => ({
-      ...{ name, buckets, prefix, readOnly },
+      name,
+      buckets,
+      prefix,
+      readOnly,
     })),
   };
 }

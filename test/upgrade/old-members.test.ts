@@ -84,11 +84,13 @@ describe.each(clusters.slice(0, count(2, 4)))("a cluster of %s%s", (releaseName,
 });
 
 describe("a cluster in the middle of its upgrade from 0.2 to 0.3", () => {
-  const [release02, release03] = [useRelease("cddfcbf4"), useRelease("e7eaa80e")];
+  const release02 = useRelease("cddfcbf4");
+  const release03 = useRelease("e7eaa80e");
   const cluster = useCluster({ count: 2, program: release02.program });
 
   it("I931: takes no node of today before that upgrade has ended", async () => {
-    const [first, second] = [cluster().node(0), cluster().node(1)];
+    const first = cluster().node(0);
+    const second = cluster().node(1);
     await first.stop();
     await first.start({ program: release03.program });
     await cluster().settled();

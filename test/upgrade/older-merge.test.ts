@@ -14,14 +14,16 @@ type Change = (value: Value) => unknown;
 const release = useRelease("4c1a4222");
 const cluster = useCluster({ count: 1 });
 let clients: today.Kvorum[] = [];
-let [current, old] = [] as unknown as [today.Documents<Value>, today.Documents<Value>];
+let current: today.Documents<Value>;
+let old: today.Documents<Value>;
 
 beforeAll(async () => {
   const earlier = (await import(/* @vite-ignore */ pathToFileURL(release.client).href)) as typeof today;
   const peers = [cluster().node(0).peer];
   clients = await Promise.all([today, earlier].map((each) => each.connect(peers, { timeout: 60_000 })));
   await clients[0]!.configure("notes", { merge: { "/body": "text" } });
-  [current, old] = [clients[0]!.documents("notes"), clients[1]!.documents("notes")];
+  current = clients[0]!.documents("notes");
+  old = clients[1]!.documents("notes");
 });
 afterAll(() => Promise.all(clients.map((kv) => kv.close())));
 
@@ -53,7 +55,8 @@ async function diverged(writers: Change[][]): Promise<string> {
   const key = randomUUID();
   const start = await current.put(key, START);
   for (const changes of writers) {
-    let [value, { context }] = [START, start];
+    let value = START;
+    let { context } = start;
     for (const change of changes) ({ context } = await current.put(key, (value = changed(value, change)), { context }));
   }
   return key;
@@ -100,7 +103,8 @@ describe.each<[string, Change[][]]>([
     const { questions, context } = (await old.get(key))!;
     const answers = Object.fromEntries(questions.map(({ path, candidates }) => [path, candidates[0]!.value]));
     if (questions.length > 0) await old.decide(key, answers, { context });
-    const [theirs, ours] = [(await old.get(key))!, (await current.get(key))!];
+    const theirs = (await old.get(key))!;
+    const ours = (await current.get(key))!;
     expect([theirs.questions, ours.questions, theirs.value]).toEqual([[], [], ours.value]);
     for (const [path, value] of Object.entries(answers)) expect(ours.value[path.slice(1)]).toEqual(value);
   });

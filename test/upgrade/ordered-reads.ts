@@ -21,7 +21,9 @@ export async function createOrders(node: KvorumNode): Promise<void> {
   const Projection = { ProjectionType: "ALL" };
   const types = Object.entries({ who: "S", placed: "N", price: "N", stage: "S" });
   await ask(node, "CreateTable", {
-    ...{ TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: keyOf("who", "placed") },
+    TableName,
+    BillingMode: "PAY_PER_REQUEST",
+    KeySchema: keyOf("who", "placed"),
     AttributeDefinitions: types.map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType })),
     LocalSecondaryIndexes: [{ IndexName: "byPrice", KeySchema: keyOf("who", "price"), Projection }],
     GlobalSecondaryIndexes: [{ IndexName: "byStage", KeySchema: keyOf("stage", "placed"), Projection }],
@@ -57,7 +59,8 @@ export async function expectBatches(node: KvorumNode, batches: number): Promise<
     upTo(batches).map((batch) => itemOf(batch * BATCH)),
   );
   const from = batches * BATCH - 5;
-  const [who, items] = [`u${from / 5}`, upTo(5).map((at) => itemOf(from + at))];
+  const who = `u${from / 5}`;
+  const items = upTo(5).map((at) => itemOf(from + at));
   expect(await query("who", who)).toEqual(items);
   for (const ConsistentRead of [false, true])
     expect(await query("who", who, { IndexName: "byPrice", ConsistentRead })).toEqual(items.toReversed());

@@ -69,7 +69,9 @@ const WIDENED: Readonly<Record<string, readonly string[]>> = {
       (type) => `${type}.timeout`,
     ),
     ...["BucketDefaults", "ClientDefaults", "ReadOptions"].map((type) => `${type}.hedge`),
-    ...["ConnectOptions.token", "RequestTrace.operation", "UnmergedPath.value"],
+    "ConnectOptions.token",
+    "RequestTrace.operation",
+    "UnmergedPath.value",
   ],
 };
 

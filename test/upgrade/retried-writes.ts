@@ -87,7 +87,8 @@ export async function tableWrites(first: KvorumNode): Promise<Workload> {
     Tags: [{ Key: "kvorum:writes", Value: "available" }],
   });
   const tables = ["consistent", "available"];
-  const [sum, newest] = [{ pk: { S: "sum" } }, { pk: { S: "newest" } }];
+  const sum = { pk: { S: "sum" } };
+  const newest = { pk: { S: "newest" } };
   const add = { Key: sum, UpdateExpression: "ADD n :one", ExpressionAttributeValues: { ":one": { N: "1" } } };
   return {
     writesOf(round) {

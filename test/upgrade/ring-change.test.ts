@@ -18,7 +18,8 @@ async function heldBy({ http }: KvorumNode): Promise<string[]> {
 }
 
 it("an open join ends after the upgrade, and then a dead member holds up only its own partitions", async () => {
-  const [n1, n3] = [cluster().node(0), cluster().node(2)];
+  const n1 = cluster().node(0);
+  const n3 = cluster().node(2);
   for (const key of keys) expect((await n1.http.put(`${kv("b", key)}?w=all`, key)).status).toBe(204);
 
   // The join stays open while n3 is down.

@@ -74,7 +74,17 @@ export function runRelease(programIn) {
   }
 
   return {
-    ...{ scratch, cwd, httpOf, peerOf, dynamodbOf, call, until, node, start, setClock, pack },
+    scratch,
+    cwd,
+    httpOf,
+    peerOf,
+    dynamodbOf,
+    call,
+    until,
+    node,
+    start,
+    setClock,
+    pack,
     nowMs: () => Date.now() + offsetMs,
     kvorum: (...args) => node(bin, ...args),
     kvorumBeside: (...args) => promisify(execFile)(process.execPath, [bin, ...args], { cwd, env }),

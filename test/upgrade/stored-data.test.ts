@@ -77,7 +77,8 @@ describe.each(releases)("what %s stored", (release) => {
       cluster.folders.map((folder) => join(root, folder)),
       (name) => ({ ...clock(name), flags: [...flags, "--zone", `zone-${name.slice(1)}`] }),
     );
-    const [first, last] = [nodes[0], nodes.at(-1) as KvorumNode];
+    const first = nodes[0];
+    const last = nodes.at(-1) as KvorumNode;
     expect(await first.http.json("/v1/cluster")).toMatchObject({
       cluster: cluster.id,
       members: cluster.members.map(({ name, zone, ownership }) => ({ name, zone, ownership })),

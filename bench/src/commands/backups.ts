@@ -42,7 +42,8 @@ function sizeOf(...folders: readonly string[]): number {
 const backUp = () => runNode(KVORUM, "backup", "--url", cluster.url(), "--to", place, "--keep", "60");
 
 async function stored(what: string, newKeys: number) {
-  const [log, before] = [sizeOf(...logs), sizeOf(place)];
+  const log = sizeOf(...logs);
+  const before = sizeOf(place);
   await repeat(newKeys, (at) => added.put(`${what} ${at}`, new Uint8Array(VALUE_BYTES)));
   await backUp();
   return {
@@ -78,7 +79,8 @@ const besideMs = roundMs / 6;
 const lines = [];
 for (let round = 1; round <= rounds; round++) {
   await rateFor(roundMs - 2 * besideMs);
-  const [before, size] = [await rateFor(besideMs), sizeOf(place)];
+  const before = await rateFor(besideMs);
+  const size = sizeOf(place);
   let isRunning = true;
   const [during] = await Promise.all([rateWhile(() => isRunning), backUp().finally(() => (isRunning = false))]);
   const beside = (before + (await rateFor(besideMs))) / 2;

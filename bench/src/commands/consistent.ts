@@ -25,8 +25,13 @@ const WAIT_MAX_MS = 2_000;
 const flags = subcommandFlags(
   USAGE,
   {
-    ...{ parts: "rates,hot-key", rounds: "7", seconds: "1", warmup: "6" },
-    ...{ "hot-seconds": "10", records: "20000", "value-size": "1024" },
+    parts: "rates,hot-key",
+    rounds: "7",
+    seconds: "1",
+    warmup: "6",
+    "hot-seconds": "10",
+    records: "20000",
+    "value-size": "1024",
   },
   ["check"],
 );

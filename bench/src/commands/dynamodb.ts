@@ -88,7 +88,9 @@ class System {
 
   async run(call: Call, durationMs: number): Promise<Round> {
     const { body, expects } = calls[call];
-    const [first, before, endMs] = [this.#table.sent, cpuMicros(this.pids), performance.now() + durationMs];
+    const first = this.#table.sent;
+    const before = cpuMicros(this.pids);
+    const endMs = performance.now() + durationMs;
     const caller = async (): Promise<void> => {
       while (performance.now() < endMs) {
         const answer = await this.#table.send(call, body(this.#table.sent % ITEMS));
@@ -105,7 +107,8 @@ const cluster = await Cluster.start(3, { hasDynamodb: true });
 const port = await freePorts(1);
 const script = createRequire(import.meta.url).resolve("dynalite/cli.js");
 const { pid } = Child.run("dynalite", process.execPath, [script, "--host", "127.0.0.1", "--port", `${port}`]);
-const [kvorum, dynalite] = [new System(cluster.dynamodbPorts, cluster.pids), new System([port], [pid])];
+const kvorum = new System(cluster.dynamodbPorts, cluster.pids);
+const dynalite = new System([port], [pid]);
 for (const system of [kvorum, dynalite]) await system.fill();
 const nullNodes = await startNullNodes(true, 3, note.length);
 const bare = new System(nullNodes.httpPorts, nullNodes.servers.pids);

@@ -37,7 +37,9 @@ async function keys(count: number): Promise<Figures> {
   const rng = new Rng(7);
   const bucket = client.bucket("b", { codec: text() });
   const figures = {
-    ...{ keys: count, "import, keys/s": count / importSeconds, "startup, ms": 1_000 * startSeconds },
+    keys: count,
+    "import, keys/s": count / importSeconds,
+    "startup, ms": 1_000 * startSeconds,
     "memory, MB": memoryOf(pid, "VmRSS") / 2 ** 20,
     "CPU per read, µs": await cost(cluster, () => bucket.getSiblings(keyOf(rng.below(count)))),
     "CPU per write, µs": await cost(cluster, (at) => bucket.put(keyOf(rng.below(count)), `${at}${VALUE}`)),

@@ -56,7 +56,8 @@ export async function contend(
   // The first call creates the buckets that it needs, which is no wait for the key.
   for (const [client, kv] of connected.entries()) await add(buckets[client] as Counters, "first", kv);
   const endMs = performance.now() + durationMs;
-  let [longestMs, failed] = [0, 0];
+  let longestMs = 0;
+  let failed = 0;
   const write = async (client: number): Promise<number> => {
     let changes = 0;
     for (let beganMs = performance.now(); beganMs < endMs; beganMs = performance.now()) {

@@ -162,7 +162,8 @@ class Writers {
   }
 
   #write(): Promise<unknown> {
-    const [at, updated] = [this.#rng.below(this.count), this.#time++];
+    const at = this.#rng.below(this.count);
+    const updated = this.#time++;
     const { owner } = issueOf(this.#rng.below(this.count));
     if (updated % 10 === 0) return this.issues.delete(issueKey(at));
     if (updated % 10 === 1) return this.issues.put(issueKey(updated), { ...issueOf(updated), owner });
@@ -199,7 +200,8 @@ function inIndexOrder(a: Row, b: Row): number {
 /** Names only the first difference, because the lists are long. */
 function compare(what: string, found: readonly Row[], expected: readonly Row[]): void {
   for (let at = 0; at < Math.max(found.length, expected.length); at++) {
-    const [is, should] = [JSON.stringify(found[at]), JSON.stringify(expected[at])];
+    const is = JSON.stringify(found[at]);
+    const should = JSON.stringify(expected[at]);
     if (is !== should) throw new Error(`${what}: result ${at} of find is ${is}, and entries has ${should}`);
   }
 }

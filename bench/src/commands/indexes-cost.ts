@@ -44,13 +44,15 @@ async function comparePages(issues: Documents<Issue>, { records, reads }: Option
       count += value.owner === owner ? 1 : 0;
     if (count !== PAGE) throw new Error(`a page of ${owner} has ${count} of their documents`);
   };
-  const [gets, pages]: [number[], number[]] = [[], []];
+  const gets: number[] = [];
+  const pages: number[] = [];
   for (let at = 0; at < 2 * reads; at++) {
     const first = (at * ISSUES_OF_OWNER) % records;
     gets.push((await timed(() => issues.get(issueKey(first))))[0]);
     pages.push((await timed(() => page(issueOf(first).owner)))[0]);
   }
-  const [getMicros, pageMicros] = [1e6 * median(gets.slice(reads)), 1e6 * median(pages.slice(reads))];
+  const getMicros = 1e6 * median(gets.slice(reads));
+  const pageMicros = 1e6 * median(pages.slice(reads));
   const times = pageMicros / getMicros;
   console.log(`\nOne request at a time, medians of ${reads}.\n`);
   console.log(

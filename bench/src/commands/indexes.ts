@@ -13,8 +13,15 @@ A wrong result ends the run. With --check, a missed goal gives exit code 1.`;
 const flags = subcommandFlags(
   USAGE,
   {
-    ...{ parts: "build,cost", members: "3", documents: "500000", memory: "512mb" },
-    ...{ records: "10000", reads: "2000", rounds: "7", seconds: "2", warmup: "10" },
+    parts: "build,cost",
+    members: "3",
+    documents: "500000",
+    memory: "512mb",
+    records: "10000",
+    reads: "2000",
+    rounds: "7",
+    seconds: "2",
+    warmup: "10",
   },
   ["check"],
 );

@@ -20,13 +20,18 @@ const { values: flags } = parseArgs({
     rounds: { type: "string", default: "3" },
   },
 });
-const [delayMs, members] = [whole("--delay", flags.delay), whole("--members", flags.members)];
-const [seconds, rounds] = [positive("--seconds", flags.seconds), whole("--rounds", flags.rounds)];
+const delayMs = whole("--delay", flags.delay);
+const members = whole("--members", flags.members);
+const seconds = positive("--seconds", flags.seconds);
+const rounds = whole("--rounds", flags.rounds);
 
-const [here, there] = [await Cluster.start(members), await Cluster.start(members)];
-const [writer, reader] = [await here.connect(), await there.connect()];
+const here = await Cluster.start(members);
+const there = await Cluster.start(members);
+const writer = await here.connect();
+const reader = await there.connect();
 const line = Object.assign(await SlowLine.to(here.basePort), { roundTripMs: 2 * delayMs });
-const [rates, others] = [new Map<string, number[]>(), new Map<string, number[]>()];
+const rates = new Map<string, number[]>();
+const others = new Map<string, number[]>();
 let keys = 0;
 
 // Round 0 is the warm-up. Each round has a new link, so that it has a first copy.
@@ -73,7 +78,9 @@ async function link(site: Cluster, ...args: string[]): Promise<string> {
 
 /** Returns the puts a second. */
 async function write(name: string, forSeconds: number, rateMax = Infinity): Promise<number> {
-  const [bucket, first, startMs] = [writer.bucket(name, { codec: text() }), keys, performance.now()];
+  const bucket = writer.bucket(name, { codec: text() });
+  const first = keys;
+  const startMs = performance.now();
   const elapsed = (): number => (performance.now() - startMs) / 1_000;
   const loop = async (): Promise<void> => {
     while (elapsed() < forSeconds)
@@ -85,7 +92,8 @@ async function write(name: string, forSeconds: number, rateMax = Infinity): Prom
 
 /** A feed keeps the order of changes, so this one arrives about when all before it have. */
 async function arrivalMs(name: string): Promise<number> {
-  const [key, startMs] = [`key${keys++}`, performance.now()];
+  const key = `key${keys++}`;
+  const startMs = performance.now();
   await writer.bucket(name, { codec: text() }).put(key, VALUE);
   while ((await reader.bucket(name, { codec: text() }).get(key)) === undefined) await pause(10);
   return performance.now() - startMs;

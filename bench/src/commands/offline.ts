@@ -20,7 +20,8 @@ const WRITERS = 32;
 
 const defaults = { items: "5000", rounds: "7", browser: "/usr/bin/chromium-headless-shell" };
 const flags = subcommandFlags(USAGE, defaults, ["check"]);
-const [items, rounds] = [whole("--items", flags.items), whole("--rounds", flags.rounds)];
+const items = whole("--items", flags.items);
+const rounds = whole("--rounds", flags.rounds);
 
 /** The global of the page's script. */
 declare const kvorum: typeof Client;
@@ -30,7 +31,10 @@ const { outputFiles } = await build({
     contents: 'export { connect } from "@kvorum/client"',
     resolveDir: fileURLToPath(new URL(".", import.meta.url)),
   },
-  ...{ bundle: true, minify: true, write: false, globalName: "kvorum" },
+  bundle: true,
+  minify: true,
+  write: false,
+  globalName: "kvorum",
 });
 const server = createServer(({ url }, response) => {
   response.setHeader("content-type", url === "/" ? "text/html" : "text/javascript");

@@ -37,8 +37,10 @@ const workloads: Record<string, () => Uint8Array> = {
 const { values: flags } = parseArgs({
   options: { kilobytes: { type: "string", default: "100" }, devices: { type: "string" } },
 });
-const [hq, shop] = [await Cluster.start(1), await Cluster.start(1)];
-const [atHq, atShop] = [await hq.connect(), await shop.connect()];
+const hq = await Cluster.start(1);
+const shop = await Cluster.start(1);
+const atHq = await hq.connect();
+const atShop = await shop.connect();
 
 if (flags.devices === undefined) {
   const each = 1_000 * whole("--kilobytes", flags.kilobytes);
@@ -65,7 +67,8 @@ async function traffic(bucket: string, what: string, make: () => Uint8Array, eac
   for (const [at, site] of [atHq, atShop].entries())
     for (let count = 0; changed < (at + 1) * each; count++)
       changed += await put(site, bucket, `${at}/${count}`, make());
-  const [line, startMs] = [Object.assign(await SlowLine.to(hq.basePort), POOR), performance.now()];
+  const line = Object.assign(await SlowLine.to(hq.basePort), POOR);
+  const startMs = performance.now();
   await call(bucket, line.url);
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(0);
   return { values: what, seconds, "bytes on the wire for each changed byte": (line.bytes / changed).toFixed(2) };
@@ -74,7 +77,8 @@ async function traffic(bucket: string, what: string, make: () => Uint8Array, eac
 async function arrivals(what: string) {
   const times: number[] = [];
   for (let at = 0; at < CHANGES; at++) {
-    const [key, startMs] = [`${what} ${at}`, performance.now()];
+    const key = `${what} ${at}`;
+    const startMs = performance.now();
     await put(atHq, "shared", key, randomBytes(1_000));
     await lookUntil(key, () => atShop.bucket("shared", { codec: bytes() }).get(key), PATIENCE);
     times.push(performance.now() - startMs);

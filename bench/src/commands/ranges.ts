@@ -77,7 +77,8 @@ async function compare(
   single: (sort: string) => Promise<unknown>,
   page: (start: string) => Promise<unknown>,
 ) {
-  const [singles, pages]: [number[], number[]] = [[], []];
+  const singles: number[] = [];
+  const pages: number[] = [];
   for (let at = 0; at < 2 * reads; at++) {
     const first = Math.floor(((at % WARM_PAGES) * (size - PAGE)) / WARM_PAGES);
     singles.push((await timed(() => single(sortAt(first))))[0]);

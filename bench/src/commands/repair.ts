@@ -104,7 +104,12 @@ class Measurement {
       0,
     );
     const row = {
-      ...{ keys, missed, ...first, leastBytes, secondRunBytes: second.bytesSent, changesHeld },
+      keys,
+      missed,
+      ...first,
+      leastBytes,
+      secondRunBytes: second.bytesSent,
+      changesHeld,
       shareOfData: first.bytesSent / (keys * this.valueBytes),
       replicasEqual,
     };
@@ -131,9 +136,12 @@ class Measurement {
     await cluster.settled();
     await repair(cluster);
     this.wiped = {
-      ...{ keys, seconds: took, keysPerSecond: keys / took },
+      keys,
+      seconds: took,
+      keysPerSecond: keys / took,
       mebibytesPerSecond: (keys * this.valueBytes) / took / 2 ** 20,
-      ...{ before, during: feltOf(during as LoadResult | undefined) },
+      before,
+      during: feltOf(during as LoadResult | undefined),
       replicasEqual: await areReplicasEqual(cluster),
     };
     return this.wiped;
@@ -144,7 +152,9 @@ class Measurement {
       target: clientTarget(this.client, BENCH_BUCKET, this.valueBytes),
       workload: new Workload("a", keys, 1),
       values: new ValueSource(this.valueBytes, 0),
-      ...{ concurrency: FOREGROUND_CONCURRENCY, warmupMs: 0, durationMs },
+      concurrency: FOREGROUND_CONCURRENCY,
+      warmupMs: 0,
+      durationMs,
     });
   }
 }

@@ -30,7 +30,8 @@ async function start(isSecure: boolean) {
   return { isSecure, run, done: [] as Measured[] };
 }
 
-const [plain, secure] = [await start(false), await start(true)];
+const plain = await start(false);
+const secure = await start(true);
 for (let round = 0; round < rounds; round++) {
   for (const { run, done } of round % 2 === 0 ? [plain, secure] : [secure, plain]) done.push(await run(roundMs));
 }

@@ -35,8 +35,10 @@ const texts = {
   program: "",
 };
 const flags = subcommandFlags(usage, texts, ["check"]);
-const [inFlight, valueBytes] = [whole("--in-flight", flags["in-flight"]), whole("--value-size", flags["value-size"])];
-const [rounds, roundMs] = [whole("--rounds", flags.rounds), 1_000 * positive("--seconds", flags.seconds)];
+const inFlight = whole("--in-flight", flags["in-flight"]);
+const valueBytes = whole("--value-size", flags["value-size"]);
+const rounds = whole("--rounds", flags.rounds);
+const roundMs = 1_000 * positive("--seconds", flags.seconds);
 const via = oneOf("--via", flags.via, ["url", "apart", "tcp"]);
 const isDocument = oneOf("--write", flags.write, ["put", "document"]) === "document";
 const RATIO_MAX = 5;
@@ -51,10 +53,8 @@ async function writerOf(
 ): Promise<(key: number) => Promise<unknown>> {
   const kv = await connect(seeds, { ...options, timeout: 60_000 });
   const text = "x".repeat(size);
-  const [plain, documents] = [
-    kv.bucket(BENCH_BUCKET, { codec: bytes() }),
-    kv.documents<{ text: string; at: number }>(DOCUMENTS),
-  ];
+  const plain = kv.bucket(BENCH_BUCKET, { codec: bytes() });
+  const documents = kv.documents<{ text: string; at: number }>(DOCUMENTS);
   const value = Buffer.from(text);
   return isDocument
     ? (key) => documents.put(`${user}/${key}`, { text, at: Math.random() })

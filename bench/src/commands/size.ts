@@ -43,7 +43,10 @@ for (const partitions of partitionCounts) {
     firstMicros ??= micros;
     const view = await cluster.json<{ members: { ownership: number }[] }>("n1", "/v1/cluster");
     const line = {
-      ...{ members, partitions, "idle, µs a second": micros, "of the first": (micros / firstMicros).toFixed(2) },
+      members,
+      partitions,
+      "idle, µs a second": micros,
+      "of the first": (micros / firstMicros).toFixed(2),
       "memory, MB": median(pids.map((pid) => memoryOf(pid, "VmRSS"))) / 2 ** 20,
       "a join, ms": 1_000 * joinSeconds,
       "largest share, of the mean": (members * Math.max(...view.members.map(({ ownership }) => ownership))).toFixed(2),

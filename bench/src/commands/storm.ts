@@ -83,7 +83,8 @@ function typedCaller(seeds: readonly string[]): Caller {
 async function storm(load: Load, program: string): Promise<Cells> {
   let declaredDown = 0;
   const onLog = (text: string): void => void (declaredDown += text.split(" member down ").length - 1);
-  const [isSecure, hasDynamodb] = [load === "tls", load === "dynamodb"];
+  const isSecure = load === "tls";
+  const hasDynamodb = load === "dynamodb";
   const cluster = await Cluster.start(3, { program, isSecure, hasDynamodb, onLog });
   if (load === "dynamodb") await new Table(cluster.dynamodbPorts).create();
   const { token } = cluster.credentials();
@@ -143,7 +144,9 @@ async function storm(load: Load, program: string): Promise<Cells> {
   const within = (share: number): number => Math.round(times[Math.ceil(times.length * share) - 1] ?? NaN);
   return {
     ...counts,
-    ...{ "median, ms": within(0.5), "p99, ms": within(0.99), "longest, ms": within(1) },
+    "median, ms": within(0.5),
+    "p99, ms": within(0.99),
+    "longest, ms": within(1),
     "longest health check, ms": Math.round(checkMs),
     "declared down": declaredDown,
   };

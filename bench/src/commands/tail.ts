@@ -41,8 +41,18 @@ const flags = subcommandFlags(
   --kinds               also print a table by the kind of request
   --out FILE.json --plot FILE.svg   (default: bench/results/tail-<date>.json and .svg)`,
   {
-    ...{ events: EVENTS.join(), via: VIAS.join(), members: "5", rate: "240", seconds: "10", turns: "" },
-    ...{ "fsync-delay": "500", warmup: "15", records: "5000", before: "", out: "", plot: "" },
+    events: EVENTS.join(),
+    via: VIAS.join(),
+    members: "5",
+    rate: "240",
+    seconds: "10",
+    turns: "",
+    "fsync-delay": "500",
+    warmup: "15",
+    records: "5000",
+    before: "",
+    out: "",
+    plot: "",
   },
   ["kinds", "peers"],
 );

@@ -71,7 +71,8 @@ if (flags.check && (isLate || loadMs > GOALS.loadMs || storedBytes > GOALS.sizeR
 async function delaysMs(
   open: (doc: Y.Doc, at: number) => Promise<Pick<KvorumProvider, "awareness" | "destroy">>,
 ): Promise<number[]> {
-  const [typed, watched] = [new Y.Doc(), new Y.Doc()];
+  const typed = new Y.Doc();
+  const watched = new Y.Doc();
   const providers = [await open(typed, 0), await open(watched, 1)];
   const times = [];
   for (let at = 0; at < WARM_SAMPLES + samples; at++) {

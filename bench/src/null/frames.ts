@@ -48,7 +48,8 @@ export class FrameWriter {
   send(operation: number, id: number, key: string, value: Buffer | undefined): void {
     const length = HEADER_BYTES + key.length + (value?.length ?? 0);
     if (this.#at + length > this.#slab.length) this.#renew(length);
-    const [slab, at] = [this.#slab, this.#at];
+    const slab = this.#slab;
+    const at = this.#at;
     slab.writeUInt32BE(length, at);
     slab[at + 4] = operation;
     slab.writeUInt32BE(id, at + 5);

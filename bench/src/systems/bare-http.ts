@@ -14,7 +14,9 @@ export async function startBareHttp({ members, valueBytes }: SystemOptions): Pro
   const urls = ports.map((port) => `http://127.0.0.1:${port}`);
   const target = httpTarget(urls, "bench", valueBytes);
   return {
-    ...{ name: "bare-http", about: "node:http servers that store nothing", servers: serversOf(children) },
+    name: "bare-http",
+    about: "node:http servers that store nothing",
+    servers: serversOf(children),
     prepare: (row) => Promise.resolve(row === "read" || row === "put" ? target : undefined),
   };
 }

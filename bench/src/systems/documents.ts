@@ -89,7 +89,9 @@ export function documentRows(name: string, client: Kvorum, options: SystemOption
       bucket.put(key, first).then(() => repeat(EARLIER_PATCHES, () => call(key), 1));
   const editEachCard: Call = async (key) => {
     const cards = Array.from({ length: BOARD_ITEMS }, (_, n) => ({
-      ...{ id: `card-${n}`, title: `Something to do, number ${n}`, column: "open" },
+      id: `card-${n}`,
+      title: `Something to do, number ${n}`,
+      column: "open",
     }));
     const board: Board = { status: "new", cards };
     await boards.put(key, board);
@@ -106,7 +108,8 @@ export function documentRows(name: string, client: Kvorum, options: SystemOption
     () =>
       client.configure(COUNTERS, { merge: { "/visits": "sum" } }).then(prepare);
 
-  const [documents, counters] = [onAll(plain, "documents"), onAll(counted, "counters")];
+  const documents = onAll(plain, "documents");
+  const counters = onAll(counted, "counters");
   const patched = onFew("patched", SMALL_KEYS, often(plain, patch));
   const incremented = onFew("incremented", SMALL_KEYS, often(counted, increment));
   const lists = onFew("list", LARGE_KEYS, (key) => plain.put(key, orderOf(LIST_BYTES)));

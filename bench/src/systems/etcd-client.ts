@@ -7,7 +7,8 @@ import type { PeerClient } from "./peer.js";
 
 const GRPC_HEADER_BYTES = 5;
 /** The wire types of Protocol Buffers that etcd's answers have. */
-const [VARINT, BYTES] = [0, 2];
+const VARINT = 0;
+const BYTES = 2;
 
 /** `url`: of the leader, to which the other members would only pass the requests on. */
 export function etcdClient(url: string): PeerClient {
@@ -62,7 +63,8 @@ function fieldOf(message: Buffer, wanted: number): Buffer | undefined {
     return byte < 0x80 ? byte : byte - 0x80 + 0x80 * next();
   };
   while (at < message.length) {
-    const [tag, number] = [next(), next()];
+    const tag = next();
+    const number = next();
     if ((tag & 7) === VARINT) continue;
     if (tag >>> 3 === wanted) return message.subarray(at, at + number);
     at += number;

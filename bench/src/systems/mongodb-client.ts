@@ -35,7 +35,9 @@ export async function startReplicaSet(base: number, nodes: readonly number[]): P
   await founder.db("admin").command({ replSetInitiate: { _id: "bench", members } });
   await founder.close();
   return library.MongoClient.connect(`mongodb://${members.map(({ host }) => host).join()}`, {
-    ...{ replicaSet: "bench", serverSelectionTimeoutMS: SELECTION_MS },
-    ...{ writeConcern: { w: "majority", journal: true }, readConcern: { level: "majority" } },
+    replicaSet: "bench",
+    serverSelectionTimeoutMS: SELECTION_MS,
+    writeConcern: { w: "majority", journal: true },
+    readConcern: { level: "majority" },
   });
 }

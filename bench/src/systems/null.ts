@@ -37,7 +37,9 @@ export async function startNull(isDurable: boolean, options: SystemOptions): Pro
   const name = isDurable ? "null" : "null-memory";
   const filled = filledOnce(name, targetOf(await NullClient.connect(ports), valueBytes), options);
   return {
-    ...{ name, servers, prepare: async (row) => (isDurable || rows[row].isPlain ? filled() : undefined) },
+    name,
+    servers,
+    prepare: async (row) => (isDurable || rows[row].isPlain ? filled() : undefined),
     about: `the null Dynamo; a write is in ${isDurable ? "a bare log, flushed on 2 disks" : "2 memories"}`,
   };
 }

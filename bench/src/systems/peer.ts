@@ -55,7 +55,8 @@ export function hasLibrary({ library }: Peer): boolean {
 
 export async function startPeer(peer: Peer, options: SystemOptions): Promise<System> {
   const { name, about, processes } = peer;
-  const [base, folder] = [await freePorts(), scratchFolder()];
+  const base = await freePorts();
+  const folder = scratchFolder();
   const children: Child[] = [];
   for (let i = 0; i < processes; i++) {
     children.push(Child.run(`${name} ${i}`, peer.program, await peer.args(i, base, folder)));

@@ -28,7 +28,10 @@ interface RedisLibrary {
 const REDIS_CLIENTS = 16;
 
 const redis: Peer = {
-  ...{ name: "redis", program: "redis-server", library: "ioredis", processes: 6 },
+  name: "redis",
+  program: "redis-server",
+  library: "ioredis",
+  processes: 6,
   about: "Redis Cluster, 3 masters and 3 replicas, SET then WAIT 1; a write is in 2 memories",
   async args(i, base, folder) {
     const dir = join(folder, String(i));
@@ -69,13 +72,18 @@ interface NatsLibrary {
 }
 
 const nats: Peer = {
-  ...{ name: "nats", program: "nats-server", library: "nats", processes: 3 },
+  name: "nats",
+  program: "nats-server",
+  library: "nats",
+  processes: 3,
   about: "NATS JetStream KV, 3 replicas on file storage; a write is in 2 memories",
   async args(i, base, folder) {
     const file = join(folder, `n${i}.conf`);
     const routes = NODES.map((node) => `"nats://127.0.0.1:${base + 10 + node}"`).join(", ");
     const lines = [
-      ...[`server_name: n${i}`, `listen: 127.0.0.1:${base + i}`, `jetstream { store_dir: "${join(folder, `n${i}`)}" }`],
+      `server_name: n${i}`,
+      `listen: 127.0.0.1:${base + i}`,
+      `jetstream { store_dir: "${join(folder, `n${i}`)}" }`,
       `cluster { name: bench, listen: 127.0.0.1:${base + 10 + i}, routes: [${routes}] }`,
     ];
     await writeFile(file, lines.join("\n"));
@@ -100,7 +108,9 @@ const nats: Peer = {
 };
 
 export const etcd: Peer = {
-  ...{ name: "etcd", program: "etcd", processes: 3 },
+  name: "etcd",
+  program: "etcd",
+  processes: 3,
   about: "etcd, 3 members; a write is flushed on 2 disks, a read is linearizable",
   args: (i, base, folder) => etcdArgs(i, base, folder, NODES),
   async connect(base): Promise<PeerClient> {
@@ -131,7 +141,10 @@ export async function etcdLeader(base: number, nodes: readonly number[]): Promis
 }
 
 export const mongodb: Peer = {
-  ...{ name: "mongodb", program: "mongod", library: "mongodb", processes: 3 },
+  name: "mongodb",
+  program: "mongod",
+  library: "mongodb",
+  processes: 3,
   about: "MongoDB, a replica set of 3; a write is in 2 journals, a read is a majority read at the primary",
   async args(i, base, folder) {
     const dir = join(folder, String(i));

@@ -4,7 +4,8 @@ import { byOwner, issueKey, issueOf, PAGE, type Issue } from "../commands/indexe
 import { repeat } from "../measure.js";
 import { checkPage, found, viewed, type Keys, type Requests } from "./requests.js";
 
-export const [ISSUES, STRONG] = ["issues", "strong"];
+export const ISSUES = "issues";
+export const STRONG = "strong";
 /** On a busy machine, nodes that have just started can take longer than the default. */
 const FILLING = { timeout: 60_000 };
 

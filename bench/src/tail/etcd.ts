@@ -21,7 +21,8 @@ export async function startEtcd(title: string, { members, records }: StoreOption
   const { Etcd3 } = (await load("etcd3")) as EtcdLibrary;
   const args = (i: number, { base, folder, members: all }: Replicas): string[] => [
     ...etcdArgs(i, base, folder, all),
-    ...["--initial-cluster-state", i < members ? "new" : "existing"],
+    "--initial-cluster-state",
+    i < members ? "new" : "existing",
   ];
   const replicas = await Replicas.start(etcd.program, args, members);
   const urlsOf = (i: number): ReturnType<typeof etcdUrls> => etcdUrls(replicas.base, i);
@@ -87,7 +88,10 @@ function etcdRequests(kv: KeyValues, keys: Keys): Requests {
       const olds = await Promise.all(names.map(async (key) => ({ key, ...(await read(key)) })));
       const { succeeded } = await kv.txn({
         compare: olds.map(({ key, mod_revision }) => ({
-          ...{ key: Buffer.from(key), target: "Mod", result: "Equal", mod_revision },
+          key: Buffer.from(key),
+          target: "Mod",
+          result: "Equal",
+          mod_revision,
         })),
         success: olds.map(({ key, value }, at) => ({
           request_put: entry(key, changed(JSON.parse(value.toString()) as Issue, at)),

@@ -31,7 +31,8 @@ export class HttpCaller {
         .on("error", reject)
         .end(body && JSON.stringify(body));
     });
-    const [status, received] = [response.statusCode ?? 0, await text(response)];
+    const status = response.statusCode ?? 0;
+    const received = await text(response);
     if (status === 412) throw new Conflict();
     if (status >= 300) throw new Failed(`HTTP ${status}`, received);
     return { body: received, context: String(response.headers["kvorum-context"]) };
@@ -53,7 +54,10 @@ export function httpRequests(http: HttpCaller, keys: Keys): Requests {
     const reads = accounts.map((key) => ({ op: "get", bucket: STRONG, key }));
     const { body } = await http.send("POST", "transactions", { operations: reads });
     const operations = (JSON.parse(body) as { results: Read[] }).results.map(({ etag, value }, at) => ({
-      ...{ op: "put", bucket: STRONG, key: accounts[at], ifMatch: etag },
+      op: "put",
+      bucket: STRONG,
+      key: accounts[at],
+      ifMatch: etag,
       value: JSON.stringify(viewed(JSON.parse(value) as Issue, at === 0 ? -1 : 1)),
     }));
     await http.send("POST", "transactions", { operations });

@@ -35,7 +35,8 @@ export async function startKvorum(title: string, checkout: string, options: Kvor
   await cluster.settled();
 
   const keys = new Keys(options.records);
-  const [seeds, urls] = [cluster.seeds.slice(0, members), cluster.urls.slice(0, members)];
+  const seeds = cluster.seeds.slice(0, members);
+  const urls = cluster.urls.slice(0, members);
   const overTcp = await connect(seeds);
   await fill(overTcp, keys);
   for (const node of running.keys()) {

@@ -12,7 +12,10 @@ const STEP = 3;
 /** The top is above any latency, which leaves room for the marks of failures. */
 const RANGE_MS = [1, 100_000];
 const TICKS = { 1: "1 ms", 10: "10 ms", 100: "100 ms", 1_000: "1 s", 10_000: "10 s" };
-const [READ, WRITE, FAILED, FAULT] = [COLORS[0], COLORS[4], "#d0021b", "#ececec"];
+const READ = COLORS[0];
+const WRITE = COLORS[4];
+const FAILED = "#d0021b";
+const FAULT = "#ececec";
 const LIMIT_STYLE = `stroke="#444" stroke-dasharray="3 3"`;
 
 interface Cell {

@@ -62,12 +62,16 @@ export function linesOf(observed: readonly Observed[]): Line[] {
   return EVENTS.flatMap((name) => observed.filter(({ event }) => event === name)).map(({ event, caller, turns }) => {
     const kinds = KINDS.map((kind) => [kind, figuresOf(turns, (each) => each === kind)]);
     return {
-      ...{ event, caller, all: figuresOf(turns) },
-      ...{ reads: figuresOf(turns, isRead), writes: figuresOf(turns, (kind) => !isRead(kind)) },
+      event,
+      caller,
+      all: figuresOf(turns),
+      reads: figuresOf(turns, isRead),
+      writes: figuresOf(turns, (kind) => !isRead(kind)),
       kinds: Object.fromEntries(kinds) as Line["kinds"],
       turns: turns.map((turn) => ({
         ...turn.victim,
-        ...{ faultSeconds: (turn.overMs - turn.startMs) / 1_000, seconds: (turn.endMs - turn.startMs) / 1_000 },
+        faultSeconds: (turn.overMs - turn.startMs) / 1_000,
+        seconds: (turn.endMs - turn.startMs) / 1_000,
         ...figuresOf([turn]),
       })),
     };
@@ -77,7 +81,8 @@ export function linesOf(observed: readonly Observed[]): Line[] {
 function figuresOf(turns: Observed["turns"], isCounted: (kind: Kind) => boolean = () => true): Figures {
   const latencies = new Latencies();
   const failures: Record<string, { count: number; message: string }> = {};
-  let [requests, late] = [0, 0];
+  let requests = 0;
+  let late = 0;
   for (const { victim, samples } of turns) {
     const weight = victim?.weight ?? 1;
     for (const { ms, failure } of samples.filter(({ kind }) => isCounted(kind))) {
@@ -94,9 +99,13 @@ function figuresOf(turns: Observed["turns"], isCounted: (kind: Kind) => boolean 
 export function eventTable(lines: readonly Line[]): string {
   return markdown(
     lines.map(({ event, caller, all, reads, writes }) => ({
-      ...{ event, system: caller, requests: all.requests },
-      ...{ "reads, p99": reads.p99Ms, "reads, p99.9": reads.p999Ms },
-      ...{ "writes, p99": writes.p99Ms, "writes, p99.9": writes.p999Ms },
+      event,
+      system: caller,
+      requests: all.requests,
+      "reads, p99": reads.p99Ms,
+      "reads, p99.9": reads.p999Ms,
+      "writes, p99": writes.p99Ms,
+      "writes, p99.9": writes.p999Ms,
       ...worstCells(all),
     })),
   );
@@ -106,8 +115,13 @@ export function kindTable(lines: readonly Line[]): string {
   return markdown(
     lines.flatMap(({ event, caller, kinds }) =>
       Object.entries(kinds).map(([kind, figures]) => ({
-        ...{ event, system: caller, kind, requests: figures.requests },
-        ...{ median: figures.p50Ms, p99: figures.p99Ms, "p99.9": figures.p999Ms },
+        event,
+        system: caller,
+        kind,
+        requests: figures.requests,
+        median: figures.p50Ms,
+        p99: figures.p99Ms,
+        "p99.9": figures.p999Ms,
         ...worstCells(figures),
       })),
     ),

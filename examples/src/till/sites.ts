@@ -32,10 +32,8 @@ export async function openSites(folder: string): Promise<Sites> {
 
   const url = new URL(`http://${office.http}`);
   const cable = await Cable.to(url);
-  const [ownStock, prices] = [
-    { buckets: ["stock"], prefix: "shop7/" },
-    { buckets: ["prices"], readOnly: true },
-  ];
+  const ownStock = { buckets: ["stock"], prefix: "shop7/" };
+  const prices = { buckets: ["prices"], readOnly: true };
 
   // The till opens no port, and gets the data and their rules over its links.
   const till = await open({

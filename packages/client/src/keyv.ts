@@ -182,7 +182,8 @@ export class KeyvKvorum extends EventEmitter {
   };
 
   async *#entries(namespace: string | undefined): AsyncGenerator<readonly [string, Stored]> {
-    const [prefix, mark] = [this.#prefixOf(namespace), markOf(namespace)];
+    const prefix = this.#prefixOf(namespace);
+    const mark = markOf(namespace);
     const mayHaveBareKeys = this.#version !== 6 && this.#hasBareKeys !== false;
     for await (const [key, stored] of this.#store.entries(mayHaveBareKeys ? "" : prefix))
       if (key.startsWith(prefix) ? !this.#isForeign(key, stored, namespace) : stored.contentType.endsWith(mark))

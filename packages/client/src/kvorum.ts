@@ -347,7 +347,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     checkOptions(taken("deleteBucket", options));
     const { timeout, signal } = options;
     const transport = this.#transport;
-    const [timeoutMs, { closed }] = [msOf(timeout), transport];
+    const timeoutMs = msOf(timeout);
+    const { closed } = transport;
     const held = holdSaves(closed, bucket);
     const send = async (): Promise<unknown> => {
       if (held.length > 0)

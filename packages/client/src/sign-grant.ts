@@ -94,7 +94,8 @@ function joinedEntries(allow: readonly GrantListEntry[]): readonly GrantListEntr
       return { ...same[0], buckets: [...new Set(same.flatMap(({ buckets }) => buckets))].toSorted() };
     });
     return groups(withAllBuckets, ({ buckets, rights }) => [buckets, rights]).map((same) => {
-      const [{ buckets, rights }, names] = [same[0], same.map(({ name }) => name)];
+      const { buckets, rights } = same[0];
+      const names = same.map(({ name }) => name);
       return field === "keys" ? { buckets, keys: names, rights } : { buckets, prefixes: names, rights };
     });
   });

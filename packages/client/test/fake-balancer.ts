@@ -25,7 +25,8 @@ export async function balancer(nodes: readonly FakeNode[]): Promise<FakeBalancer
   const server = new WebSocketServer({ host: "127.0.0.1", port: 0, verifyClient });
   let turn = 0;
   server.on("connection", (socket) => {
-    const [client, member] = [createWebSocketStream(socket), connect(nodes[turn++ % nodes.length]!.port, "127.0.0.1")];
+    const client = createWebSocketStream(socket);
+    const member = connect(nodes[turn++ % nodes.length]!.port, "127.0.0.1");
     client.pipe(member.setNoDelay()).pipe(client);
     client.on("error", () => {}).on("close", () => member.destroy());
     member.on("error", () => client.destroy());

@@ -18,7 +18,8 @@ async function opened() {
 
 test("two users share one fake, each within a grant, and the fake itself may do everything", async () => {
   const { fake, as } = await opened();
-  const [ada, bob] = [(await as("ada")).documents("notes"), (await as("bob")).documents("notes")];
+  const ada = (await as("ada")).documents("notes");
+  const bob = (await as("bob")).documents("notes");
   await ada.put("ada", { text: "private" });
   const forbidden = { code: "forbidden", message: expect.stringContaining("the grant does not cover this request") };
   for (const call of [() => bob.get("ada"), () => bob.delete("ada"), () => bob.keys().next(), () => bob.watch().next()])
@@ -49,7 +50,8 @@ test("a user cannot configure a bucket, and each key of a transaction is checked
 });
 
 test("it refuses a client without a valid grant, and takes one that was signed for another fake", async () => {
-  const [{ fake }, other] = [await opened(), await opened()];
+  const { fake } = await opened();
+  const other = await opened();
   const foreign = await signGrant(`kvorum_grant_${"1".repeat(12)}_${"2".repeat(64)}`, {
     user: "a",
     ttl: 60,
@@ -66,7 +68,8 @@ test("it refuses a client without a valid grant, and takes one that was signed f
 test("a grant expires in fake time, and a function renews it", async () => {
   vi.useFakeTimers();
   const { fake, grantOf, as } = await opened();
-  const [fixed, renewing] = [await as("ada"), await fake.connect({ token: () => grantOf("ada"), timeout: 60_000 })];
+  const fixed = await as("ada");
+  const renewing = await fake.connect({ token: () => grantOf("ada"), timeout: 60_000 });
   vi.advanceTimersByTime(16 * 60_000);
   await expect(fixed.documents("notes").get("ada")).rejects.toMatchObject({ code: "unauthorized" });
   expect(await renewing.documents("notes").get("ada")).toBeUndefined();
@@ -74,7 +77,8 @@ test("a grant expires in fake time, and a function renews it", async () => {
 
 test("a user's client has its own failures, closes alone, and closes with the fake", async () => {
   const { fake, as } = await opened();
-  const [ada, bob] = [await as("ada"), await as("bob")];
+  const ada = await as("ada");
+  const bob = await as("bob");
   ada.injectFailure({ how: "lost-request", times: Infinity });
   await expect(ada.documents("notes").get("ada", { timeout: 50 })).rejects.toMatchObject({ effect: "none" });
   await ada.close();

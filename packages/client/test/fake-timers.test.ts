@@ -59,7 +59,8 @@ describe.each(frameworks.flatMap((each) => ["before", "after"].map((when) => ({ 
 
     test("values expire by the fake date, and watches tell of it", async () => {
       const kv = await faked();
-      const [notes, seats] = [kv.documents<number>("notes"), kv.consistentBucket("seats", { codec })];
+      const notes = kv.documents<number>("notes");
+      const seats = kv.consistentBucket("seats", { codec });
       const watches = [notes.watch(), seats.watch()];
       const events = () => Promise.all(watches.map(async (watch) => (await watch.next()).value));
       const values = async () => [(await notes.get("a"))?.value, (await seats.get("a"))?.value];
@@ -80,7 +81,8 @@ describe.each(frameworks.flatMap((each) => ["before", "after"].map((when) => ({ 
 
     test("calls that begin within a leap of time do not time out", async () => {
       const kv = await faked();
-      const [notes, seats] = [kv.documents("notes", { initial: 0 }), kv.consistentBucket("seats", { codec })];
+      const notes = kv.documents("notes", { initial: 0 });
+      const seats = kv.consistentBucket("seats", { codec });
       const calls: Promise<unknown>[] = [];
       setTimeout(() => {
         calls.push(notes.update("a", async (n) => n + 1));

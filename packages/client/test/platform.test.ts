@@ -12,7 +12,8 @@ test("both have the same exports", () => {
 });
 
 test("the hashes are the same, so that a page finds the keys and the idempotency keys of a server", async () => {
-  const [ofNode, ofWeb] = [await node.loadHash64(), await web.loadHash64()];
+  const ofNode = await node.loadHash64();
+  const ofWeb = await web.loadHash64();
   fc.assert(
     fc.property(anyBytes, fc.option(fc.bigInt(0n, 2n ** 64n - 1n), { nil: undefined }), (bytes, seed) => {
       expect(ofWeb(bytes, seed)).toBe(ofNode(bytes, seed));

@@ -54,19 +54,23 @@ test("a key that is hot on two members is listed once, with its share of all req
 });
 
 const call = (node: string, more: Partial<TracedCall>): TracedCall => ({
-  ...{ node, role: "primary", asked: "store", askedMs: 0, answeredMs: 2, answer: "durable", counted: true },
+  node,
+  role: "primary",
+  asked: "store",
+  askedMs: 0,
+  answeredMs: 2,
+  answer: "durable",
+  counted: true,
   ...more,
 });
 const traceOf = (answeredMs: number, ...replicas: TracedCall[]): Trace => ({
-  ...{
-    coordinator: "n1",
-    partition: 1,
-    preferenceList: ["n1", "n2", "n3"],
-    answeredMs,
-    replicas,
-    repaired: [],
-    hints: [],
-  },
+  coordinator: "n1",
+  partition: 1,
+  preferenceList: ["n1", "n2", "n3"],
+  answeredMs,
+  replicas,
+  repaired: [],
+  hints: [],
 });
 
 test.each([

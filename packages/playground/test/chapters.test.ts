@@ -28,7 +28,8 @@ describe("the chapters", () => {
   it.each([0, 1, 2])("gives the write to the first fallback while owner %i is dead, and hands it over", (place) => {
     const chapter = new PreferenceList(primitives);
     const { cluster } = chapter;
-    const [dead, fallback] = [chapter.place.preferenceList[place] as string, chapter.place.fallbacks[0] as string];
+    const dead = chapter.place.preferenceList[place] as string;
+    const fallback = chapter.place.fallbacks[0] as string;
     const held = (): string[] => [dead, fallback].map((name) => versionsText(cluster.versionsOn(name)));
     play(chapter, "Put milk in the cart", `Kill ${dead}`);
     expect(held()).toEqual(["1 milk", "1 milk, 6 eggs"]);
@@ -106,7 +107,8 @@ describe("the chapters", () => {
   });
 
   it("gives the same states whether time passes at once, in slices or in steps", () => {
-    const [whole, sliced] = [new VectorClocks(primitives), new VectorClocks(primitives)];
+    const whole = new VectorClocks(primitives);
+    const sliced = new VectorClocks(primitives);
     const [move] = plays["vector-clocks"] as [string];
     play(whole, move);
     const [button] = sliced.controls();

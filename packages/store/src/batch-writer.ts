@@ -98,7 +98,8 @@ export class BatchWriter {
   #record(group: Group, write: RecordWrite, isLast: boolean): void {
     const { index, fingerprint } = this.#options;
     const { partition, key, value, hash, digest = 0n, mark = 0, tag = 0 } = write;
-    const [high, low] = [high32(hash), low32(hash)];
+    const high = high32(hash);
+    const low = low32(hash);
     const name: Name = { high, low, fingerprint: fingerprint(key) };
     if (value === undefined) {
       const fields = withoutValue(kinds.remove, partition, high, low, name.fingerprint);

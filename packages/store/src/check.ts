@@ -62,8 +62,14 @@ export function* checkStore(disk: Disk, primitives: Primitives): Task<CheckRepor
   const { segments, index, report } = state;
   for (const segment of segments.all) yield* wait<void>((done) => segment.release(done));
   return {
-    ...{ segments: segments.all.length, bytes: segments.totalBytes, liveBytes: segments.liveBytes },
-    ...{ keys: index.keys, facts: [...index.facts].length, damagedRecords, damagedFacts, problems },
+    segments: segments.all.length,
+    bytes: segments.totalBytes,
+    liveBytes: segments.liveBytes,
+    keys: index.keys,
+    facts: [...index.facts].length,
+    damagedRecords,
+    damagedFacts,
+    problems,
     tornBytes: report.tornBytes,
     deadDamage: Math.max(0, deadDamage - damagedRecords.length - damagedFacts.length),
   };

@@ -117,7 +117,8 @@ export class Compactor {
 
   spaceUse(): SpaceUse {
     const { segments, order } = this.#options;
-    let [owedBytes, largestUnits] = [order.unwrittenBytes, 0];
+    let owedBytes = order.unwrittenBytes;
+    let largestUnits = 0;
     for (const segment of segments.all) {
       owedBytes += segment.entries?.bytes ?? 0;
       largestUnits = Math.max(largestUnits, segment.largestUnits);
@@ -143,7 +144,8 @@ export class Compactor {
   /** At least a whole segment, which several small ones may become. An index file repeats the facts of its segment. */
   get #largestMergeBytes(): number {
     const { segments, index } = this.#options;
-    let [largest, all] = [0, 0];
+    let largest = 0;
+    let all = 0;
     for (const { liveBytes, pinnedBytes } of segments.all) {
       largest = Math.max(largest, liveBytes + pinnedBytes);
       all += liveBytes + pinnedBytes;
@@ -323,7 +325,10 @@ export class Compactor {
     const { segments, budget } = this.#options;
     const active = { bytes: 0, liveBytes: 0 };
     for (const { bytes, liveBytes, isClosed } of segments.all)
-      if (!isClosed) [active.bytes, active.liveBytes] = [active.bytes + bytes, active.liveBytes + liveBytes];
+      if (!isClosed) {
+        active.bytes = active.bytes + bytes;
+        active.liveBytes = active.liveBytes + liveBytes;
+      }
     const closed = this.#closed();
     const ids = planMerge(closed, active, this.#limits);
     const inputs = closed.filter(({ id }) => ids.includes(id));

@@ -176,7 +176,8 @@ export class LogStorage implements Storage {
         if (at >= entries.length) {
           const part = parts.next();
           if (part.done === true) return end();
-          [entries, at] = [part.value, 0];
+          entries = part.value;
+          at = 0;
           wordsSeen += entries.length;
           continue;
         }
@@ -316,9 +317,16 @@ export class LogStorage implements Storage {
     const { index, writer, compactor, reader } = this.#parts;
     const { segments } = index;
     return {
-      ...{ diskBytes: segments.totalBytes, liveBytes: segments.liveBytes, segments: segments.all.length },
-      ...{ keys: index.keys, indexBytes: index.bytes, flushes: writer.flushes, fileReads: reader.fileReads },
-      ...{ merges: compactor.merges, mergedBytes: compactor.mergedBytes, damagedRecords: this.#damagedRecords },
+      diskBytes: segments.totalBytes,
+      liveBytes: segments.liveBytes,
+      segments: segments.all.length,
+      keys: index.keys,
+      indexBytes: index.bytes,
+      flushes: writer.flushes,
+      fileReads: reader.fileReads,
+      merges: compactor.merges,
+      mergedBytes: compactor.mergedBytes,
+      damagedRecords: this.#damagedRecords,
       liveBytesByPartition: index.liveBytes,
       cacheBytes: reader.cacheBytes,
       order: this.#parts.order.stats(),
@@ -331,7 +339,10 @@ export class LogStorage implements Storage {
     let isOfTag = false;
     return (entries, at) => {
       const tagHere = (entries[at + word.marks] as number) & TAG_MAX;
-      if (tagHere !== lastTag) [lastTag, isOfTag] = [tagHere, tag(tagHere)];
+      if (tagHere !== lastTag) {
+        lastTag = tagHere;
+        isOfTag = tag(tagHere);
+      }
       return isOfTag || isDamaged(entries, at);
     };
   }

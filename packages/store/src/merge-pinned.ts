@@ -53,7 +53,8 @@ export class PinnedCopier {
   *#copyRecord(window: Window, input: Segment, words: Uint32Array, at: number): Task<DiskError | undefined> {
     const { index, hash64, hasOlder } = this.#options;
     const partitionAndKind = words[at + listed.partitionAndKind] as number;
-    const [partition, kind] = [partitionAndKind >>> 16, partitionAndKind & 0xffff];
+    const partition = partitionAndKind >>> 16;
+    const kind = partitionAndKind & 0xffff;
     const offset = (words[at + listed.offset] as number) * UNIT_BYTES;
     const since = kind === kinds.drop ? (words[at + listed.hashHigh] as number) : input.id;
     if (!hasOlder(since)) return undefined;

@@ -49,7 +49,12 @@ export interface LogOptions {
 export type OpenLog = LogStorage | "locked" | DiskError;
 
 const NEW_REPORT: RecoveryReport = {
-  ...{ segments: 0, scanned: 0, damagedIndexes: 0, tornBytes: 0, damagedRecords: 0, gaps: 0 },
+  segments: 0,
+  scanned: 0,
+  damagedIndexes: 0,
+  tornBytes: 0,
+  damagedRecords: 0,
+  gaps: 0,
   missingSegments: 0,
   isAdopted: false,
 };
@@ -94,8 +99,16 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
 function emptyStore(salt: bigint): Recovered {
   const segments = new SegmentSet();
   return {
-    ...{ salt, nextSegment: 1, segments, index: new KeyIndex(segments), sequence: 0, facts: 0, read: [] },
-    ...{ losses: { records: false, facts: false }, empty: undefined, report: NEW_REPORT },
+    salt,
+    nextSegment: 1,
+    segments,
+    index: new KeyIndex(segments),
+    sequence: 0,
+    facts: 0,
+    read: [],
+    losses: { records: false, facts: false },
+    empty: undefined,
+    report: NEW_REPORT,
   };
 }
 
@@ -123,7 +136,9 @@ function compose(
   };
   const budget: SpaceBudget = new SpaceBudget({ disk, reserve, reserveBytes, use: () => compactor.spaceUse() });
   const order: Order = new Order({
-    ...{ disk, hash64, pause: files.pause },
+    disk,
+    hash64,
+    pause: files.pause,
     roomBytes: () => compactor.roomForRuns(),
     memoryBytes: options.orderBytes ?? segmentBytes / 2,
     logEnd: () => ({ segment: writer.active.id, offset: writer.active.end, sequence: writer.counts.sequence }),
@@ -131,12 +146,29 @@ function compose(
   });
   const compactor: Compactor = new Compactor({
     order,
-    ...{ hash64, encodeName, index, cache, segments, files, segmentBytes, spaceTarget, budget, pace },
+    hash64,
+    encodeName,
+    index,
+    cache,
+    segments,
+    files,
+    segmentBytes,
+    spaceTarget,
+    budget,
+    pace,
     segmentBytesMin: options.segmentBytesMin ?? segmentBytes,
   });
   const writer: LogWriter = new LogWriter(
     {
-      ...{ hash64, fingerprint, encodeName, index, cache, order, budget, defer, onBatch },
+      hash64,
+      fingerprint,
+      encodeName,
+      index,
+      cache,
+      order,
+      budget,
+      defer,
+      onBatch,
       throttle: (bytes, rank, go) => compactor.throttle(bytes, rank, go),
       onSettled: () => {
         compactor.look();

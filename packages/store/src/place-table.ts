@@ -60,7 +60,8 @@ export class PlaceTable {
   #moveSome(before: Uint32Array): void {
     const end = Math.min(before.length, this.#moved + MOVED_AT_ONCE * WORDS);
     for (let from = this.#moved; from < end; from += WORDS) {
-      const [high, low] = [before[from] as number, before[from + 1] as number];
+      const high = before[from] as number;
+      const low = before[from + 1] as number;
       const where = (before[from + 2] as number) - 1;
       // An entry that was set again since is newer in the larger table.
       if (where >= 0 && placeIn(this.#words, high, low) < 0) this.#put(high, low, where);

@@ -16,7 +16,8 @@ export function copiesOf(
   inputs: readonly SegmentStats[],
   all: readonly SegmentStats[],
 ): { readonly keptBytes: number; readonly pinnedBytes: number } {
-  let [liveBytes, pinnedBytes] = [0, 0];
+  let liveBytes = 0;
+  let pinnedBytes = 0;
   for (const [at, input] of inputs.entries()) {
     liveBytes += input.liveBytes;
     if (input.id !== all[at]?.id) pinnedBytes += input.pinnedBytes;

@@ -104,7 +104,8 @@ export class ReserveFile {
   }
 
   *#cut(): Task<boolean> {
-    const [file, bytes] = [this.#file, this.#targetBytes];
+    const file = this.#file;
+    const bytes = this.#targetBytes;
     if (file === undefined || bytes >= this.bytes) return false;
     // Counted as gone first, so that a measurement in between does not count these bytes twice.
     this.bytes = bytes;

@@ -90,8 +90,13 @@ export class SegmentFiles {
     assert(segment.entries !== undefined, "a segment is closed once");
     const entries = yield* this.#withPauses(withoutReplaced(segment.entries, segment, index));
     const file: IndexFile = {
-      ...{ segment: segment.id, length: segment.end, entries },
-      ...{ factsWritten: counts.facts, lastSequence: counts.sequence, hasGap: false, lostFacts: false },
+      segment: segment.id,
+      length: segment.end,
+      entries,
+      factsWritten: counts.facts,
+      lastSequence: counts.sequence,
+      hasGap: false,
+      lostFacts: false,
     };
     const error = yield* this.writeIndex(file);
     if (error === undefined) {

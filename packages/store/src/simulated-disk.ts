@@ -203,7 +203,8 @@ export class SimulatedDisk implements Disk {
     const { rng } = options;
     const names = new Map<string, Inode>();
     for (const name of new Set([...this.#proven.keys(), ...this.#names.keys()])) {
-      const [before, now] = [this.#proven.get(name), this.#names.get(name)];
+      const before = this.#proven.get(name);
+      const now = this.#names.get(name);
       const left = before === now || rng.chance(0.5) ? now : before;
       if (left !== undefined) names.set(name, left);
     }

@@ -14,8 +14,11 @@ import { diskOptions, Ended, open, Turns } from "./crash/life.js";
 const SEGMENT_BYTES = 24 * 1024;
 const CAPACITY = 16 * SEGMENT_BYTES;
 const SIZES: Partial<LogOptions> = {
-  ...{ segmentBytes: SEGMENT_BYTES, segmentBytesMin: SEGMENT_BYTES / 2, reserveBytes: SEGMENT_BYTES },
-  ...{ spaceTarget: 1.75, opensWhenFull: true },
+  segmentBytes: SEGMENT_BYTES,
+  segmentBytesMin: SEGMENT_BYTES / 2,
+  reserveBytes: SEGMENT_BYTES,
+  spaceTarget: 1.75,
+  opensWhenFull: true,
 };
 
 interface Item {

@@ -18,7 +18,8 @@ it("a removed key and fact stay removed if their next write finds no space durin
   const disk = new SimulatedDisk({ rng: new Rng(1), answer: (answer) => void setImmediate(answer) });
   let refuse: (() => void) | undefined;
   let rewritten: Promise<StorageError | undefined> | undefined;
-  const [create, open] = [disk.create.bind(disk), disk.open.bind(disk)];
+  const create = disk.create.bind(disk);
+  const open = disk.open.bind(disk);
   // The group with the next write waits, and is refused when the merge has decided what it copies.
   disk.create = (name, done) =>
     create(name, (file) => {

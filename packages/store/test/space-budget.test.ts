@@ -23,8 +23,12 @@ function budgetWith(freeBytes: number) {
   disk.capacity = freeBytes;
   const reserve = new ReserveFile(disk);
   const use = {
-    ...{ unflushedBytes: 0, owedBytes: 0, mergeBytes: MERGE_BYTES },
-    ...{ storeBytes: 1024 * KIB, largestRecordBytes: MARK_BYTES, isMerging: false },
+    unflushedBytes: 0,
+    owedBytes: 0,
+    mergeBytes: MERGE_BYTES,
+    storeBytes: 1024 * KIB,
+    largestRecordBytes: MARK_BYTES,
+    isMerging: false,
   };
   const budget = new SpaceBudget({ disk, reserve, reserveBytes: 16 * STEP_BYTES, use: () => ({ ...use }) });
   const rest = (): void => {

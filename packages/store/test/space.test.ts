@@ -63,10 +63,12 @@ describe("space", () => {
     await new Promise<void>((done) => storage.close(done));
     storage = await opened(disk, { segmentBytes: 32 * 1024 });
     // Here a segment holds about fifteen groups and creating one takes as long as ten. On real disks, both are a hundredth of that.
-    const [KEYS, WRITERS] = [1_000, 12];
+    const KEYS = 1_000;
+    const WRITERS = 12;
     const rng = new Rng(2);
     for (let i = 0; i < KEYS; i++) await applied(storage, put(i));
-    let [most, written] = [0, 0];
+    let most = 0;
+    let written = 0;
     const writer = async (): Promise<void> => {
       while (written++ < 12_000) {
         expect(await applied(storage, put(rng.below(KEYS)))).toBe(undefined);

@@ -29,7 +29,8 @@ it("allows writes in proportion to what was copied; after a large group, the nex
 });
 
 it("saves no credit, and while nothing is copied lets a group go only when there is space or the merge has ended", () => {
-  let [gone, perCopied] = [0, 1];
+  let gone = 0;
+  let perCopied = 1;
   const throttle = new WriteThrottle(() => perCopied);
   const pass = (): void => throttle.pass(SLICE, () => gone++);
   for (let i = 0; i < 5; i++) throttle.copied(SLICE);

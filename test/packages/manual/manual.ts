@@ -43,7 +43,8 @@ export function describeManual(tarball: string, installed: () => Installed): voi
         env: { XDG_STATE_HOME: join(withKvorum, "state"), AWS_EC2_METADATA_DISABLED: "true" },
       };
       dev = new Dev(["--port-base", String(base), "--gossip-interval", "200ms"], following);
-      [reader, clientReader] = [new Reader(withKvorum, base, following), new Reader(withClient, base, following)];
+      reader = new Reader(withKvorum, base, following);
+      clientReader = new Reader(withClient, base, following);
       complaints = [
         await reader.compile(paths.map((path) => readPage(path))),
         await clientReader.compile([readPage(CLIENT)]),

@@ -80,7 +80,8 @@ export class Project {
   async #serve(args: readonly string[]): Promise<void> {
     await this.#stopServer();
     const server = (this.#server = spawn(process.execPath, args, { cwd: this.cwd, env: {} }));
-    let [printed, warned] = ["", ""];
+    let printed = "";
+    let warned = "";
     server.stdout.on("data", (text: Buffer) => (printed += text.toString()));
     server.stderr.on("data", (text: Buffer) => (warned += text.toString()));
     await until("the server listens", () => printed.includes(this.origin) || warned !== "");

@@ -40,7 +40,8 @@ export function describeRuntimes(projectOf: () => string): void {
       pagePort = await freePort();
       const flags = ["--cors-origin", `http://127.0.0.1:${pagePort}`];
       cluster = await Cluster.start({ count: 1, flags });
-      [tcp, url] = [cluster.node(0).peer, cluster.node(0).http.url];
+      tcp = cluster.node(0).peer;
+      url = cluster.node(0).http.url;
     });
     afterAll(async () => {
       await cluster?.destroy();
@@ -87,7 +88,8 @@ export function describeRuntimes(projectOf: () => string): void {
         const program = `import { open } from "kvorum";
         open({ data: process.argv[2] }).then((kv) => kv.close()).then(() => console.log("closed"), (error) => console.log(String(error)));`;
         writeFileSync(join(sources, "open.mjs"), program);
-        const [name, data] = [`open-bundle.${EXTENSIONS[format]}`, join(out, format)];
+        const name = `open-bundle.${EXTENSIONS[format]}`;
+        const data = join(out, format);
         const whole = await bundle("open.mjs", name, { platform: "node", format });
         expect(await run(process.execPath, whole, data)).toMatch(/^ConfigError: .*--external:kvorum/);
         cpSync(await bundle("open.mjs", name, { platform: "node", format, external: ["kvorum"] }), join(sources, name));

@@ -216,7 +216,8 @@ class Comparison {
 
   #ofMembers(name: string, then: ts.Type, now: ts.Type, role: Role): Widening[] {
     const { checker } = this;
-    const [indexed, indexedNow] = [then.getStringIndexType(), now.getStringIndexType()];
+    const indexed = then.getStringIndexType();
+    const indexedNow = now.getStringIndexType();
     const found = this.#membersOf(then, false).flatMap((member) => {
       const declaring = ts.getNameOfDeclaration(ts.findAncestor(member.declarations?.[0]?.parent, isNamedType));
       const path = `${declaring?.getText() ?? name}.${member.name}`;

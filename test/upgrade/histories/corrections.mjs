@@ -43,7 +43,8 @@ function hasOnlyMoreItems(then, now) {
     return typeof f === "string" ? f.split("\n") : Array.isArray(f) ? f.map((each) => JSON.stringify(each)) : [];
   };
   const rest = ({ value, questions }) => JSON.stringify([{ ...value, f: 0 }, questions.map(({ path }) => path)]);
-  const [before, after] = [itemsOf(then), itemsOf(now)];
+  const before = itemsOf(then);
+  const after = itemsOf(now);
   const count = (items, item) => items.filter((each) => each === item).length;
   const hasAll = before.every((item) => count(after, item) >= count(before, item));
   return after.length > before.length && hasAll && rest(then) === rest(now);

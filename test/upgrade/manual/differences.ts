@@ -30,7 +30,8 @@ export function differences(before: Outcome, now: Outcome): string[] {
   for (const [, promised = ""] of before.command.matchAll(/# → (.*?)(?: \(exit code \d+\))?$/gm))
     if (says(before, promised) && !says(now, promised)) found.push(`"${promised}" is not in:\n${now.stdout}`);
   if (REPORT.test(before.command)) return found;
-  const [heads, headsNow] = [before.heads.map(fieldsOfHead), now.heads.map(fieldsOfHead)];
+  const heads = before.heads.map(fieldsOfHead);
+  const headsNow = now.heads.map(fieldsOfHead);
   found.push(...jsonDifferences(heads, headsNow, "responses"));
   return [...found, ...outputDifferences(before, now)];
 }
@@ -46,7 +47,8 @@ function fieldsOfHead(head: string): Record<string, string> {
 
 /** Lines of JSON are compared as values. Only the texts of `kvorum` are for people, and may say more than before. */
 function outputDifferences(before: Outcome, now: Outcome): string[] {
-  const [lines, linesNow] = [before.stdout.split("\n"), now.stdout.split("\n")];
+  const lines = before.stdout.split("\n");
+  const linesNow = now.stdout.split("\n");
   const isForPeople = /\bkvorum /.test(before.command) && parsed(lines[0]) === undefined;
   if (isForPeople) {
     const words = wordsOf(now.stdout);

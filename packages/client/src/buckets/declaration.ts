@@ -86,7 +86,8 @@ export class Declaration extends BucketKinds {
 
   #obstacle(need: Need): KvorumError | undefined {
     if (need === "read") return undefined;
-    const [refusal, config] = [this.#refusal, this.#config];
+    const refusal = this.#refusal;
+    const config = this.#config;
     if (refusal !== undefined && namesIn(partsIn(this.model, config, false), need).length > 0)
       return new KvorumError(refusal.code, refusal.message);
     const mismatch =
@@ -119,11 +120,14 @@ export class Declaration extends BucketKinds {
       // A token that may not read the settings cannot tell whether anything is missing.
       if (mode === "add" && config !== undefined) refusal = error;
     }
-    [this.#config, this.#life, this.#refusal] = [config, life, refusal];
+    this.#config = config;
+    this.#life = life;
+    this.#refusal = refusal;
     if (!isFirst || config === undefined) return;
     if (refusal !== undefined) warn("KVORUM_NOT_AS_DECLARED", refusal.message);
     for (const [path, rule] of Object.entries(model.merge)) {
-      const [own, its] = [mergeRuleText(rule), config.merge?.[path]];
+      const own = mergeRuleText(rule);
+      const its = config.merge?.[path];
       if (its === undefined ? refusal !== undefined : mergeRuleText(its) === own) continue;
       const has = its === undefined ? "a link gives it none" : `its rule ${mergeRuleText(its)} applies`;
       warn("KVORUM_NOT_AS_DECLARED", `the bucket ${bucket} is declared with the rule ${own} for ${path}, but ${has}`);

@@ -66,7 +66,8 @@ export function warnIfUnfollowed(scopes: readonly LiveScope[], read: Read): void
   // An invalid key gets its error from the read.
   if (typeof (read.key ?? "") !== "string" || typeof (read.sort ?? "") !== "string" || scopes.some(covers)) return;
   const own = scopes[0] as LiveScope;
-  const [pairs, pair] = [warned.get(own.transport.closed) ?? new Set<string>(), `${own.bucket} ${read.bucket}`];
+  const pairs = warned.get(own.transport.closed) ?? new Set<string>();
+  const pair = `${own.bucket} ${read.bucket}`;
   if (pairs.has(pair)) return;
   warned.set(own.transport.closed, pairs.add(pair));
   warn(

@@ -77,14 +77,17 @@ async function* resultsOf<R>(
       const failed = watches.find((each) => each.failure);
       if (failed?.failure !== undefined) {
         const { error } = failed.failure;
-        [scope, failed.failure] = [failed.scope, undefined];
+        scope = failed.scope;
+        failed.failure = undefined;
         throw error;
       }
       isStale ||= watches.some((each) => each.hasNews);
       if (!isStale) continue;
       for (const each of watches) each.hasNews = false;
       value = await read();
-      [isStale, hasWorked, failures] = [false, true, 0];
+      isStale = false;
+      hasWorked = true;
+      failures = 0;
     } catch (error) {
       if (isAborted()) return;
       const { hasTokenFunction, closed } = scope.transport;

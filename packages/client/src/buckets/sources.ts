@@ -34,7 +34,8 @@ export function rememberSource<T>(codec: Codec<T>, name: string, bytes: Uint8Arr
 /** The same for a read whose siblings the program or its resolver gets. */
 export function rememberSiblings<T>(codec: Codec<T>, read: ReadResult, chosen?: Uint8Array, value?: T): void {
   if (schemaOf(codec) === undefined) return;
-  const [copy, bytes] = [read.copy(), chosen && new Uint8Array(chosen)];
+  const copy = read.copy();
+  const bytes = chosen && new Uint8Array(chosen);
   remember(read.contextText, () => sourceOf(copy, bytes, value), read.body.length);
 }
 

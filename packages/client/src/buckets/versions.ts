@@ -206,7 +206,8 @@ export class Versions<T> {
   ): Promise<WriteResult> {
     if (form === undefined || this.saves === undefined) return this.send(key, bytes, writing, basis);
     const { context, deadline } = form;
-    const [contentType, rules] = [ownTypeOf(this.codec), resolverRules.get(this.options.resolve as object)];
+    const contentType = ownTypeOf(this.codec);
+    const rules = resolverRules.get(this.options.resolve as object);
     return this.saves.send({ target: this, context, bytes, contentType, rules, deadline }, (instead) => {
       const timeoutMs = deadline.left("write");
       return instead === undefined

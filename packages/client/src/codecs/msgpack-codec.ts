@@ -7,7 +7,8 @@ import { encodeWith, remember, type ReadNumbers } from "./rounded.js";
 import { msgpackFormat, refuseChange } from "./value-check.js";
 
 /** The first bytes of uint 64 and int 64. */
-const [UINT64, INT64] = [0xcf, 0xd3];
+const UINT64 = 0xcf;
+const INT64 = 0xd3;
 
 export function msgpackCodec(bigint: boolean): Codec<unknown> {
   const format = { ...msgpackFormat, keepsBigint: bigint };

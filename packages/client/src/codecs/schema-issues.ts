@@ -47,6 +47,7 @@ export function pathOf({ path = [] }: StandardSchemaV1.Issue): Path {
 }
 
 function issueText(issue: StandardSchemaV1.Issue): string {
-  const [{ message }, place] = [issue, pathOf(issue).join(".")];
+  const { message } = issue;
+  const place = pathOf(issue).join(".");
   return place === "" ? message : `${place}: ${message}`;
 }

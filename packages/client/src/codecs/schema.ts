@@ -132,7 +132,8 @@ class CheckedFormat<T> {
     const edit = yield* edited(form, basis, next);
     const stored = yield* normalForm(form, edit);
     for (const { path, old } of warned.has(this.schema) && source.isLater !== true ? [] : edit.changes) {
-      const [set, shown] = [valueAt(next, path), valueAt(edit.output, path)];
+      const set = valueAt(next, path);
+      const shown = valueAt(edit.output, path);
       const isConverted = !isObject(set) && typeof set === typeof shown && !same(set, shown) && !same(set, old.stored);
       if (!isConverted || !same(set, valueAt(stored, path))) continue;
       // The program may have left it alone, while another writer has changed it.

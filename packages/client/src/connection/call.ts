@@ -379,7 +379,10 @@ export class Call<T> implements Waiter {
     if (this.#hasRenewed && generation === this.#generation && !(this.isWatch && isProven)) return false;
     if (generation === this.#generation) dispatcher.renewToken();
     if (this.#mayHaveArrived && !this.asked.question.isRepeatable) return false;
-    [this.#hasRenewed, this.#disbelief, this.#reasons, this.#tried] = [true, undefined, "", []];
+    this.#hasRenewed = true;
+    this.#disbelief = undefined;
+    this.#reasons = "";
+    this.#tried = [];
     this.resume();
     return true;
   }
@@ -390,7 +393,9 @@ export class Call<T> implements Waiter {
     const done = (): void => {
       const mayRepeat = !this.#mayHaveArrived || this.asked.question.isRepeatable;
       if (tokens.generation === this.#generation || !mayRepeat) return this.fail(error());
-      [this.#isReviewed, this.#reasons, this.#tried] = [true, "", []];
+      this.#isReviewed = true;
+      this.#reasons = "";
+      this.#tried = [];
       this.resume();
     };
     if (!tokens.isRenewable || this.#settled || tokens.generation !== this.#generation) return done();
@@ -454,7 +459,8 @@ export class Call<T> implements Waiter {
       const usual = isRenewable && current === "" ? signedOut : refusalTexts.unauthorized;
       return new KvorumError("unauthorized", why ?? usual, { effect: this.#effect() });
     }
-    const [effect, { failure }] = [this.#effect(), this.dispatcher.tokens];
+    const effect = this.#effect();
+    const { failure } = this.dispatcher.tokens;
     if (failure !== undefined) return new UnreachableError(failure.message, { effect, cause: failure.cause });
     return new UnreachableError(`no member ${effect === "none" ? "took" : "answered"} the request${reasons}`, {
       effect,
@@ -471,7 +477,8 @@ export class Call<T> implements Waiter {
 }
 
 function otherUserText(user: string | undefined, other: string): string {
-  const [own, given] = [JSON.stringify(user), JSON.stringify(other)];
+  const own = JSON.stringify(user);
+  const given = JSON.stringify(other);
   return `the token function returned a grant for another user: its sub is ${given}, and this client belongs to ${own}; sign in as ${own} again, or close the client and connect anew`;
 }
 

@@ -124,7 +124,9 @@ export class MemberConnection {
     this.dialledMs = this.#openedMs = peer.clock.monotonicMs();
     const socket = peer.dialer.dial(address);
     this.#handshake = new Handshake("opener", {
-      ...{ clusterId: () => peer.clusterId, hello: () => peer.hello, admit: () => undefined },
+      clusterId: () => peer.clusterId,
+      hello: () => peer.hello,
+      admit: () => undefined,
     });
     this.#frames = new FrameConnection(socket, peer.frames, {
       frame: (frame) => this.#receive(frame),
@@ -247,7 +249,8 @@ export class MemberConnection {
   /** Sends the greeting and the requests that were held back, as soon as that is possible. */
   #greet(): void {
     const { tokens, dialer, hello, clusterId, clock } = this.peer;
-    const [held, credential] = [this.#held, tokens.current];
+    const held = this.#held;
+    const credential = tokens.current;
     if (held === undefined || !this.open) return;
     if (credential === undefined) {
       const fail = (error: unknown): void => {
@@ -366,7 +369,8 @@ export class MemberConnection {
     const held = this.#release(() => true);
     const reached = this.#frames.reached && !this.#refused;
     const isForeign = malformed && !this.#greeted;
-    const [reason, { refusal }] = [`${this.address}: ${cause}`, this.#handshake];
+    const reason = `${this.address}: ${cause}`;
+    const { refusal } = this.#handshake;
     this.#ping?.done(undefined);
     this.promptness.endSilence();
     if (!this.#greeted) this.peer.onUnmet?.(this.address, this.#frames);

@@ -113,7 +113,8 @@ export class RawClient implements Transport {
 
   /** The second half of {@link connect}. The simulator gives the session sockets of its own. */
   static async over(first: ClientSession, options: ClientOptions = {}): Promise<RawClient> {
-    const [{ signal, timeoutMs, tls }, { dialer }] = [options, first];
+    const { signal, timeoutMs, tls } = options;
+    const { dialer } = first;
     let session = first;
     try {
       signal?.throwIfAborted();

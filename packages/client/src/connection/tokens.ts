@@ -72,7 +72,8 @@ export class Tokens {
 
   /** Calls the function. Rejects if it gives no token. */
   async fetch(): Promise<string> {
-    const [number, { given }] = [++this.asks, this];
+    const number = ++this.asks;
+    const { given } = this;
     const token: unknown = await (given as () => unknown)();
     if (typeof token !== "string") throw new TypeError(`it must return a string, not ${typeof token}`);
     // The result is not quoted: it may be a secret with a small flaw.
@@ -84,7 +85,8 @@ export class Tokens {
 
   /** Takes a grant in place of the current one, if it is the same user's, and allows something else. */
   replace(grant: string): boolean {
-    const [given, held] = [claimsOf(grant), claimsOf(this.current ?? "")];
+    const given = claimsOf(grant);
+    const held = claimsOf(this.current ?? "");
     if (given.user !== this.user || given.user === undefined || given.rights === held.rights) return false;
     this.drop();
     this.current = this.#last = grant;
@@ -95,7 +97,9 @@ export class Tokens {
     const { user } = claimsOf(token);
     this.user ??= user;
     this.otherUser = user === this.user ? undefined : user;
-    [this.current, this.failure, this.#failures] = [this.otherUser === undefined ? token : "", undefined, 0];
+    this.current = this.otherUser === undefined ? token : "";
+    this.failure = undefined;
+    this.#failures = 0;
     this.#last = this.current || this.#last;
   }
 
@@ -117,6 +121,7 @@ export class Tokens {
 /** `rights` differs if a grant may allow something else. A token that is no grant has no user. */
 function claimsOf(grant: string): { readonly user: string | undefined; readonly rights: string } {
   const [head = "", body = ""] = grant.split(".");
-  const [{ kid }, { sub, allow, limits }] = [fieldsOfPart(nodeText, head), fieldsOfPart(nodeText, body)];
+  const { kid } = fieldsOfPart(nodeText, head);
+  const { sub, allow, limits } = fieldsOfPart(nodeText, body);
   return { user: typeof sub === "string" ? sub : undefined, rights: JSON.stringify([kid, allow, limits]) };
 }

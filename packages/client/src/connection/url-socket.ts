@@ -80,7 +80,8 @@ export class UrlSocket implements FrameSocket {
   }
 
   #send(): void {
-    const [socket, unsent] = [this.#socket, this.#unsent];
+    const socket = this.#socket;
+    const unsent = this.#unsent;
     if (socket === undefined || unsent === undefined || this.connecting) return;
     clearTimeout(this.#look);
     while (unsent.bytes.length > 0) {

@@ -41,7 +41,8 @@ export async function checkDecision<T>(
   decision: Uint8Array,
   deadline: Deadline,
 ): Promise<void> {
-  const [shown, parsed] = [shownBy(read), parseJson(strictText.decode(decision))];
+  const shown = shownBy(read);
+  const parsed = parseJson(strictText.decode(decision));
   if (shown === undefined || !parsed.ok) return;
   const asked = new Map(parsed.value as [string, Json][]);
   const answers = shown.questions

@@ -88,7 +88,8 @@ export class EditorBases<T> {
   async latest(read: ReadResult, before: Base | undefined): Promise<Latest<T>> {
     const { steps } = this;
     const deadline = steps.deadline({});
-    const [stored, view] = [await steps.foundOf(read, deadline), await steps.viewOf(read, deadline)];
+    const stored = await steps.foundOf(read, deadline);
+    const view = await steps.viewOf(read, deadline);
     const alone = view?.only === undefined ? undefined : view;
     const branch = { bytes: view?.bytes, context: read.contextText, read, alone };
     const conflicts = new Map(
@@ -203,13 +204,16 @@ export class EditorBases<T> {
     const source = before && (await this.#values.sourceOf(before, branch));
     const own = await this.steps.encoded(value, branch.context, this.steps.deadline({}), source);
     const edited = this.#withHidden(own, branch);
-    const [old, json] = [jsonOf(before), jsonOf(edited) as Json];
+    const old = jsonOf(before);
+    const json = jsonOf(edited) as Json;
     this.#entered.add(old, json);
     const side = sides.find(({ steps }) => !sameJson(valueAt(old, steps), valueAt(json, steps)));
     const from = side?.branch ?? branch;
-    let [shown, bytes] = [edited, edited];
+    let shown = edited;
+    let bytes = edited;
     if (sides.length > 0) {
-      const [seen, written] = [before as Uint8Array, from.bytes as Uint8Array];
+      const seen = before as Uint8Array;
+      const written = from.bytes as Uint8Array;
       if (side) shown = changed(seen, [partOf(json, side)]);
       try {
         bytes = rebased({ seen, written, rules: branch.read.merging.merge ?? NO_RULES }, shown);

@@ -150,7 +150,8 @@ export class Editor<T> {
     this.#delayMs = msOf(options.delay ?? DELAY_MS, "delay");
     this.#bases = new EditorBases(steps);
     this.#isAttached = attachment !== undefined;
-    const [local, names] = [LocalData.of(steps.transport), itemKeyOf(key)];
+    const local = LocalData.of(steps.transport);
+    const names = itemKeyOf(key);
     const changed = (): void => this.#tell();
     if (local !== undefined && attachment === undefined) {
       this.#copies = new Copies(local.device, steps.name, names.key, changed);
@@ -362,8 +363,11 @@ export class Editor<T> {
 
   #snapshot(): Snapshot | undefined {
     if (!this.#isUnsaved) return undefined;
-    const [changes, pending, isRemoved] = [this.#changes, this.#pending, this.#isRemoved];
-    const [base, value] = [this.#base as Base, copyWithOrigins(this.#value as T)];
+    const changes = this.#changes;
+    const pending = this.#pending;
+    const isRemoved = this.#isRemoved;
+    const base = this.#base as Base;
+    const value = copyWithOrigins(this.#value as T);
     const fields = { isDeleting: this.#removal !== undefined, isInDoubt: this.#isInDoubt };
     const recordOf = async (): Promise<Awaited<Snapshot["record"]>> => ({
       ...fields,
@@ -439,7 +443,8 @@ export class Editor<T> {
   }
 
   get #hasNews(): boolean {
-    const [{ newest }, looked] = [this.#following, this.#looked];
+    const { newest } = this.#following;
+    const looked = this.#looked;
     if (newest === undefined) return false;
     const isBehind = this.#latest?.base !== this.#base;
     return looked?.read !== newest || looked.base !== this.#base || (isBehind && looked.changes !== this.#changes);
@@ -447,11 +452,13 @@ export class Editor<T> {
 
   /** Goes on from the newest state, unless that would take away or repeat something that the person has entered. */
   async #look(): Promise<void> {
-    const [read, base] = [this.#following.newest as ReadResult, this.#base];
+    const read = this.#following.newest as ReadResult;
+    const base = this.#base;
     const looked = (this.#looked = { read, base, changes: this.#changes });
     try {
       const latest = await this.#bases.latest(read, base);
-      [this.#latest, this.#valueError] = [latest, undefined];
+      this.#latest = latest;
+      this.#valueError = undefined;
       const changes = this.#changes;
       // A pending save may be part of that state or not.
       const isSent = (this.#pending ?? this.#removal) !== undefined || this.#isInDoubt;
@@ -498,17 +505,20 @@ export class Editor<T> {
 
   #goOnFrom(base: Base | undefined, value: T | undefined): void {
     if (base !== undefined) this.#bases.moved(this.#base, base);
-    [this.#base, this.#value] = [base, value];
+    this.#base = base;
+    this.#value = value;
   }
 
   /** One attempt. */
   async #save(): Promise<void> {
     this.#isDue = false;
     if (!this.#isUnsaved || this.#question !== undefined || this.#deletes > 0 || this.#hasEnded) return;
-    const [isLastTry, changes] = [this.#isLastTry, this.#changes];
+    const isLastTry = this.#isLastTry;
+    const changes = this.#changes;
     try {
       await this.#nextStep();
-      [this.#saveError, this.#failures] = [undefined, 0];
+      this.#saveError = undefined;
+      this.#failures = 0;
       const isAwaited = this.#waiters.length > 0 || this.#cancelTimer === undefined;
       if (this.#isUnsaved && isAwaited) this.#saveIn(0);
     } catch (error) {
@@ -566,7 +576,9 @@ export class Editor<T> {
       if (isGone() && !isRemembered && this.#isUnsaved && !this.#isRemoved) throw this.#ask(DELETE_FORGOTTEN);
     }
     if (!this.#isUnsaved || this.#isRemoved) return;
-    const [base, changes, saved] = [this.#base as Base, this.#changes, this.#saved];
+    const base = this.#base as Base;
+    const changes = this.#changes;
+    const saved = this.#saved;
     const save = await this.#bases.saveOf(base, copyWithOrigins(this.#value as T));
     if (!this.#isUnsaved || base !== this.#base || saved !== this.#saved || this.#hasEnded) return;
     this.#mayRevive = false;
@@ -588,7 +600,8 @@ export class Editor<T> {
 
   /** A delete needs no idempotency key. Once it may have been sent, it must end before later changes create the document again. */
   async #sendRemoval(): Promise<void> {
-    const [base, changes] = [this.#base as Base, (this.#removal ??= this.#changes)];
+    const base = this.#base as Base;
+    const changes = (this.#removal ??= this.#changes);
     this.#mayRevive = false;
     await (this.#keeper && unlessPageEnds(() => (this.#keeper as Keeper).keep()));
     if (this.#removal === undefined || this.#hasEnded) return;
@@ -598,7 +611,8 @@ export class Editor<T> {
     const gone = read.siblings.length === 0 ? read : missingState(this.#steps, read.settings);
     const next = await this.#bases.latest(gone, undefined);
     if (this.#removal === undefined || this.#hasEnded) return;
-    [this.#base, this.#removal] = [next.base, undefined];
+    this.#base = next.base;
+    this.#removal = undefined;
     this.#noteSaved(changes);
   }
 
@@ -625,7 +639,8 @@ export class Editor<T> {
 
   /** The page may end before the pending save has its response. So the later changes are sent now, as an edit of that save (SPEC, I1491). */
   async #sendAhead(): Promise<void> {
-    const [last, changes] = [lastOf(this.#pending), this.#changes];
+    const last = lastOf(this.#pending);
+    const changes = this.#changes;
     if (last === undefined || last.changes === changes || last.save.side || this.#deletes > 0) return;
     // The device has the later changes, and would not know of this save.
     if (this.#keeper !== undefined || this.#isRemoved) return;
@@ -650,14 +665,16 @@ export class Editor<T> {
   async #settle(pending: Pending): Promise<void> {
     if (pending.sent !== undefined) return this.#sendFirst(pending);
     if (pending.age.ms < REPEAT_MAX_MS) return this.#send(pending);
-    const [base, { save }] = [this.#base as Base, pending];
+    const base = this.#base as Base;
+    const { save } = pending;
     const read = await this.#following.read({ sloppy: false });
     const latest = (this.#latest = await this.#bases.latest(read, base));
     const isRecognized = namesSave(read, pending, this.#steps as DocumentSteps<unknown>, this.#key);
     const isNeedless = !isRecognized && (await this.#bases.contains(latest.base, base, save));
     if (this.#pending !== pending || this.#hasEnded) return;
     if (isNeedless) {
-      [this.#base, this.#pending] = [{ ...base, shown: save.shown }, pending.next];
+      this.#base = { ...base, shown: save.shown };
+      this.#pending = pending.next;
       return this.#noteSaved(pending.changes);
     }
     const isGone = save.from.bytes !== undefined && read.siblings.length === 0;
@@ -690,16 +707,15 @@ export class Editor<T> {
 
   async #send(pending: Pending, isRecent = false): Promise<void> {
     const { save, changes, sent = this.#request(pending, isRecent) } = pending;
-    [pending.sent, this.#isSending] = [undefined, true];
+    pending.sent = undefined;
+    this.#isSending = true;
     if (isPageEnding()) void this.#sendAhead();
     const { context, after } = await sent.finally(() => (this.#isSending = false));
     this.#lastStored = { from: save.from.context, context };
     this.#following.wrote(after);
     if (this.#pending !== pending || this.#hasEnded) return;
-    [this.#base, this.#pending] = [
-      baseAfter(this.#base as Base, save, contextText(context), after.copy()),
-      pending.next,
-    ];
+    this.#base = baseAfter(this.#base as Base, save, contextText(context), after.copy());
+    this.#pending = pending.next;
     this.#noteSaved(changes);
   }
 
@@ -709,7 +725,8 @@ export class Editor<T> {
 
   /** This client begins to delete the document. No further save starts until that has ended (SPEC, I1492). */
   #hold(): HeldSaves {
-    const [changes, before] = [this.#changes, this.#lastStored];
+    const changes = this.#changes;
+    const before = this.#lastStored;
     this.#deletes++;
     const attempts = Promise.allSettled([this.#attempt, lastOf(this.#pending)?.sent]);
     return {
@@ -757,7 +774,8 @@ export class Editor<T> {
   /** Replaces the time of the next save. */
   #saveIn(ms: number): void {
     const due = (): void => {
-      [this.#isDue, this.#cancelTimer] = [true, undefined];
+      this.#isDue = true;
+      this.#cancelTimer = undefined;
       this.#wake?.();
     };
     this.#cancelTimer?.();

@@ -134,7 +134,8 @@ export class Editing<T> {
     const asGiven = encoded(format, listOf(entries), context) as Uint8Array;
     if (!this.#hasSchema) return send(asGiven);
 
-    const [given, current] = [copyWithOrigins(entries), await this.#read(options)];
+    const given = copyWithOrigins(entries);
+    const current = await this.#read(options);
     const seen = recentRead(context)?.read ?? current;
     const view = await steps.viewOf(seen, deadline);
     if (view === undefined || (isDelete && seen.deletes.length > 0)) return send(asGiven);

@@ -58,7 +58,8 @@ export class Following {
   }
 
   async read(options: ReadOptions = {}): Promise<ReadResult> {
-    const [before, age] = [this.newest, new Age()];
+    const before = this.newest;
+    const age = new Age();
     const read = await this.steps.read(this.key, options, this.steps.deadline(options));
     LocalData.of(this.steps.transport)?.device.noteReached();
     // An owner that lacks a write will get it, and the watch then tells. Fallbacks alone prove nothing.
@@ -92,7 +93,8 @@ export class Following {
     const wasConfirmed = this.isConfirmed;
     this.isConfirmed = true;
     if (known !== undefined && wasConfirmed) {
-      const [isLater, isEarlier] = [read.vector.dominates(known.vector), known.vector.dominates(read.vector)];
+      const isLater = read.vector.dominates(known.vector);
+      const isEarlier = known.vector.dominates(read.vector);
       // Values expire without a write.
       if (isLater && isEarlier && read.siblings.length >= known.siblings.length) return;
       if (!isLater && isEarlier && !read.vector.isEmpty) return;

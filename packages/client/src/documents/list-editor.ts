@@ -70,7 +70,8 @@ export class ListEditor<T> {
   get items(): readonly ListItem<T>[] {
     if (this.#items !== undefined) return this.#items;
     this.#sorted ??= [...this.#rows.values()].sort((a, b) => compareSorts(a.sort, b.sort));
-    const [items, last] = [this.#sorted.flatMap(({ item }) => item ?? []), this.#lastItems];
+    const items = this.#sorted.flatMap(({ item }) => item ?? []);
+    const last = this.#lastItems;
     const isSame = items.length === last.length && items.every((item, at) => item === last[at]);
     return (this.#items = this.#lastItems = isSame ? last : items);
   }

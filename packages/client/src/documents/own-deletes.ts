@@ -63,7 +63,8 @@ export function deleteKey(
   const send = async (): Promise<WriteResult> => {
     await afterSaves(held, deadline);
     const result = await transport.delete(bucket, key, { ...options, timeoutMs: deadline.left("write") });
-    [isGone, isLate] = [result.siblings === 0, true];
+    isGone = result.siblings === 0;
+    isLate = true;
     for (const save of saves) if (!isGone) await deleteSave(save);
     return result;
   };
@@ -73,6 +74,7 @@ export function deleteKey(
 /** A delete without a context covers everything. */
 function covers(context: Uint8Array | undefined, read: string): boolean {
   if (context === undefined) return true;
-  const [own, other] = [peekContext(nodeText, context), peekContext(nodeText, contextBytes(read))];
+  const own = peekContext(nodeText, context);
+  const other = peekContext(nodeText, contextBytes(read));
   return own !== undefined && (other === undefined || own.vector.dominates(other.vector));
 }

@@ -60,7 +60,8 @@ export function ownValue(
   if (values.some((each) => sameJson(each, value))) return { value };
   // A text has got the changes that others made in its other lines. So the lines in which the values differ decide.
   const linesOf = (text: unknown): Set<string> => new Set(typeof text === "string" ? text.split("\n") : []);
-  const [own, all] = [linesOf(value), values.map(linesOf)];
+  const own = linesOf(value);
+  const all = values.map(linesOf);
   const scores = all.map((lines) => [...lines].reduce((sum, line) => sum + (own.has(line) ? 1 : -1), 0));
   const best = Math.max(...scores);
   const at = scores.indexOf(best);

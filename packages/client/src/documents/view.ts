@@ -69,7 +69,10 @@ async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View):
     const alone = showDocument([each.stored], NO_RULES, MERGING);
     if (alone === undefined) continue;
     const own = { ...merged, bytes: alone.bytes, contentType: alone.contentType, only: each.dot };
-    if (await isAccepted(codec, own)) [view, shownAt] = [own, candidates.length];
+    if (await isAccepted(codec, own)) {
+      view = own;
+      shownAt = candidates.length;
+    }
     candidates.push({
       value: partOf(codec, alone.value),
       siblings: [read.siblings.indexOf(each)],

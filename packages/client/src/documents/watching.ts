@@ -30,7 +30,8 @@ export class Watching {
     const { name: bucket, transport } = this.steps;
     const { key, sort = "" } = itemKeyOf(this.key);
     const wait = (ms: number): Promise<void> => pause(ms, { signal, closed: transport.closed }).catch(() => {});
-    let [cursor, failures] = ["", 0];
+    let cursor = "";
+    let failures = 0;
     while (!signal.aborted) {
       LocalData.of(transport)?.device.retry();
       try {

@@ -55,7 +55,8 @@ export async function tryLock(
     const found = await (waiter?.look(signal) ?? locks.get(name, signal));
     if (found === "promised" || (found !== undefined && !unanswered.has(found.holder))) return undefined;
     signal?.throwIfAborted();
-    const [holder, age] = [randomUUID(), new Age()];
+    const holder = randomUUID();
+    const age = new Age();
     unanswered.add(holder);
     // Not aborted by `signal`: a write that was given up would hold the lock for its whole TTL.
     const version = await locks.put(name, holder, { ifVersion: found?.version, ttl });

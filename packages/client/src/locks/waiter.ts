@@ -148,7 +148,10 @@ export class Waiter {
     const places = this.#ahead.length - ahead.length;
     this.#hasSeenLife ||= places > 0;
     if (places > 0) this.#placeMs = Math.min(2 * this.#placeMs, Math.max(1, this.#stillMs / places));
-    if (ahead[0]?.[0] !== this.#ahead[0]?.[0]) [this.#movedMs, this.#idleMs] = [performance.now(), 0];
+    if (ahead[0]?.[0] !== this.#ahead[0]?.[0]) {
+      this.#movedMs = performance.now();
+      this.#idleMs = 0;
+    }
     this.#ahead = ahead;
     this.#isListed = entries.some(([id]) => id === this.#id);
   }

@@ -53,8 +53,11 @@ class Share {
 
   /** The caller copies what is part of a larger buffer. */
   remember<F extends keyof Facts>(context: string, fact: F, value: Facts[F], bytes: number): void {
-    if (this.#bytes * 2 >= this.part * sharedLimits.clientMemoryBytes)
-      [this.old, this.young, this.#bytes] = [this.young, new Map(), 0];
+    if (this.#bytes * 2 >= this.part * sharedLimits.clientMemoryBytes) {
+      this.old = this.young;
+      this.young = new Map();
+      this.#bytes = 0;
+    }
     let entry = this.young.get(context);
     if (entry === undefined) this.young.set(context, (entry = {}));
     this.#bytes += bytes - (entry[fact]?.bytes ?? -FACT_BYTES);

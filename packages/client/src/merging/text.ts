@@ -63,7 +63,8 @@ function placesIn(lines: readonly string[], base: readonly string[]): Int32Array
     while (from < to && at < end && base[from] === lines[at]) places[from++] = at++;
     while (from < to && at < end && base[to - 1] === lines[end - 1]) places[--to] = --end;
     if (from === to || at === end) return true;
-    const [old, now] = [base.slice(from, to), lines.slice(at, end)];
+    const old = base.slice(from, to);
+    const now = lines.slice(at, end);
     const counts = countsOf(now);
     const pairs = old.reduce((sum, line) => sum + (counts.get(line) ?? 0), 0);
     if (pairs > pairsLeft) return false;

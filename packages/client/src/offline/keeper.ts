@@ -118,7 +118,8 @@ export class Keeper implements RecordEditor {
   async #write(): Promise<void> {
     await this.editor.opened();
     if (!this.isActive || this.#isHandedOver) return;
-    const [kept, error] = [this.#kept, this.error];
+    const kept = this.#kept;
+    const error = this.error;
     const snapshot = this.editor.snapshot();
     try {
       await (snapshot === undefined ? this.#remove() : this.#put(snapshot));

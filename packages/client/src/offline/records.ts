@@ -112,7 +112,8 @@ export class Records {
       const pendingOf = (each: NonNullable<StoredUnsent["pending"]>): Unsent["pending"] => {
         const { action, only, idempotencyKey, sentAtMs, isAll } = each;
         const from = this.#branch(each.from, blobs);
-        const [bytes, shown] = [at(each.bytes), at(each.shown)] as [Uint8Array, Uint8Array];
+        const bytes = at(each.bytes) as Uint8Array;
+        const shown = at(each.shown) as Uint8Array;
         const before = { initial: at(each.initial), start: at(each.start), read: from.read.body };
         const edit = { action, bytes, contentType: JSON_TYPE, only, ...before };
         return { save: { edit, from, side: sides[each.side], shown }, idempotencyKey, sentAtMs, isAll };

@@ -21,7 +21,10 @@ export function xxh64(bytes: Uint8Array, seed = 0n): bigint {
   let at = 0;
   let hash = seed + PRIME_5;
   if (length >= STRIPE_BYTES) {
-    let [a, b, c, d] = [seed + PRIME_1 + PRIME_2, seed + PRIME_2, seed, seed - PRIME_1];
+    let a = seed + PRIME_1 + PRIME_2;
+    let b = seed + PRIME_2;
+    let c = seed;
+    let d = seed - PRIME_1;
     for (; at + STRIPE_BYTES <= length; at += STRIPE_BYTES) {
       a = round(a, lane(at));
       b = round(b, lane(at + 8));

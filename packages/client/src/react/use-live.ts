@@ -73,7 +73,10 @@ function follow<R>(
     try {
       for await (const result of source.live(read, { ...scope, signal: stop.signal })) {
         if (stop.signal.aborted) return;
-        if (result.error === undefined) [value, pauseMs] = [result.value, RESTART_FIRST_MS];
+        if (result.error === undefined) {
+          value = result.value;
+          pauseMs = RESTART_FIRST_MS;
+        }
         show({ value, error: result.error, isLoading: false });
       }
     } catch (error) {

@@ -63,6 +63,7 @@ function isSame(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   const print = fingerprintOf(a);
   if (print !== undefined) return print === fingerprintOf(b);
-  const [first, second] = [placeOf(a as object), placeOf(b as object)];
+  const first = placeOf(a as object);
+  const second = placeOf(b as object);
   return first[0] !== undefined && first.length === second.length && first.every((each, at) => each === second[at]);
 }

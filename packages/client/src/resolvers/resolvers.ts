@@ -93,7 +93,8 @@ export const resolvers = {
 } as const;
 
 function isHigher<T>(select: (value: T) => Ordered, a: T, b: T): boolean {
-  const [x, y] = [select(a), select(b)];
+  const x = select(a);
+  const y = select(b);
   if (x > y) return true;
   if (x < y) return false;
   return compareText(canonical(a), canonical(b)) > 0;

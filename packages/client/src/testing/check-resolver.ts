@@ -92,7 +92,8 @@ function firstBroken<T>(
 
 function breaksTotal<T>(resolver: Resolver<T>, siblings: readonly Sibling<T>[]): ResolverLawError | undefined {
   const before = inFull(siblings);
-  const [first, second] = [resolver(siblings), resolver(siblings)];
+  const first = resolver(siblings);
+  const second = resolver(siblings);
   if (first === undefined || isThenable(first)) {
     const gave = first === undefined ? "undefined" : "a promise";
     return new ResolverLawError("total", `for ${listed(siblings)} it gives ${gave}`);

@@ -54,7 +54,8 @@ export class FakeKvorum<Resolving extends boolean = false> extends Kvorum<Resolv
   connect(options: ConnectOptions): Promise<FakeKvorum>;
   async connect(options: ConnectOptions = {}): Promise<FakeKvorum<boolean>> {
     checkOptions(taken("connect", options));
-    const [{ transport, dialer }, asked] = [this.#parts, clientOptionsOf(options)];
+    const { transport, dialer } = this.#parts;
+    const asked = clientOptionsOf(options);
     if (transport.closed.aborted) throw new ClosedError();
     const session = new ClientSession(transport.primitives, dialer, asked);
     onAbort(

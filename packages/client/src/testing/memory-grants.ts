@@ -26,7 +26,9 @@ const TOKEN_ID = "0".repeat(12);
 
 /** A constant stands in for the members' key, so that all fakes have one grant key, which a program can read at its start. */
 export const accessOptions: NonNullable<StartOptions["access"]> = {
-  ...{ isWanted: true, joinToken: undefined, memberKey: undefined },
+  isWanted: true,
+  joinToken: undefined,
+  memberKey: undefined,
   keepMemberKey: (_key, done) => done(true),
   hmac: (key, text) => hmacSha256(typeof key === "string" ? key : "fake", text),
 };
@@ -35,7 +37,9 @@ export const accessOptions: NonNullable<StartOptions["access"]> = {
 export function addSigner(access: Access, primitives: Primitives): Promise<string> {
   const token = {
     ...({ kind: "access", name: "fake", rights: ["read", "list", "write"], buckets: [], grants: true } as const),
-    ...{ id: TOKEN_ID, hash: hashOfToken(primitives, ""), expiresAtMs: 0 },
+    id: TOKEN_ID,
+    hash: hashOfToken(primitives, ""),
+    expiresAtMs: 0,
   };
   return new Promise((resolve, reject) =>
     access.addOwnToken(token, (outcome) =>
@@ -47,8 +51,11 @@ export function addSigner(access: Access, primitives: Primitives): Promise<strin
 /** As for a page, there is one address, and no ring. */
 export function dialerOf(starter: Starter, { text }: Primitives): Dialer {
   const options = {
-    ...{ messages: allMessages, slabs: new SlabPool(text), turn: new SendTurn() },
-    ...{ frameBytesMax: limits.frameBytesMax, queueBytesMax: limits.peerQueueBytesMax },
+    messages: allMessages,
+    slabs: new SlabPool(text),
+    turn: new SendTurn(),
+    frameBytesMax: limits.frameBytesMax,
+    queueBytesMax: limits.peerQueueBytesMax,
   };
   const ignore = (): void => {};
   const owner: SessionOwner<Pipe> = {
@@ -56,7 +63,10 @@ export function dialerOf(starter: Starter, { text }: Primitives): Dialer {
     hello: (to) => starter.hello(to),
     admit: (...greeting) => starter.admit(...greeting),
     receive: (envelope, session) => starter.receive(envelope, session),
-    ...{ greeted: ignore, refused: ignore, replyLost: ignore, ended: ignore },
+    greeted: ignore,
+    refused: ignore,
+    replyLost: ignore,
+    ended: ignore,
   };
   const dial = (address: string): FrameSocket => {
     const near = new MemorySocket();

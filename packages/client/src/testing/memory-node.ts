@@ -76,8 +76,15 @@ export async function memoryNode(
   const storage = new MemoryStorage(soon);
   const [node, starter] = await new Promise<[Node, Starter]>((resolve, reject) => {
     const starting: Starter = new Starter({
-      ...{ primitives, clock, storage, network: noNetwork, name: "memory", settings: defaultSettings },
-      ...{ partitions: PARTITIONS, replicas: undefined, ...(access && { access }) },
+      primitives,
+      clock,
+      storage,
+      network: noNetwork,
+      name: "memory",
+      settings: defaultSettings,
+      partitions: PARTITIONS,
+      replicas: undefined,
+      ...(access && { access }),
       rng: new Rng(Math.floor(Math.random() * 2 ** 32)),
       entropy: (count) => crypto.getRandomValues(new Uint8Array(count)),
       log: () => {},

@@ -18,8 +18,10 @@ export class Recent<V> {
   }
 
   set(name: string, value: V): void {
-    if (this.#young.size * 2 >= this.most && !this.#young.has(name))
-      [this.#old, this.#young] = [this.#young, new Map()];
+    if (this.#young.size * 2 >= this.most && !this.#young.has(name)) {
+      this.#old = this.#young;
+      this.#young = new Map();
+    }
     this.#young.set(name, value);
   }
 }

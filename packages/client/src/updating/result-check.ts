@@ -25,7 +25,8 @@ export function checkResult<T>(
       "the update function returned undefined: return the new value, or use delete",
     );
   if (start === undefined || typeof given !== "object" || given === null) return undefined;
-  const [got, returned] = [kindOf(given), kindOf(result)];
+  const got = kindOf(given);
+  const returned = kindOf(result);
   if (got === returned) return undefined;
   // Programs clear a value with null, and wrap it in a list. But those do not change it first, as `x.note = null` and `list.pop()` do.
   return isUnchanged(codec, start, given).then((isMeant) => {

@@ -43,7 +43,10 @@ export class Update<T, Result = unknown> {
     readonly options: Pick<UpdateOptions<T>, "ttl" | "explain" | "ifExists">,
     readonly deadline: Deadline,
   ) {
-    this.result = new Promise((resolve, reject) => ([this.#resolve, this.#reject] = [resolve, reject]));
+    this.result = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
     this.#unwatch = deadline.watch(
       () => (this.waitsFor === "change" ? this.#runs : this.waitsFor),
       (reason) => this.#giveUp(reason),

@@ -65,7 +65,8 @@ export function wakeAfter(ms: number, run: () => void, graceTurns = 0): () => vo
     const timer = setReal(run, ms);
     return () => clearReal(timer);
   }
-  const [endMs, clearFake] = [now() + ms, clearTimeout];
+  const endMs = now() + ms;
+  const clearFake = clearTimeout;
   const cancel = (): void => {
     clearReal(real);
     clearFake(fake);

@@ -50,7 +50,8 @@ export class Chore {
 
   /** The next failure counts as the first. */
   recovered(): void {
-    [this.#failures, this.#lastFailure] = [0, undefined];
+    this.#failures = 0;
+    this.#lastFailure = undefined;
   }
 
   #runAfter(ms: number): void {
@@ -59,7 +60,9 @@ export class Chore {
 
   #start(): void {
     this.#cancelWait?.();
-    [this.#cancelWait, this.#isAsked, this.#isHurried] = [undefined, false, false];
+    this.#cancelWait = undefined;
+    this.#isAsked = false;
+    this.#isHurried = false;
     if (this.plan.signal.aborted) return;
     this.#running = Promise.resolve()
       .then(this.plan.work)

@@ -293,7 +293,9 @@ export class KvorumProvider implements AsyncDisposable {
     for (const item of present) this.#presence.add(item);
 
     const wasSynced = this.synced;
-    [this.#saver.entries, this.#isSynced, this.#hasLoaded] = [entries, true, true];
+    this.#saver.entries = entries;
+    this.#isSynced = true;
+    this.#hasLoaded = true;
     const { follow, publish } = this.#chores;
     follow.recovered();
     // Awareness ignores a state whose number it has seen, and the first one.

@@ -125,8 +125,10 @@ export class Saver {
 
   /** Reads the stored updates, and compares them with the document. `use` gets them before the result shows in `isSaved`. */
   async read(signal: AbortSignal, use?: (entries: Entries, present: Item[]) => void): Promise<void> {
-    const [{ outbox }, { doc, stored }] = [this, this.plan];
-    const [isFirst, written] = [outbox.isWaiting, [...outbox.written]];
+    const { outbox } = this;
+    const { doc, stored } = this.plan;
+    const isFirst = outbox.isWaiting;
+    const written = [...outbox.written];
     // What is stored during the read may be missing from its result.
     const recent = outbox.unsent.map(({ update }) => update);
     const note = (update: Uint8Array): void => void recent.push(update);
@@ -264,7 +266,8 @@ export class Saver {
   }
 
   async #send(): Promise<void> {
-    const [{ outbox }, { stored, signal }] = [this, this.plan];
+    const { outbox } = this;
+    const { stored, signal } = this.plan;
     if (!this.#hasDue) return;
     try {
       await outbox.send(stored, signal, this.entries !== undefined);
@@ -282,7 +285,8 @@ export class Saver {
   }
 
   async #confirm(): Promise<void> {
-    const [{ outbox }, { stored, signal }] = [this, this.plan];
+    const { outbox } = this;
+    const { stored, signal } = this.plan;
     if (this.#needsRead) {
       if (outbox.isWaiting) await stored.check({ mayCreate: true, mayExpire: false, signal });
       await this.read(signal);

@@ -52,7 +52,8 @@ export class StoredDoc {
 
   /** `mayCreate`: an empty bucket is made ordered, as by the option `ordered`. `mayExpire`: a TTL is no error. */
   async check(use: { mayCreate: boolean; mayExpire: boolean; signal: AbortSignal | undefined }): Promise<void> {
-    const [{ kv, bucket }, { signal }] = [this, use];
+    const { kv, bucket } = this;
+    const { signal } = use;
     const unfit = (why: string, cause?: unknown): Error =>
       new ValidationError("bad-parameter", `the bucket ${bucket} cannot hold Yjs documents: ${why}`, { cause });
     const { consistency, ordered, ttl = 0 } = await kv.configuration(bucket, { signal });

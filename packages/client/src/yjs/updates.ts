@@ -94,7 +94,8 @@ export function isYjsTooOld(): boolean {
 /** Whether `doc` has everything that the summary names. False if the bytes are no summary. */
 export function covers(doc: Y.Doc, summary: Uint8Array): boolean {
   try {
-    const [{ sv, ds }, has] = [Y.decodeSnapshot(summary), Y.snapshot(doc)];
+    const { sv, ds } = Y.decodeSnapshot(summary);
+    const has = Y.snapshot(doc);
     // Merging changes the ranges of its first argument, so that gets a snapshot of its own.
     const both = Y.mergeDeleteSets([Y.snapshot(doc).ds, ds]);
     return [...sv].every(([client, clock]) => clock <= (has.sv.get(client) ?? 0)) && Y.equalDeleteSets(both, has.ds);

@@ -33,7 +33,9 @@ test("a refusal is neither a miss nor a success, and ends a long list of keys", 
   const Keyv6 = await loadKeyv6(context);
   let requests = 0;
   const client = await linked(() => Promise.reject(new KvorumError("forbidden", `refusal ${++requests}`)));
-  const [five, six, storage] = [keyvOn(client), new Keyv6(new KeyvKvorum({ client })), storageOn(client)];
+  const five = keyvOn(client);
+  const six = new Keyv6(new KeyvKvorum({ client }));
+  const storage = storageOn(client);
   for (const cache of [five, six]) {
     for (const call of ["getMany", "getManyRaw", "hasMany"])
       await expect(cache[call](["k"])).rejects.toThrow("refusal");
@@ -65,7 +67,8 @@ test("a value that is too large fails alone, also if a later write replaces it",
 
 test.each([false, true])("a write gets the bucket's TTL of that moment (consistent: %s)", async (consistent) => {
   const client = await fake();
-  const [storage, cache] = [storageOn(client, { consistent }), keyvOn(client)];
+  const storage = storageOn(client, { consistent });
+  const cache = keyvOn(client);
   await storage.setItem("k", 0);
   for (const ttl of [7_200, 0, 3_600]) {
     await client.configure("b", { ttl });
@@ -89,7 +92,9 @@ test.each(["promise", "function"])("connects when the cluster has come, once for
   const dial = vi.spyOn(RawClient, "connect").mockImplementation(() => Promise.reject(new UnreachableError("away")));
   onTestFinished(() => dial.mockRestore());
   const client = kind === "promise" ? connect("seed.invalid:1") : () => connect("seed.invalid:1");
-  const [storage, cache, seen] = [storageOn(client), keyvOn(client), vi.fn()];
+  const storage = storageOn(client);
+  const cache = keyvOn(client);
+  const seen = vi.fn();
   const watching = storage.watch(seen);
   await expect(storage.getItem("k")).rejects.toThrow("away");
   const node = await startMemoryNode();
@@ -140,7 +145,8 @@ test.each([false, true])(
     const between: (() => unknown)[] = [];
     const client = await linked(() => between.pop()?.());
     const [own, other] = [1, 2].map(() => new KvorumStore({ client, consistent }));
-    const [[get, , touch], [, set]] = [callsOf(own), callsOf(other)];
+    const [get, , touch] = callsOf(own);
+    const [, set] = callsOf(other);
     await set("s", { cookie: {}, user: "ann" });
     between.push(() => set("s", { cookie: {}, user: "bob" }));
     await touch("s", { cookie: { path: "/a" } });

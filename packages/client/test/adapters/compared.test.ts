@@ -26,7 +26,8 @@ const VALUES = ["", "text", ":x", "ü😀", "1", 0, -1.5, false, null, [1, [2]],
 /** Time moves in steps of 500 ms, so no call falls on the very end of a value. */
 const TIMES = [undefined, undefined, 250, 750.5, 1_750, 3_600_250, -250, Infinity, 5e15];
 const reversed = (text: string): string => Array.from(text).reverse().join("");
-const [stringify, parse] = [(data: unknown) => ` ${JSON.stringify(data)}`, JSON.parse];
+const stringify = (data: unknown) => ` ${JSON.stringify(data)}`;
+const parse = JSON.parse;
 
 const keyv =
   (version: 5 | 6, Cache: typeof Keyv): Library =>
@@ -161,7 +162,8 @@ test.for(Object.entries(libraries))("%s", async ([, load], context) => {
     const bucket = `seed-${seed}`;
     const kind = pick({ conflicts: "siblings" }, { conflicts: "lww" }, { consistency: "consistent" });
     await client.configure(bucket, { ...kind, ...pick({}, {}, { ordered: true }) });
-    const [ours, theirs] = [library(picker(seed), { client, bucket }), library(picker(seed))];
+    const ours = library(picker(seed), { client, bucket });
+    const theirs = library(picker(seed));
     for (let step = 1; step <= 60; step++) {
       nowMs += pick(0, 0, 0, 500);
       const name = pick(...Object.keys(ours));

@@ -15,7 +15,8 @@ const VALUE = Uint8Array.of(1);
 const watchOf = (key: string) => ({ bucket: "b", key, prefix: "", cursor: "", waitMs: 0 });
 
 async function connected() {
-  const [clock, server] = [new FakeClock(), { user: "ada", keys: ["own"], ttl: 900 }];
+  const clock = new FakeClock();
+  const server = { user: "ada", keys: ["own"], ttl: 900 };
   const token = vi.fn<() => string | Promise<string>>(() => {
     const allow = [{ bucket: "b", keys: server.keys, rights: ["read", "write"] }] as const;
     return signGrant(grantKey, { user: server.user, ttl: server.ttl++, allow });
@@ -114,7 +115,8 @@ test("I1285: another user's grant is not taken at a renewal, and the first user'
 });
 
 test("I1281: a grant with limits has a list, which release 0.4 refuses; a short one without has none", async () => {
-  const [allow, limits] = [[{ bucket: "b", key: "own", rights: ["read"] }] as const, { valueBytes: 1_000 }];
+  const allow = [{ bucket: "b", key: "own", rights: ["read"] }] as const;
+  const limits = { valueBytes: 1_000 };
   const claimsOf = async (more: object) => {
     const [, body = ""] = (await signGrant(grantKey, { user: "ada", ttl: 900, allow, ...more })).split(".");
     return JSON.parse(Buffer.from(body, "base64url").toString());

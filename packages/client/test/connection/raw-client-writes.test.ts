@@ -57,7 +57,10 @@ describe("the message of a write", () => {
       await write;
       return message.operation;
     };
-    const [first, retry, unsaid, other] = [await tagOf(1, 1), await tagOf(1, 2), await tagOf(1), await tagOf(2, 1)];
+    const first = await tagOf(1, 1);
+    const retry = await tagOf(1, 2);
+    const unsaid = await tagOf(1);
+    const other = await tagOf(2, 1);
     expect([first?.maybeRetry, retry?.maybeRetry, unsaid?.maybeRetry]).toEqual([false, true, true]);
     expect(retry).toEqual({ ...first, maybeRetry: true });
     expect(other?.id).toEqual(first?.id);

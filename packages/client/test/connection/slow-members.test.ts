@@ -99,7 +99,8 @@ test("overlapping writes of a key leave a slow member only when it has answered 
 });
 
 test("a client leaves a URL that hangs just after a large response", async () => {
-  const [clock, nodes] = [new FakeClock(), await cluster(2)];
+  const clock = new FakeClock();
+  const nodes = await cluster(2);
   const urls = await Promise.all(nodes.map(async (node) => (await balancer([node])).url));
   const client = await RawClient.connect(urls, { clock, timeoutMs: 60_000 });
   onTestFinished(() => client.close());

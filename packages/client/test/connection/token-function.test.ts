@@ -14,7 +14,8 @@ const WATCH = { bucket: "b", key: "k", prefix: "", cursor: "", waitMs: 5_000 };
 
 describe.each(["TCP", "a URL"])("over %s", (over) => {
   async function members() {
-    const [clock, nodes] = [new FakeClock(), await cluster(2)];
+    const clock = new FakeClock();
+    const nodes = await cluster(2);
     const inbox = inboxOf(nodes);
     let valid = 1;
     for (const node of nodes) {
@@ -104,7 +105,8 @@ describe.each(["TCP", "a URL"])("over %s", (over) => {
     token.mockImplementation(() => "");
     await rejection(raw.watch(WATCH));
     token.mockClear();
-    const [begunMs, refusals] = [performance.now(), [] as Promise<unknown>[]];
+    const begunMs = performance.now();
+    const refusals = [] as Promise<unknown>[];
     while (refusals.length < 20) {
       refusals.push(rejection(raw.watch(WATCH)));
       await sleep(30);

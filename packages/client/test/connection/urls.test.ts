@@ -26,7 +26,8 @@ async function connectTo(urls: readonly string[], options: ClientOptions = {}): 
 
 /** No time passes for this client unless the test moves its clock. */
 async function behindOneUrl(count: number) {
-  const [clock, nodes] = [new FakeClock(), await cluster(count)];
+  const clock = new FakeClock();
+  const nodes = await cluster(count);
   const front = await balancer(nodes);
   const raw = await connectTo([front.url], { clock });
   return { clock, nodes, front, raw, inbox: inboxOf(nodes), client: new RetryingTransport(raw, 60_000) };
@@ -110,9 +111,11 @@ describe("where it would choose another member, the client dials again (I1046)",
     async (code) => {
       const { clock, nodes, inbox, raw, client } = await behindOneUrl(2);
       void raw.watch(WATCH).catch(() => {});
-      const [slow, refused] = [raw.get("b", "slow"), client.put("b", "k", bytes(1), {})];
+      const slow = raw.get("b", "slow");
+      const refused = client.put("b", "k", bytes(1), {});
       await inbox.take("client-watch");
-      const [waiting, first] = [await inbox.take("get"), await inbox.take("put")];
+      const waiting = await inbox.take("get");
+      const first = await inbox.take("put");
       first.fail({ code, effect: "unknown" });
       const again = await inbox.take("put");
       expect(again.node).toBe(nodes[1]);
@@ -230,7 +233,8 @@ describe("a URL that is down (I1047)", () => {
 describe("in a browser (I1288)", () => {
   /** A client whose connection has just broken. */
   async function page() {
-    const [window, document] = [new EventTarget(), Object.assign(new EventTarget(), { visibilityState: "hidden" })];
+    const window = new EventTarget();
+    const document = Object.assign(new EventTarget(), { visibilityState: "hidden" });
     const navigator = { onLine: false };
     onTestFinished(() => void vi.unstubAllGlobals());
     vi.stubGlobal("navigator", navigator).stubGlobal("document", document);
@@ -278,7 +282,8 @@ describe("in a browser (I1288)", () => {
 
   test("it gives up an attempt that hangs when the network returns, and the call takes the new one", async () => {
     const { clock, front, raw, window } = await page();
-    [front.isDown, front.held] = [false, []];
+    front.isDown = false;
+    front.held = [];
     const called = raw.get("b", "k");
     await soon(() => front.held?.length).toBe(1);
     front.held = undefined;
@@ -291,7 +296,8 @@ describe("in a browser (I1288)", () => {
 describe("timers (I1048)", () => {
   /** The member greets after `roundTripMs` on the client's clock. */
   async function farAway(roundTripMs: number, overUrl = true) {
-    const [clock, nodes] = [new FakeClock(), await cluster(1)];
+    const clock = new FakeClock();
+    const nodes = await cluster(1);
     const [node] = nodes as [FakeNode];
     node.admit = () => (clock.advance(roundTripMs), undefined);
     const raw = await connectTo([overUrl ? (await balancer(nodes)).url : node.address], { clock });
@@ -366,7 +372,9 @@ describe("the bytes of a WebSocket (I1049)", () => {
     const events = new EventTarget();
     const sent: Uint8Array[] = [];
     const web = {
-      ...{ binaryType: "blob", bufferedAmount: 0, close: vi.fn() },
+      binaryType: "blob",
+      bufferedAmount: 0,
+      close: vi.fn(),
       addEventListener: events.addEventListener.bind(events),
       send: (piece: Uint8Array) => void (sent.push(piece), (web.bufferedAmount += piece.length)),
     };

@@ -34,7 +34,11 @@ async function party(dishes: Record<string, object> = { soup: SOUP, tea: SOUP })
     await until(() => expect(list.status).not.toBe("loading"));
     const shown = () => byKey(list.items);
     return {
-      ...{ ...page, store, collection, list, shown },
+      ...page,
+      store,
+      collection,
+      list,
+      shown,
       vote: (sort: string) => list.set(sort, { ...shown()[sort], votes: shown()[sort].votes + 1 }),
       kept: () => until(() => expect(list.isKept).toBe(true)),
     };
@@ -81,7 +85,8 @@ test("an editor of one document starts from the copy, and shares its records wit
   await first.kept();
   const page = await pageOn(node, first.crash(), { isOffline: true });
   const dishes = page.kv.documents<any>("dishes", model).collection(key);
-  const [soup, salad] = [dishes.edit("soup"), dishes.edit("salad")];
+  const soup = dishes.edit("soup");
+  const salad = dishes.edit("salad");
   await until(() => expect([soup.status, salad.status, soup.value?.votes]).toEqual(["unsaved", "saved", 1]));
   soup.set({ ...soup.value, votes: 2 });
   salad.set({ cook: "Ada" });

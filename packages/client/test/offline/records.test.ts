@@ -21,13 +21,18 @@ const FORMAT_1 =
 
 test("a record of format 1 is read, and written with the same bytes", () => {
   const read = ReadResult.of(primitives.text, new Uint8Array(), "context", '{"merge":{"/n":"sum"}}');
-  const [before, after] = [bytesOf('{"n":1}'), bytesOf('{"n":2}')];
+  const before = bytesOf('{"n":1}');
+  const after = bytesOf('{"n":2}');
   const branch = { bytes: before, context: "context", read };
   const sides = [{ path: "/cards/id=a", steps: ["cards", { by: "id", id: "a" }], branch }];
   const edit = { action: "put", bytes: after, contentType: "application/json" } as const;
   const save = { edit, from: branch, side: sides[0], shown: after };
   const unsent = {
-    ...{ key: { key: "party", sort: "soup" }, cluster: "c1", user: "ada", trust: "kvorum/trust/1", isDeleting: false },
+    key: { key: "party", sort: "soup" },
+    cluster: "c1",
+    user: "ada",
+    trust: "kvorum/trust/1",
+    isDeleting: false,
     base: { branch, shown: before, sides, conflicts: new Map([["/cards/id=a", "1,2"]]) },
     pending: { save, idempotencyKey: "save-1", sentAtMs: 1_800_000_000_000, isAll: true },
     edited: after,

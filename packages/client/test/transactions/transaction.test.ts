@@ -249,7 +249,8 @@ test("reads that the function has begun but not yet awaited are no unhandled rej
   const found = await kv.transaction(async (tx) => {
     await tx.get(accounts, "a");
     if (runs++ === 0) await accounts.put("a", 1);
-    const [b, c] = [tx.get(accounts, "b"), tx.get(accounts, "c")];
+    const b = tx.get(accounts, "b");
+    const c = tx.get(accounts, "c");
     return [await b, await c];
   });
   expect([runs, found]).toEqual([2, [100, undefined]]);
@@ -287,10 +288,8 @@ test("a refused read that the function catches does not fail its next run", asyn
 test.each([1, 2])("a function that reads more than one request holds also succeeds after %i losses", async (losses) => {
   const { kv, accounts, amounts } = await bank();
   const files = kv.consistentBucket("files", { codec: text() });
-  const [first, later] = [
-    ["a", "b"],
-    ["c", "d", "e"],
-  ];
+  const first = ["a", "b"];
+  const later = ["c", "d", "e"];
   await files.putMany([...first, ...later].map((key) => ({ key, value: "x".repeat(1_000_000) })));
   let runs = 0;
   await kv.transaction(async (tx) => {

@@ -125,7 +125,8 @@ test.each([0, 1, 2, 3, 4])("the order survives the first one's death, and others
   const rng = new Rng(seed);
   vi.spyOn(Math, "random").mockImplementation(() => rng.float());
   const { locks } = bucket();
-  const [mortal, quitting] = [{ ...locks }, new AbortController()];
+  const mortal = { ...locks };
+  const quitting = new AbortController();
   const quitter = { ...locks, closed: quitting.signal };
   const { holder, order } = await lineOf([mortal, locks, locks, quitter, quitter, locks, locks], locks);
   mortal.get = never;

@@ -54,7 +54,8 @@ test("a read keeps its resolver, and its trace goes to the function that has ask
   const kv = await fake();
   const bucket = kv.bucket("n", numbers);
   await kv.injectConflict(bucket, "k", [1, 2]);
-  const [options, traced] = [{ resolve: () => 3 }, { explain: vi.fn() }];
+  const options = { resolve: () => 3 };
+  const traced = { explain: vi.fn() };
   const { explain } = traced;
   const reading = Promise.all([bucket.get("k", options), bucket.get("k", traced)]);
   options.resolve = () => 4;

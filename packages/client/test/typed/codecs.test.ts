@@ -227,7 +227,8 @@ describe("a codec of plain JavaScript", () => {
 });
 
 describe("a codec of a program's own making", () => {
-  const [plain, wrapped] = [msgpack<object>(), msgpack(z.object({ inner: z.looseObject({}) }))];
+  const plain = msgpack<object>();
+  const wrapped = msgpack(z.object({ inner: z.looseObject({}) }));
 
   test.each<[string, object]>([
     ["has a method named check", { ...plain, check: () => true }],

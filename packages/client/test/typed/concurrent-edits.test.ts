@@ -141,7 +141,9 @@ describe.each([
   ["a line", "text", (words: string) => `Agenda\n${words}\n`],
   ["an element", "list", (words: string) => [{ note: "Agenda" }, { note: words }]],
 ])("a conflict about %s", (_, name, valueOf) => {
-  const [path, adas, bobs] = [`/${name}`, valueOf("meet at noon"), valueOf("meet on Monday")];
+  const path = `/${name}`;
+  const adas = valueOf("meet at noon");
+  const bobs = valueOf("meet on Monday");
   const setting =
     (next: Value): Change =>
     (value) =>
@@ -154,7 +156,8 @@ describe.each([
     return document;
   }
   type Disputed = Awaited<ReturnType<typeof disputed>>;
-  const [typedOn, both] = [valueOf("meet on Monday, please"), valueOf("meet on Monday at noon")];
+  const typedOn = valueOf("meet on Monday, please");
+  const both = valueOf("meet on Monday at noon");
 
   test.each<[string, (document: Disputed) => Promise<unknown>]>([
     ["an update", ({ update }) => update(setting(typedOn))],

@@ -71,7 +71,8 @@ describe("the kind of a bucket (I383)", () => {
 
   test.each([false, true])("is not set again by any read (I552); ordered: %s", async (ordered) => {
     const kv = await fake();
-    const [names, other] = [kv.consistentBucket("names", { codec, ordered }), kv.consistentBucket("other", { codec })];
+    const names = kv.consistentBucket("names", { codec, ordered });
+    const other = kv.consistentBucket("other", { codec });
     await Promise.all([names.put("ada", "1"), other.put("k", "2")]);
     await kv.deleteBucket("names");
     expect(await names.get("ada")).toBeUndefined();
@@ -151,7 +152,8 @@ describe("the kind of a bucket (I383)", () => {
 
 test("a condition that a call cannot honour is refused (I382)", async () => {
   const kv = await fake();
-  const [plain, names] = [kv.bucket("carts", { codec }), kv.consistentBucket("names", { codec })];
+  const plain = kv.bucket("carts", { codec });
+  const names = kv.consistentBucket("names", { codec });
   const calls = [
     () => plain.put("k", "v", { ifVersion: "1" } as object),
     () => plain.delete("k", { ifVersion: "1" } as object),

@@ -111,7 +111,8 @@ test("a program that opens its bucket for each request asks once, and later chan
 });
 
 test("I1202: the bucket's rule applies, and the client warns", async () => {
-  const [kv, said] = [await fake(), warnings()];
+  const kv = await fake();
+  const said = warnings();
   await kv.configure("b", { merge: { "/n": "max" } });
   const documents = kv.documents<{ n: number }>("b", { merge: { ...merge, "/m": "sum" } });
   await kv.injectConflict(documents, "k", [{ n: 3 }, { n: 2 }], { ancestor: { n: 1 } });
@@ -125,7 +126,8 @@ test.each(["documents", "consistentBucket"] as const)(
   async (kind) => {
     const start = await programs();
     const open = () => start()[kind as "documents"]("b", { schema, indexes: { byN, byTag } });
-    const [operator, running] = [start(), open()];
+    const operator = start();
+    const running = open();
     await running.put("k", { n: 1 });
     await operator.configure("b", { indexes: { byN: { paths: ["/n", "/tag"] }, byTag } });
     const started = open();
@@ -142,7 +144,8 @@ test.each(["documents", "consistentBucket"] as const)(
 );
 
 test("without the permission, only the calls fail that need what is missing, until it is there", async () => {
-  const [start, said] = [await programs(), warnings()];
+  const start = await programs();
+  const said = warnings();
   const documents = start(false).documents("b", MODEL);
   const refused = { code: "forbidden", effect: "none", message: expect.stringContaining("configure permission") };
   expect(await documents.get("k")).toBeUndefined();
@@ -157,7 +160,8 @@ test("without the permission, only the calls fail that need what is missing, unt
 
 test("I1203: what an operator removes stays removed until a program starts that declares it", async () => {
   const start = await programs();
-  const [operator, kv] = [start(), start()];
+  const operator = start();
+  const kv = start();
   const documents = kv.documents("b", MODEL);
   await documents.put("k", { n: 1 });
   await operator.configure("b", { merge: null, indexes: null });
@@ -220,7 +224,8 @@ test("a first increment is sent again if its member has not heard of the rule th
 });
 
 test("a wrong declaration is refused at once, and an option that earlier releases ignored only gives a warning", async () => {
-  const [kv, said] = [await fake(), warnings()];
+  const kv = await fake();
+  const said = warnings();
   expect(() => kv.documents("b", { merge: { n: "sum" } })).toThrow("is not a JSON Pointer");
   expect(() => kv.consistentBucket("b", { schema, indexes: { byN: ["/n"] as never } })).toThrow(
     "the index byN must be",

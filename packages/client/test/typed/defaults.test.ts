@@ -65,14 +65,16 @@ describe.each(ALL)("a default that varies, in %s", (kind) => {
   });
 
   test("keeps the value that an update's function has used", async () => {
-    const [users, key] = [kinds[kind](named({ code })), `k${count++}`];
+    const users = kinds[kind](named({ code }));
+    const key = `k${count++}`;
     await kinds[kind]().put(key, { name: "Ada" });
     const { value } = await users.update(key, (old: any) => ({ ...old, name: `invited with ${old.code}` }));
     expect(value.name).toBe(`invited with ${(await users.get(key)).value.code}`);
   });
 
   test("is not stored if the schema computes it", async () => {
-    const [users, key] = [kinds[kind](named({}).transform((old) => ({ ...old, read: randomUUID() }))), `k${count++}`];
+    const users = kinds[kind](named({}).transform((old) => ({ ...old, read: randomUUID() })));
+    const key = `k${count++}`;
     await kinds[kind]().put(key, { name: "Ada" });
     await users.patch(key, { name: "Bob" });
     expect((await kinds[kind]().get(key)).value).toEqual({ name: "Bob" });
@@ -80,7 +82,8 @@ describe.each(ALL)("a default that varies, in %s", (kind) => {
 });
 
 test("three forms of one version keep the code that was stored first", async () => {
-  const [users, key] = [kinds.documents(named({ code, credits })), `k${count++}`];
+  const users = kinds.documents(named({ code, credits }));
+  const key = `k${count++}`;
   await kinds.documents().put(key, { name: "Ada" });
   const forms = [await users.get(key), await users.get(key), await users.get(key)];
   for (const { value, context } of forms) {
@@ -91,7 +94,8 @@ test("three forms of one version keep the code that was stored first", async () 
 });
 
 test("a value that a user enters replaces a default that another has stored", async () => {
-  const [users, key] = [kinds.documents(named({ code })), `k${count++}`];
+  const users = kinds.documents(named({ code }));
+  const key = `k${count++}`;
   await kinds.documents().put(key, { name: "Ada" });
   const { value, context } = await users.get(key);
   await users.patch(key, {});
@@ -173,7 +177,8 @@ describe.each(ALL)("a patch in %s", (kind) => {
         { cards: [{ text: "milk" }] },
       ],
     ])("%s", async (_, schema, stored, patch, expected) => {
-      const [users, key] = [kinds[kind](schema), `k${count++}`];
+      const users = kinds[kind](schema);
+      const key = `k${count++}`;
       if (stored !== undefined) await kinds[kind]().put(key, stored);
       const options = optionsOf();
       const { value } = await users.patch(key, patch, options);
@@ -183,7 +188,8 @@ describe.each(ALL)("a patch in %s", (kind) => {
     });
 
     test("stores the default that an index needs in a document that it creates", async () => {
-      const [users, key] = [kinds[kind](named({ archived: z.boolean().default(false) })), `k${count++}`];
+      const users = kinds[kind](named({ archived: z.boolean().default(false) }));
+      const key = `k${count++}`;
       await users.patch(key, { name: "Ada" }, optionsOf());
       const finder = kind === "bucket" ? kv.documents(kind) : users;
       const found = await finder.find("archived", { equal: [false] }).toArray();
@@ -198,7 +204,8 @@ describe.each(ALL)("a patch in %s", (kind) => {
     });
 
     test("that lacks a required field creates nothing", async () => {
-      const [users, key] = [kinds[kind](named({ credits })), `k${count++}`];
+      const users = kinds[kind](named({ credits }));
+      const key = `k${count++}`;
       const error = await rejection(users.patch(key, { increment: { "/credits": -1 } }, optionsOf()));
       expect(error).toMatchObject({ code: "bad-value", effect: "none", message: expect.stringContaining("name") });
       expect(await kinds[kind]().get(key)).toBeUndefined();
@@ -211,7 +218,9 @@ describe.each([
   ["Valibot", v.object({ events: v.array(v.object({ at: v.date() })) })],
 ])("a schema in %s that wants a Date", (_, schema) => {
   test.each(ALL)("gets an error that names the cause and the remedy, in %s", async (kind) => {
-    const [events, key, value] = [kinds[kind](schema), `k${count++}`, { events: [{ at: new Date(0) }] }];
+    const events = kinds[kind](schema);
+    const key = `k${count++}`;
+    const value = { events: [{ at: new Date(0) }] };
     await events.put(key, { events: [] });
     for (const write of [events.put(key, value), events.update(key, () => value), events.patch(key, value)].map(
       rejection,

@@ -42,7 +42,9 @@ const summary = ({ title, options }: any) =>
 
 let count = 0;
 async function holding(kind: keyof typeof kinds, model: object, { name = "polls", poll = POLL as object } = {}) {
-  const [v1, v2, key] = [kinds[kind](name), kinds[kind](name, model), `k${count++}`];
+  const v1 = kinds[kind](name);
+  const v2 = kinds[kind](name, model);
+  const key = `k${count++}`;
   await v1.put(key, poll);
   /** Reads now, and saves when it is called. */
   const form = async (handle = v2) => {
@@ -105,7 +107,8 @@ describe.each(["documents", "bucket"] as const)("in %s", (kind) => {
   ])("the older version's change of a list stays beside a write that only stores %s", async (_, model, name) => {
     for (const change of [add, remove("rice"), vote("figs")]) {
       const { v1, form, read } = await holding(kind, model, { name });
-      const [old, ada] = [await form(v1), await form()];
+      const old = await form(v1);
+      const ada = await form();
       await ada(retitle);
       await old(change);
       expect(await read()).toMatchObject({ summary: summary(retitle(change(POLL))), conflicts: [] });
@@ -169,7 +172,8 @@ describe("what cannot be matched is one conflict with both lists:", () => {
 
   test("the older version removes an element while the newer one gives ids and votes", async () => {
     const { v1, form, read } = await holding("documents", migrated);
-    const [old, ada] = [await form(v1), await form()];
+    const old = await form(v1);
+    const ada = await form();
     await ada(vote("soup"));
     await old(remove("rice"));
     expect(lists(await read())).toEqual([": soup0 figs0", ": soup1 rice0 figs0"]);
@@ -186,7 +190,8 @@ describe("what cannot be matched is one conflict with both lists:", () => {
     };
     const poll = { title: "Lunch", options: [{ text: "soup", votes: 1 }] };
     const { v1, form, read } = await holding("documents", model, { name: "lists", poll });
-    const [old, ada] = [await form(v1), await form()];
+    const old = await form(v1);
+    const ada = await form();
     await ada(retitle);
     await old(vote("soup"));
     expect(lists(await read())).toEqual([": soup100", ": soup2"]);

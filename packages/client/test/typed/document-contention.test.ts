@@ -30,7 +30,9 @@ test("two clients in step count, add todos and set updatedAt", async () => {
 });
 
 test("a slow change wins beside fast updates and patches that never pause", async () => {
-  const [slow, fast, patcher] = [client(), client(), client()];
+  const slow = client();
+  const fast = client();
+  const patcher = client();
   await slow.put("slow", { n: 0 });
   const run = { isOver: false, slow: 0, fast: 0 };
   const repeat = async (write: () => Promise<unknown>): Promise<void> => {

@@ -183,7 +183,8 @@ describe("I923: a call's result is what a read gives after it", () => {
   ] as const)("%s", async (name, options) => {
     const documents = kv.documents(name.replaceAll(" ", "-"), options as object) as Documents<Form>;
     for (let seed = 0; seed < count(25, 1_000); seed++) {
-      const [rng, key] = [new Rng(seed), `k${seed}`];
+      const rng = new Rng(seed);
+      const key = `k${seed}`;
       const base = { from: 1, to: 9 };
       const change = (): Form =>
         rng.pick<Form>([
@@ -194,7 +195,9 @@ describe("I923: a call's result is what a read gives after it", () => {
         ]);
       const reads = [await race(documents, key, base, { from: 7 }, rng.pick([{ to: 3 }, { title: "b" }, undefined]))];
       for (let step = 0; step < 12; step++) {
-        const [stale, last, named] = [rng.pick(reads), reads.at(-1)!, { idempotencyKey: `${name} ${key} ${step}` }];
+        const stale = rng.pick(reads);
+        const last = reads.at(-1)!;
+        const named = { idempotencyKey: `${name} ${key} ${step}` };
         const question = last.questions.length === 0 ? undefined : rng.pick(last.questions);
         const calls = {
           update: () => documents.update(key, (form = base) => ({ ...form, ...change() })),

@@ -20,7 +20,8 @@ async function clients(bucket = "b") {
   const other = Kvorum.over(node, { timeout: 60_000 }).documents<{ n: number }>(bucket);
   const key = `k${keys++}`;
   await mine.update(key, count);
-  const [get, put] = [vi.spyOn(faults, "get"), vi.spyOn(faults, "put")];
+  const get = vi.spyOn(faults, "get");
+  const put = vi.spyOn(faults, "put");
   /** Reads and writes since the last look. */
   const requests = () => [get, put].map((spy) => [spy.mock.calls.length, spy.mockClear()][0]);
   const versions = async () => (await other.bucket.getSiblings(key))?.siblings.map(({ value }) => value);

@@ -69,10 +69,8 @@ describe("I633: a question", () => {
     const schema = z.object({ from: z.number(), to: z.number(), n: z.number() }).refine(({ from, to }) => from <= to);
     const spans = kv.documents("spans", { schema });
     const ancestor = { from: 1, to: 9, n: 0 };
-    const [late, short] = [
-      { ...ancestor, from: 7 },
-      { ...ancestor, to: 3 },
-    ];
+    const late = { ...ancestor, from: 7 };
+    const short = { ...ancestor, to: 3 };
 
     test("keeps the other version through writes, and ends when the merge is valid", async () => {
       await kv.injectConflict(spans, "a", [late, short], { ancestor });

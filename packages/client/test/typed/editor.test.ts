@@ -77,7 +77,8 @@ describe("conflicts", () => {
 
   test("a party keeps its side and sees the rest, and typing in either place leaves the conflict open", async () => {
     const key = await created({ title: "a", note: "", n: 0 });
-    const [{ editor }, old] = [await opened(key), await stored(key)];
+    const { editor } = await opened(key);
+    const old = await stored(key);
     change(editor, { title: "mine" });
     await editor.flush();
     await forms.put(key, { title: "theirs", note: "x", n: 10 }, old);
@@ -93,7 +94,8 @@ describe("conflicts", () => {
 
   test("in a text, a party keeps its line and sees the changes of other lines", async () => {
     const key = await created({ text: "a\n-\nb\n" });
-    const [{ editor }, old] = [await opened(key), await stored(key)];
+    const { editor } = await opened(key);
+    const old = await stored(key);
     change(editor, { text: "mine\n-\nb\n" });
     await editor.flush();
     await forms.put(key, { text: "theirs\n-\nb\n" }, old);
@@ -106,7 +108,8 @@ describe("conflicts", () => {
 
   test("a party that has removed an element does not see it, and leaves it in its place", async () => {
     const key = await created({ items: [{ id: "a" }, { id: "b" }], note: "" });
-    const [{ editor }, old] = [await opened(key), await stored(key)];
+    const { editor } = await opened(key);
+    const old = await stored(key);
     change(editor, { items: [{ id: "b" }] });
     await editor.flush();
     await forms.put(key, { items: [{ id: "a", done: true }, { id: "b" }], note: "x" }, old);
@@ -118,8 +121,10 @@ describe("conflicts", () => {
   });
 
   test.each(["one after the other", "at once"])("two beginnings conflict only in the title: %s", async (how) => {
-    const [key, model] = [`k${keys++}`, { initial: { title: "", note: "", n: 100 } }];
-    const [{ editor: ada }, { editor: bob }] = [await opened(key, model), await opened(key, model)];
+    const key = `k${keys++}`;
+    const model = { initial: { title: "", note: "", n: 100 } };
+    const { editor: ada } = await opened(key, model);
+    const { editor: bob } = await opened(key, model);
     change(ada, { title: "Ada", n: 99 });
     change(bob, { title: "Bob", note: "x", n: 98 });
     if (how !== "at once") await ada.flush().then(() => until(() => expect(bob.stored).toBeDefined()));
@@ -337,7 +342,8 @@ describe("the end", () => {
   });
 
   test("editors that are closed at once send nothing", async () => {
-    const [key, { client, line }] = [await created({ n: 0 }), page()];
+    const key = await created({ n: 0 });
+    const { client, line } = page();
     await Promise.all(Array.from({ length: 1_000 }, () => client.documents("forms").edit(key).close()));
     expect(line.requests).toEqual([]);
   });
@@ -507,7 +513,8 @@ describe("I1255: live and watch", () => {
   const next = async <T>(results: AsyncGenerator<T, void>) => (await results.next()).value as T;
 
   test.each(["unauthorized", "forbidden", "protocol"] as const)("outlast %s", async (code) => {
-    const [key, { line, client }] = [await created({ n: 0 }), page()];
+    const key = await created({ n: 0 });
+    const { line, client } = page();
     const documents = client.documents<Form>("forms");
     const results = documents.live(async () => (await documents.get(key))?.value.n, { key });
     const events = documents.watch({ key });

@@ -35,7 +35,9 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
   // Both have the same calls, so the test uses one type for them.
   const bucket = consistent ? (kv.consistentBucket("b", { codec: json() }) as never) : documents;
   for (let left = 60; left > 0; left--) {
-    const [key, last, ancestor] = [pick(KEYS), pick("a b c d e f g h".split(" ")), drawDocument(pick)];
+    const key = pick(KEYS);
+    const last = pick("a b c d e f g h".split(" "));
+    const ancestor = drawDocument(pick);
     const names = ordered ? { key, sort: last } : key + last;
     const edits = ["n", "tags", pick(["n", "s", "o"])].map((field) => ({
       ...ancestor,
@@ -52,7 +54,8 @@ test.each(cases)("I1000: a find equals the filtered entries: %o", async ({ consi
       const search = drawSearch(pick, index as "byN");
       const { key, ...options } = { ...search, pageSize: pick([1, 3, 100]) };
       const source = key === undefined ? bucket : bucket.collection(key);
-      const [all, expected] = [await collect(source.find(index, options)), plainFind(entries, paths, search)];
+      const all = await collect(source.find(index, options));
+      const expected = plainFind(entries, paths, search);
       // A copy keeps the cursor of a find, and leaves that of an entry out.
       expect(
         all.map((each) => Object.assign({}, each)),

@@ -86,7 +86,8 @@ test("if the shared write fails, all its updates do, and the next ones read agai
 
 test("an update that is aborted while it waits is left out, and one whose write was sent does not stop it", async () => {
   const { counting, push, stored } = await hotKey();
-  const [early, late] = [new AbortController(), new AbortController()];
+  const early = new AbortController();
+  const late = new AbortController();
   counting.beforePut = (count) => count === 2 && late.abort("late");
   const all = [push(1, { signal: late.signal }), push(2, { signal: early.signal }), push(3)];
   early.abort("early");

@@ -49,7 +49,8 @@ test("a schema fills it in anew for each document, and checks a patch of it", as
   let drawn = 0;
   const withId = schema.extend({ id: z.number().default(() => ++drawn) });
   const checked = kv.documents("flights", { schema: withId, initial: { seats: 1 } as z.infer<typeof withId> });
-  const [first, second] = [await checked.update("f", (each) => each), await checked.patch("g", BOOK)];
+  const first = await checked.update("f", (each) => each);
+  const second = await checked.patch("g", BOOK);
   expect([first.value.seats, second.value.seats]).toEqual([1, 0]);
   expect(first.value.id).not.toBe(second.value.id);
   expect((await checked.get("f"))?.value).toEqual(first.value);

@@ -44,12 +44,14 @@ export class Line extends TransportAround {
     this.writes.push(request[3]);
     await this.beforeWrite?.();
     if (this.downInWrite !== undefined) {
-      [this.down, this.downInWrite] = [this.downInWrite, undefined];
+      this.down = this.downInWrite;
+      this.downInWrite = undefined;
       throw new KvorumError("unreachable", "the request is lost", { effect: "unknown" });
     }
     const done = await this.inner.put(...request);
     if (this.downAfterWrite === undefined) return done;
-    [this.down, this.downAfterWrite] = [this.downAfterWrite, undefined];
+    this.down = this.downAfterWrite;
+    this.downAfterWrite = undefined;
     throw new KvorumError("unreachable", "the response is lost", { effect: "unknown" });
   };
 

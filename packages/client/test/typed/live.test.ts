@@ -67,7 +67,8 @@ describe("live", () => {
 
   /** Which read, counted from 1, gives the second result. Each read changes the key, and so causes another. */
   async function secondResultOf(resultOf: (read: number) => unknown): Promise<number> {
-    const [flags, key] = [kv.documents<number>("flags"), `same-${++keys}`];
+    const flags = kv.documents<number>("flags");
+    const key = `same-${++keys}`;
     let reads = 0;
     const results = flags.live(() => flags.put(key, ++reads).then(() => (reads > 2 ? "end" : resultOf(reads))), {
       key,
@@ -154,12 +155,14 @@ describe("a live query that reads several buckets", () => {
 
   describe.each(Object.entries(kinds))("%s", (_, open) => {
     function both() {
-      const [own, other] = [numbers(), open(`other-${++keys}`)];
+      const own = numbers();
+      const other = open(`other-${++keys}`);
       return { own, other, read: async () => [(await own.get("k"))?.value, (await other.get("k"))?.value] };
     }
 
     test("I1493: it follows what also names", async () => {
-      const [{ own, other, read }, warned] = [both(), warnings()];
+      const { own, other, read } = both();
+      const warned = warnings();
       const results = own.live(read, { key: "k", also: [other] });
       expect((await next(results)).value).toEqual([undefined, undefined]);
       for (const n of [1, 2]) {
@@ -173,7 +176,8 @@ describe("a live query that reads several buckets", () => {
     });
 
     test("I1493: it warns once of another read", async () => {
-      const [{ own, read }, warned] = [both(), warnings()];
+      const { own, read } = both();
+      const warned = warnings();
       const results = own.live(read);
       await next(results);
       expect(warned()).toEqual([expect.stringMatching(/of numbers-\d+ reads other-.* option also/)]);
@@ -185,7 +189,8 @@ describe("a live query that reads several buckets", () => {
   });
 
   test("I1493: it warns of lists, of transactions, of other keys, and after a long list", async () => {
-    const [items, warned] = [kv.documents<number>("long", { ordered: true }), warnings()];
+    const items = kv.documents<number>("long", { ordered: true });
+    const warned = warnings();
     const ada = items.collection("ada");
     await ada.putMany(Array.from({ length: 100 }, (_, value) => ({ sort: `${value}`, value })));
     const reads = [
@@ -202,7 +207,9 @@ describe("a live query that reads several buckets", () => {
   });
 
   test("I1493: the reads of other code, and of the loop's body, give no warning", async () => {
-    const [own, busy, warned] = [numbers(), numbers(), warnings()];
+    const own = numbers();
+    const busy = numbers();
+    const warned = warnings();
     const stop = new AbortController();
     const others = Array.from({ length: 4 }, async () => {
       while (!stop.signal.aborted) await busy.get("k").then(() => new Promise(setImmediate));
@@ -295,7 +302,8 @@ describe("an editor", () => {
 
   test("keeps its own side of a conflict, also while the person types on, until that is resolved", async () => {
     const key = await created({ text: "Monday\n" });
-    const [editor, old] = [await opened(notes(), key), await stored(key)];
+    const editor = await opened(notes(), key);
+    const old = await stored(key);
     const candidates = () => editor.stored?.questions[0]?.candidates.map(({ value }) => value);
     replace(editor, "Monday", "Tuesday");
     await until(() => expect(editor.stored?.value.text).toBe("Tuesday\n"));
@@ -345,7 +353,8 @@ describe("an editor", () => {
 
   test("follows another client's delete, unless it has unsaved changes", async () => {
     const key = await created({ text: "a\n" });
-    const [idle, busy] = [await opened(notes(), key), await opened(notes(), key, SLOW)];
+    const idle = await opened(notes(), key);
+    const busy = await opened(notes(), key, SLOW);
     replace(busy, "a", "b");
     const allow = [{ bucket: "notes", key, rights: ["read", "write"] as const }];
     const other = await kv.connect({ token: await signGrant(kv.grantKey, { user: "bob", ttl: "15m", allow }) });

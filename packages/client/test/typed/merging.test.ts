@@ -169,7 +169,8 @@ describe("threeWay()", () => {
       paths: [{ kind: "unknown" }, { kind: "unknown" }],
       merged: { total: 30 },
     });
-    const [at, photo] = [new Date(5), Uint8Array.of(1)];
+    const at = new Date(5);
+    const photo = Uint8Array.of(1);
     await kv.injectConflict(bucket, "new", [{ a: { at } }, { a: { photo } }]);
     expect((await bucket.get("new"))?.value).toEqual({ a: { at, photo } });
   });

@@ -14,12 +14,20 @@ const refusedReads: readonly object[] = [
   ...[-1, 0, Number.NaN, Infinity, "5", null].map((timeout) => ({ timeout })),
   ...[-1, 0, 2.5, Number.NaN, 200, "2", "most", null].map((r) => ({ r })),
   ...[-1, Number.NaN, "x"].map((hedge) => ({ hedge })),
-  ...[{ sloppy: "no" }, { signal: 5 }, { signal: null }, { resolve: "lww" }, { writeBack: "yes" }],
+  { sloppy: "no" },
+  { signal: 5 },
+  { signal: null },
+  { resolve: "lww" },
+  { writeBack: "yes" },
 ];
 const refusedWrites: readonly object[] = [
   ...[-1, 0, 2.5, Number.NaN, 200, "2", "most"].map((w) => ({ w })),
   ...[-1, 1.5, "1", 1e12].map((ttl) => ({ ttl })),
-  ...[{ ifAbsent: "x" }, { idempotencyKey: 5 }, { idempotencyKey: "" }, { context: 5 }, { timeout: "5" }],
+  { ifAbsent: "x" },
+  { idempotencyKey: 5 },
+  { idempotencyKey: "" },
+  { context: 5 },
+  { timeout: "5" },
 ];
 
 test.each(refusedReads)("a read with %o fails with an error that names the option", async (options) => {

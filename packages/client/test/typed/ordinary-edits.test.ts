@@ -44,7 +44,8 @@ describe.each([
 
   test("a third addition to a cart keeps two concurrent ones", async () => {
     const { key, get, form } = await opened({ items: ["book"] });
-    const [a, b] = [await form(), await form()];
+    const a = await form();
+    const b = await form();
     await a({ items: ["book", "pen"] });
     await b({ items: ["book", "ink"] });
     const updated = await shops.update(key, adding("lamp"));
@@ -78,7 +79,8 @@ describe.each([
 
   test("a line at the end reaches both candidates of a disputed line, and a rewrite of that line keeps its rival", async () => {
     const { key, get, form } = await opened({ text: "one\ntwo\n" });
-    const [a, b] = [await form(), await form()];
+    const a = await form();
+    const b = await form();
     await a({ text: "uno\ntwo\n" });
     await b({ text: "eins\ntwo\n" });
     await b({ text: "eins\ntwo\nthree\n" });
@@ -91,7 +93,8 @@ describe.each([
 
   test("two autosaves of different lines merge", async () => {
     const { get, form } = await opened({ text: "first\nmiddle\nlast" });
-    const [a, b] = [await form(), await form()];
+    const a = await form();
+    const b = await form();
     for (let save = 1; save <= 12; save++) {
       await a({ text: `first ${save}\nmiddle\nlast` });
       await b({ text: `first\nmiddle\nlast ${save}` });
@@ -101,7 +104,8 @@ describe.each([
 
   test("line ends alone are no conflict", async () => {
     const { get, form } = await opened({ text: "one\ntwo\n" });
-    const [a, b] = [await form(), await form()];
+    const a = await form();
+    const b = await form();
     await a({ text: "one\r\ntwo\r\n" });
     await b({ text: "one\nzwei\n" });
     expect(await get()).toMatchObject({ value: { text: "one\r\nzwei\r\n" }, questions: [] });
@@ -110,7 +114,8 @@ describe.each([
   test("an appended element stays at the end when the last one moves", async () => {
     const todos = (ids: string): Shop["todos"] => ids.split("").map((id) => ({ id }));
     const { get, form } = await opened({ todos: todos("abcde") });
-    const [a, b] = [await form(), await form()];
+    const a = await form();
+    const b = await form();
     await a({ todos: todos("eabcd") });
     await b({ todos: todos("abcdeX") });
     expect(await get()).toMatchObject({ value: { todos: todos("eabcdX") }, questions: [] });

@@ -10,11 +10,13 @@ import type { NodeTransport } from "../../src/transports/node-transport.js";
 const HOUR_MS = 3_600_000;
 
 let node: NodeTransport;
-let [one, other]: Kvorum[] = [];
+let one: Kvorum;
+let other: Kvorum;
 const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
 beforeAll(async () => {
   node = await startMemoryNode();
-  [one, other] = [Client.over(node, {}), Client.over(node, {})];
+  one = Client.over(node, {});
+  other = Client.over(node, {});
 });
 afterAll(() => {
   warnings.mockRestore();
@@ -116,7 +118,8 @@ describe("a value that is written back", () => {
   });
 
   test("stays if it was merged with a value that stays; if the resolver picked one value, it has that one's expiry time", async () => {
-    const [merged, picked] = [resolvers.union<string>(), resolvers.lww()];
+    const merged = resolvers.union<string>();
+    const picked = resolvers.lww();
     const expires = soon();
     for (const [key, resolve, left] of [
       ["merged", merged, undefined],

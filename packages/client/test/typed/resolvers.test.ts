@@ -119,10 +119,8 @@ describe("the result of", () => {
   });
 
   test("fields: uses the rule for a field, or throws an error that names the fields without one", () => {
-    const [first, second] = [
-      { likes: 3, title: "x" },
-      { likes: 5, title: "y" },
-    ];
+    const first = { likes: 3, title: "x" };
+    const second = { likes: 5, title: "y" };
     const rules = { likes: Math.max };
     expect(resolvers.fields({ rules })(siblingsOf(first, second))).toEqual({ likes: 5, title: "y" });
     const careful = resolvers.fields({ rules, otherwise: "refuse" });
@@ -140,7 +138,8 @@ describe("the result of", () => {
 
   test("counter: counts up and down, and adds concurrent counts", () => {
     const base = counter.add(undefined, 5, "p");
-    const [left, right] = [counter.add(base, 2, "p"), counter.add(base, -4, "__proto__")];
+    const left = counter.add(base, 2, "p");
+    const right = counter.add(base, -4, "__proto__");
     expect(counter.value(counter.merge(left, right))).toBe(3);
     expect(counter.value(undefined)).toBe(0);
     expect(() => counter.add(base, 0.5)).toThrow(RangeError);

@@ -53,7 +53,8 @@ describe.each([
   ["documents", documents],
 ])("%s", (_, open) => {
   async function started() {
-    const [store, key] = [open(), `k${keys++}`];
+    const store = open();
+    const key = `k${keys++}`;
     const written = await store.put(key, start);
     const get = async () => (await store.get(key))!;
     const save = (context: string, change: Fields, more = {}) =>
@@ -162,7 +163,8 @@ test.each([
   ],
   ["expired", "b", (key: string) => bucket().put(key, start, { expires: Date.now() - 1_000 })],
 ])("two writers that both count from 0 add up on a key that was %s", async (_, name, prepare) => {
-  const [store, key] = [bucket(name), `k${keys++}`];
+  const store = bucket(name);
+  const key = `k${keys++}`;
   // A patch cannot count in a bucket without records.
   const other = () =>
     name === "b" ? store.patch(key, { increment: { "/n": 1 } }) : kv.documents(name).update(key, () => ({ n: 1 }));

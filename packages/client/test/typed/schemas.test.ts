@@ -22,7 +22,9 @@ type Kind = keyof typeof kinds;
 
 /** A key as an older program sees it, and as it is stored. */
 async function holding(kind: Kind, schema: unknown, value?: unknown, name: string = kind) {
-  const [old, raw, key] = [kinds[kind](name, schema), kinds[kind](name), `k${count++}`];
+  const old = kinds[kind](name, schema);
+  const raw = kinds[kind](name);
+  const key = `k${count++}`;
   const written = value === undefined ? undefined : await raw.put(key, value);
   return { old, raw, key, written, stored: async () => (await raw.get(key))?.value };
 }
@@ -129,10 +131,8 @@ describe("an edit", () => {
     }
   });
 
-  const [a, b] = [
-    { text: "a", by: 1 },
-    { text: "b", by: 2 },
-  ];
+  const a = { text: "a", by: 1 };
+  const b = { text: "b", by: 2 };
   const card = { id: "1", price: 1, ...a };
   const board = z.record(z.string(), z.array(todo));
   const renamed = z
@@ -179,7 +179,8 @@ describe("an edit", () => {
   });
 
   test.each([json, msgpack])("keeps the digits of an unknown number", async (format) => {
-    const [key, big] = [`k${count++}`, 2n ** 62n + 77_777n];
+    const key = `k${count++}`;
+    const big = 2n ** 62n + 77_777n;
     const raw = kv.bucket("bucket", { codec: format({ bigint: true }), resolve });
     await raw.put(key, { text: "a", big });
     await kv.bucket("bucket", { codec: format(todo), resolve }).update(key, done);

@@ -37,7 +37,9 @@ const roles = adding({ roles: z.array(z.string()).default(["reader"]) });
 
 let count = 0;
 async function holding(kind: Kind, model: object, value: unknown = MILK) {
-  const [v1, v2, key] = [kinds[kind](kind), kinds[kind](kind, model), `k${count++}`];
+  const v1 = kinds[kind](kind);
+  const v2 = kinds[kind](kind, model);
+  const key = `k${count++}`;
   await v1.put(key, value);
   /** Reads now, and saves when it is called. */
   const form = async (handle = v2) => {
@@ -127,7 +129,9 @@ describe.each(MERGING)("concurrent forms in %s", (kind) => {
   test("of both versions keep all their changes, beside a default that one of them stores", async () => {
     const model = { schema: credits.schema.extend({ archived: z.boolean().default(false) }) };
     const { v1, form, shown } = await holding(kind, model);
-    const [old, ada, bob] = [await form(v1), await form(), await form()];
+    const old = await form(v1);
+    const ada = await form();
+    const bob = await form();
     await bob({ archived: true, credits: 90 });
     await old({ count: 7 });
     await ada({ title: "tea" });
@@ -169,7 +173,8 @@ describe("what cannot be known stays a conflict:", () => {
 
   test("the older version changes a field while the newer one renames it", async () => {
     const held = await holding("documents", renamed);
-    const [old, ada] = [await held.form(held.v1), await held.form()];
+    const old = await held.form(held.v1);
+    const ada = await held.form();
     await ada();
     await old({ count: 7 });
     expect(await conflicts(held)).toEqual(["/count"]);
@@ -178,7 +183,8 @@ describe("what cannot be known stays a conflict:", () => {
   test("two versions count from different defaults", async () => {
     const held = await holding("documents", credits);
     const other = kinds.documents("documents", adding({ credits: z.number().default(50) }));
-    const [ada, bob] = [await held.form(), await held.form(other)];
+    const ada = await held.form();
+    const bob = await held.form(other);
     await ada({ credits: 99 });
     await bob({ credits: 49 });
     expect(await conflicts(held)).toEqual(["/credits"]);
@@ -186,7 +192,8 @@ describe("what cannot be known stays a conflict:", () => {
 
   test("a field has a conflict when it is renamed", async () => {
     const held = await holding("documents", renamed);
-    const [ada, bob] = [await held.form(held.v1), await held.form(held.v1)];
+    const ada = await held.form(held.v1);
+    const bob = await held.form(held.v1);
     await ada({ title: "tea" });
     await bob({ title: "rice" });
     await held.v2.update(held.key, (old: any) => ({ ...old, qty: 4 }));
@@ -247,7 +254,8 @@ describe.each(ALL)("a patch in %s", (kind) => {
     });
 
     test("starts a missing key from its defaults", async () => {
-      const [v2, key] = [kinds[kind](kind, { schema: z.object({ credits: z.number().default(100) }) }), `k${count++}`];
+      const v2 = kinds[kind](kind, { schema: z.object({ credits: z.number().default(100) }) });
+      const key = `k${count++}`;
       expect((await v2.patch(key, { increment: { "/credits": -1 } }, optionsOf())).value).toEqual({ credits: 99 });
     });
 

@@ -25,7 +25,8 @@ function warnings(): string[] {
 test.each(KINDS)("%s: every write takes its ttl as a text", async (kind) => {
   const kv = await fake();
   const bucket = opened(kv, kind, { ttl: "2h", timeout: "1m", hedge: "1s" });
-  const [value, options] = [{ n: 1 }, { ttl: "3 hours", timeout: "1m" }];
+  const value = { n: 1 };
+  const options = { ttl: "3 hours", timeout: "1m" };
   await bucket.put("default", value);
   await bucket.update("default update", () => value);
   await bucket.put("never", value, { ttl: "none" });
@@ -141,7 +142,8 @@ test.each(KINDS)("%s: with ordered, any first call makes the bucket ordered, als
 test.each(["bucket", "documents"] as const)(
   "%s: ordered warns if the bucket has keys, and those stay usable",
   async (kind) => {
-    const [kv, seen] = [await fake(), warnings()];
+    const kv = await fake();
+    const seen = warnings();
     await opened(kv, kind).put("k", { n: 1 });
     const bucket = opened(kv, kind, { ordered: true });
     expect((await bucket.update("k", (old) => ({ n: Number(old?.n) + 1 }))).value).toEqual({ n: 2 });
@@ -157,7 +159,8 @@ test.each([
   ["consistentBucket", { initial: { n: 0 } }, "kv.documents()"],
   ["consistentBucket", { codec: json() }, "json(schema"],
 ] as const)("%s with %o: the warning names %s", async (kind, options, advice) => {
-  const [kv, seen] = [await fake(), warnings()];
+  const kv = await fake();
+  const seen = warnings();
   opened(kv, kind, options);
   expect(seen).toEqual([expect.stringContaining(advice)]);
 });

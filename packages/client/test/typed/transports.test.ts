@@ -185,7 +185,8 @@ describe("a subscriber of the client's diagnostics channel", () => {
 
   test("gets each request once, with its key, duration, retries and result", async () => {
     const kv = await fake();
-    const [started, ended] = [watch("start"), watch("asyncEnd")];
+    const started = watch("start");
+    const ended = watch("asyncEnd");
     const notes = kv.bucket("notes", { codec: text() });
     await kv.injectConflict(notes, "k", ["a", "b"]);
     kv.injectFailure({ how: "lost-request", operation: "get", times: 2 });
@@ -201,7 +202,10 @@ describe("a subscriber of the client's diagnostics channel", () => {
       ["list-keys", undefined],
     ]);
     expect(ended[2]).toMatchObject({
-      ...{ bucket: "notes", siblings: 2, retries: 2, hedged: false },
+      bucket: "notes",
+      siblings: 2,
+      retries: 2,
+      hedged: false,
       target: expect.stringMatching(/^embedded$|^http:/),
       quorum: { needed: 1, received: 1, fallbacks: 0 },
     });

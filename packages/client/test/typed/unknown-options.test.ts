@@ -169,7 +169,8 @@ test("an entry's sort that is no string is ignored as in 0.1.0, unless the bucke
   const kv = await fake();
   await kv.configure("ordered", { ordered: true });
   const rows = [3, null, "s"].map((sort) => ({ key: String(sort), value: "v", sort: sort as never }));
-  const [plain, ordered] = [kv.bucket("plain", strings), kv.bucket("ordered", strings)];
+  const plain = kv.bucket("plain", strings);
+  const ordered = kv.bucket("ordered", strings);
   expect((await plain.putMany(rows)).map(({ ok }) => ok)).toEqual([true, true, false]);
   expect((await collect(plain.keys())).toSorted()).toEqual(["3", "null"]);
   expect((await ordered.putMany(rows)).map(({ ok }) => ok)).toEqual([false, false, true]);

@@ -18,7 +18,8 @@ const inState = <T>(value: T): T => reactive({ value }).value as T;
 const inProps = <T>(value: T): T => readonly({ value }).value as T;
 
 test.each([inRef, inState, inProps])("the client, its handles and their results work %o", async (kept) => {
-  const [kv, key] = [kept(fake), kept.name];
+  const kv = kept(fake);
+  const key = kept.name;
   const handles = [
     kv.bucket("plain", { codec: json(), resolve: resolvers.lww() }),
     kv.documents("docs"),
@@ -58,7 +59,8 @@ test("elements that a form has changed and moved keep the fields that its schema
   const forms = fake.documents("forms", { schema: z.object({ rows: z.array(z.object({ name: z.string() })) }) });
   const form = reactive((await forms.get("k"))!);
   const [a, b] = form.value.rows;
-  [a!.name, b!.name] = ["x", "y"];
+  a!.name = "x";
+  b!.name = "y";
   await forms.put("k", { rows: [b!, a!] }, { context: form.context });
   expect((await fake.documents("forms").get("k"))?.value).toEqual({
     rows: [

@@ -15,7 +15,10 @@ const TIME_MS = 500;
 const inTime = { timeout: TIME_MS };
 const overAt = (waitedFor: TimeoutError["waitedFor"]): object => ({
   name: "TimeoutError",
-  ...{ code: "timeout", waitedFor, timeoutMs: TIME_MS, effect: "none" },
+  code: "timeout",
+  waitedFor,
+  timeoutMs: TIME_MS,
+  effect: "none",
 });
 
 /** A codec for text that never finishes for certain values. */
@@ -82,7 +85,8 @@ describe("a call times out, and later calls continue, if", () => {
 });
 
 test("updates of one key in two clusters do not wait for each other", async () => {
-  const [from, to] = [numbersOf(await fake()), numbersOf(await fake())];
+  const from = numbersOf(await fake());
+  const to = numbersOf(await fake());
   const copied = from.update("n", async () => (await to.update("n", () => 5, inTime)).value);
   expect(await copied).toMatchObject({ value: 5 });
 });

@@ -81,7 +81,8 @@ test("its signal ends it without an error, and closing the client with one", asy
   const kv = await fake();
   const notes = kv.bucket("notes", { codec: text() });
   const ended = new AbortController();
-  const [aborted, closed] = [notes.watch({ signal: ended.signal }), notes.watch()];
+  const aborted = notes.watch({ signal: ended.signal });
+  const closed = notes.watch();
   await Promise.all([next(aborted), next(closed)]);
   const waiting = Promise.allSettled([aborted.next(), closed.next()]);
   ended.abort();

@@ -13,7 +13,8 @@ afterEach(() => void vi.useRealTimers());
 async function load(loaders: number, { eachMs = 20, awayMs = 0, isDown = false }) {
   const begunMs = performance.now();
   const seen = { longestMs: 0, mostRunning: 0, totalMs: 0 };
-  let [freeAtMs, running] = [begunMs, 0];
+  let freeAtMs = begunMs;
+  let running = 0;
   const put = async (): Promise<void> => {
     freeAtMs = Math.max(freeAtMs, performance.now()) + eachMs;
     const ms = freeAtMs - performance.now() + awayMs;

@@ -58,7 +58,8 @@ test("a short script compacts before it ends, and deleted text then takes no spa
 test("I1306: a compaction that stops at any request loses nothing, and the next one tidies up", async () => {
   const text = "x".repeat(600) + TEXT;
   for (const stopAt of isLong ? [0, 1, 2, 3, 4, 5, 6, 40, 86] : [2, 4, 40]) {
-    const [room, doc] = [await openRoom(), new Y.Doc()];
+    const room = await openRoom();
+    const doc = new Y.Doc();
     await room.store([updateOf(doc, (each) => each.insert(0, "x".repeat(600))), ...keystrokes(TEXT, doc)]);
     const line = room.line();
     let writes = 0;
@@ -73,7 +74,8 @@ test("I1306: a compaction that stops at any request loses nothing, and the next 
 });
 
 test("I1306: a compaction leaves what is written after its read, also the result of one that races it", async () => {
-  const [room, doc] = [await openRoom(), new Y.Doc()];
+  const room = await openRoom();
+  const doc = new Y.Doc();
   await room.store(keystrokes(TEXT, doc));
   const slow = room.line();
   slow.around = async (request, send) => {
@@ -90,7 +92,8 @@ test("I1306: a compaction leaves what is written after its read, also the result
 });
 
 test("I1307: insertions and deletions whose dependencies have not arrived survive a compaction", async () => {
-  const [room, doc] = [await openRoom(), new Y.Doc()];
+  const room = await openRoom();
+  const doc = new Y.Doc();
   const late = keystrokes("<>", doc);
   await room.store([...keystrokes(TEXT, doc), updateOf(doc, (text) => text.delete(0, 1))]);
   await compact(room.line());
@@ -106,7 +109,8 @@ test.each([
 ])(
   "I1308: the first pieces of %s are not applied, and stay until the document has it from elsewhere",
   async (_, change) => {
-    const [room, doc] = [await openRoom(), new Y.Doc()];
+    const room = await openRoom();
+    const doc = new Y.Doc();
     const typed = keystrokes(TEXT, doc);
     const update = Y.mergeUpdates([...typed, updateOf(doc, change)]);
     const puts = putsOf(update, 0, 100);
@@ -124,7 +128,8 @@ test.each([
 );
 
 test("I1309: a read finds the text although a compaction runs before each of its pages", async () => {
-  const [room, doc] = [await openRoom(), new Y.Doc()];
+  const room = await openRoom();
+  const doc = new Y.Doc();
   await room.store(keystrokes(TEXT.repeat(13), doc));
   const reader = room.line();
   let pages = 0;
@@ -154,10 +159,8 @@ test("I1309: a read finds the text if its page has neither the deleted items nor
 
 test("I1310: each invalid item is reported once, stops nobody, and is left alone", async () => {
   const room = await openRoom();
-  const [garbage, name] = [
-    new TextEncoder().encode("no update"),
-    (digit: number) => `u1/0000000000/${String(digit).repeat(32)}`,
-  ];
+  const garbage = new TextEncoder().encode("no update");
+  const name = (digit: number) => `u1/0000000000/${String(digit).repeat(32)}`;
   const [valid] = keystrokes("v") as [Uint8Array];
   // One character of the client 7, which says that it follows itself. Yjs decodes it, and throws when it applies it.
   const circular = Uint8Array.of(1, 1, 7, 0, 0x84, 7, 0, 1, 120, 0);

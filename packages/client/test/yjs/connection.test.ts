@@ -19,7 +19,8 @@ import {
 describe("I1506: a provider that is disconnected", () => {
   test("stores the earlier changes, removes its cursor, and exchanges the later ones after connect", async () => {
     const room = await openRoom();
-    const [ada, bob] = [await room.synced(), await room.synced()];
+    const ada = await room.synced();
+    const bob = await room.synced();
     const cursors = (): number => bob.provider.awareness.getStates().size;
     await until(() => cursors() === 2);
     ada.text.insert(0, "a");
@@ -104,9 +105,11 @@ test("I1508: when the page ends, all changes are handed to the client in the sam
 });
 
 test("I1509: the document's own whenSynced and whenLoaded resolve, and follow the last provider", async () => {
-  const [room, doc] = [await openRoom(), new Y.Doc()];
+  const room = await openRoom();
+  const doc = new Y.Doc();
   await room.store(keystrokes("a"));
-  const [old, successor] = [await room.synced(doc), await room.synced(doc)];
+  const old = await room.synced(doc);
+  const successor = await room.synced(doc);
   expect([doc.isSynced, doc.isLoaded]).toEqual([true, true]);
   await Promise.all([doc.whenSynced, doc.whenLoaded]);
   await old.provider.destroy();

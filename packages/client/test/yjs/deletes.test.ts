@@ -123,7 +123,8 @@ test("I1500: an edit in the middle of a delete is readable after the rest", asyn
 test("I1501: a compaction is no loss, and one whose deletes come first is none once its result has arrived", async () => {
   const room = await openRoom();
   await room.store(keystrokes(TEXT));
-  const [ada, events] = [await room.synced(), [] as boolean[]];
+  const ada = await room.synced();
+  const events = [] as boolean[];
   ada.provider.on("saved", (isSaved) => events.push(isSaved));
   await compact(room.line());
   await room.store(keystrokes("!"));

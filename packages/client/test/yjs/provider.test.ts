@@ -68,7 +68,8 @@ describe("syncing", () => {
   test.each(["before", "during", "after"])(
     "I1311: of a copy that is restored %s the first load, it stores the offline insertions and deletions, and nothing else",
     async (when) => {
-      const [room, offline] = [await openRoom(), new Y.Doc()];
+      const room = await openRoom();
+      const offline = new Y.Doc();
       await room.store([updateOf(offline, (text) => text.insert(0, "x".repeat(5_000)))]);
       offline.getText().delete(0, 1);
       const doc = new Y.Doc();
@@ -117,7 +118,8 @@ describe("syncing", () => {
   test("a put that is repeated after its item was compacted doubles nothing", async () => {
     const room = await openRoom();
     await room.store(keystrokes("x".repeat(80)));
-    const [ada, bob] = [await room.synced(), await room.synced()];
+    const ada = await room.synced();
+    const bob = await room.synced();
     ada.around = async (request, send) => {
       if (!isUpdate(request) || ada.requests.filter(isUpdate).length > 1) return send();
       await send();
@@ -174,7 +176,8 @@ describe("I1312: the bucket", () => {
 describe("I1313: presence", () => {
   test("is one item for each provider, returns after an outage, and ends with destroy", async () => {
     const room = await openRoom();
-    const [ada, bob] = [await room.synced(), await room.synced()];
+    const ada = await room.synced();
+    const bob = await room.synced();
     for (const name of ["A", "Ad", "Ada"]) {
       ada.provider.awareness.setLocalState({ name });
       await expect.poll(() => names(bob), PATIENT).toEqual([name]);
@@ -197,9 +200,11 @@ describe("I1313: presence", () => {
   });
 
   test("can be an awareness of the program, which outlives the provider", async () => {
-    const [room, doc] = [await openRoom(), new Y.Doc()];
+    const room = await openRoom();
+    const doc = new Y.Doc();
     onTestFinished(() => doc.destroy());
-    const [awareness, bob] = [new Awareness(doc), await room.synced()];
+    const awareness = new Awareness(doc);
+    const bob = await room.synced();
     awareness.setLocalState({ name: "Ada" });
     const provider = new KvorumProvider(room.admin, BUCKET, KEY, doc, { awareness });
     await expect.poll(() => names(bob), PATIENT).toEqual(["Ada"]);
@@ -302,7 +307,8 @@ describe("I1314: a provider", () => {
 
   test("makes the client's close reject if it cannot store a change, and leaves no timer", async () => {
     const room = await openRoom();
-    const [ada, bob] = [await room.synced(), await room.synced()];
+    const ada = await room.synced();
+    const bob = await room.synced();
     const stopped = vi.fn<() => void>();
     bob.provider.awareness.on("destroy", stopped);
     ada.fail(OFFLINE);

@@ -8,7 +8,8 @@ import { startMemoryNode } from "../../src/testing/memory-node.js";
 import { TransportAround } from "../../src/transports/around.js";
 import { OwnWritesTransport } from "../../src/transports/own-writes.js";
 
-export const [BUCKET, KEY] = ["texts", "minutes"];
+export const BUCKET = "texts";
+export const KEY = "minutes";
 export const PATIENT = { timeout: 60_000, interval: 10 };
 export const OFFLINE = new UnreachableError("the test has cut the line");
 
@@ -76,7 +77,8 @@ export async function openRoom() {
   }
 
   function user(doc = new Y.Doc(), own = line(), bucket = BUCKET, options: ProviderOptions = {}): User {
-    const [provider, errors] = [new KvorumProvider(own.kv, bucket, KEY, doc, options), [] as Error[]];
+    const provider = new KvorumProvider(own.kv, bucket, KEY, doc, options);
+    const errors = [] as Error[];
     providers.push(provider);
     provider.on("error", (error) => errors.push(error));
     return Object.assign(own, { provider, errors, text: doc.getText() });
@@ -84,7 +86,11 @@ export async function openRoom() {
 
   const stored = () => items.range({ prefix: "u1/" }).toArray();
   return {
-    ...{ admin, items, line, user, stored },
+    admin,
+    items,
+    line,
+    user,
+    stored,
     async synced(doc?: Y.Doc): Promise<User> {
       const made = user(doc);
       await made.provider.whenSynced;

@@ -16,7 +16,8 @@ function viewerOf(room: Room, readOnly: boolean, doc = new Y.Doc()): User {
 
 /** Two writers make the first word bold, which leaves redundant formatting marks. */
 function boldTwice(): Uint8Array[] {
-  const [ada, bob] = [new Y.Doc(), new Y.Doc()];
+  const ada = new Y.Doc();
+  const bob = new Y.Doc();
   const text = updateOf(ada, (each) => each.insert(0, "word here"));
   Y.applyUpdate(bob, text);
   return [text, ...[ada, bob].map((doc) => updateOf(doc, (each) => each.format(0, 4, { bold: true })))];
@@ -84,7 +85,8 @@ describe.each([false, true])("I1315: a viewer with readOnly: %s", (readOnly) => 
   });
 
   test("gets no error when Lexical joins two text nodes", async () => {
-    const [room, written] = [await openRoom(), new Y.Doc()];
+    const room = await openRoom();
+    const written = new Y.Doc();
     const text = written.get("root", Y.XmlText);
     for (const word of ["one", "two"]) {
       text.insertEmbed(text.length, new Y.Map(Object.entries({ __type: "text", __format: 0 })));
@@ -121,7 +123,8 @@ describe.each([false, true])("I1315: a viewer with readOnly: %s", (readOnly) => 
 
 test("I1505: a viewer who has become a writer stores the refused paragraph with the text in it", async () => {
   const room = await openRoom();
-  const [viewer, paragraph] = [viewerOf(room, false), new Y.XmlElement("paragraph")];
+  const viewer = viewerOf(room, false);
+  const paragraph = new Y.XmlElement("paragraph");
   append(viewer.provider.doc, paragraph);
   await viewer.provider.flush();
   expect(viewer.requests.filter(isUpdate)).toHaveLength(1);

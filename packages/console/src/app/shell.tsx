@@ -18,7 +18,9 @@ export function Shell() {
   const page = pages.find(({ name }) => name === route.value.page) ?? (pages[0] as Page);
   useKeys([
     ...pages.map(({ name, title, letter }) => ({
-      ...{ keys: `g ${letter}`, label: title.toLowerCase(), run: () => go(link(name)) },
+      keys: `g ${letter}`,
+      label: title.toLowerCase(),
+      run: () => go(link(name)),
     })),
     { keys: "z", label: "undo", run: () => void undoLast() },
     { keys: "?", label: "all keys", shown: true, run: () => (keyListOpen.value = true) },

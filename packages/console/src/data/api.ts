@@ -88,12 +88,10 @@ export async function send(method: string, to: string, ask: Ask = {}): Promise<R
   let answer: Response;
   try {
     answer = await fetch(url, {
-      ...{
-        method,
-        headers: { ...authorization, ...writer, ...forProxies, ...headers },
-        signal: AbortSignal.any(signals),
-        cache: "no-store",
-      },
+      method,
+      headers: { ...authorization, ...writer, ...forProxies, ...headers },
+      signal: AbortSignal.any(signals),
+      cache: "no-store",
       ...(body !== undefined && { body }),
     });
   } catch (error) {

@@ -71,11 +71,13 @@ export async function undoDecision({ id, bucket, key, sort }: DecisionName): Pro
     await post(conflictPath({ bucket, key, sort }, "undo"), { resolution: id });
     return 0;
   }
-  let [cursor, left] = [null as string | null, 0];
+  let cursor = null as string | null;
+  let left = 0;
   do {
     const to = path("v1", "resolutions", id, "undo");
     const page = await post<{ readonly changed: number; readonly cursor: string | null }>(to, { cursor });
-    [cursor, left] = [page.cursor, left + page.changed];
+    cursor = page.cursor;
+    left = left + page.changed;
   } while (cursor !== null);
   return left;
 }

@@ -73,7 +73,11 @@ export function readToken(reader: Reader, id: string): TokenRecord {
   const count = reader.count();
   if (count > TOKEN_BUCKETS_MAX) throw new MalformedError(`a token for ${count} buckets`);
   return {
-    ...{ id, kind, name, hash, rights: rights.filter((_, at) => (bits & (1 << at)) !== 0) },
+    id,
+    kind,
+    name,
+    hash,
+    rights: rights.filter((_, at) => (bits & (1 << at)) !== 0),
     ...(mark === ACCESS_WITH_GRANTS && { grants: true }),
     buckets: Array.from({ length: count }, () => reader.string()),
     createdAtMs: reader.uvarint(),

@@ -318,7 +318,8 @@ const BY_WORDS_FROM = 256;
 /** A length up to which both begin with the same bytes; they may have further equal ones. */
 function equalUpTo(a: Uint8Array, b: Uint8Array, length: number): number {
   if (length < BY_WORDS_FROM) return 0;
-  const [x, y] = [new DataView(a.buffer, a.byteOffset, length), new DataView(b.buffer, b.byteOffset, length)];
+  const x = new DataView(a.buffer, a.byteOffset, length);
+  const y = new DataView(b.buffer, b.byteOffset, length);
   let at = 0;
   while (at + 4 <= length && x.getInt32(at, true) === y.getInt32(at, true)) at += 4;
   return at;

@@ -19,7 +19,8 @@ export function parseDuration(text: string): number | undefined {
   const typed = text.trim();
   if (typed === "0") return 0;
   const part = /(\d{1,12}(?:\.\d{1,6})?)\s*([a-z]+)\s*/iy;
-  let [sum, before] = [0, Number.POSITIVE_INFINITY];
+  let sum = 0;
+  let before = Number.POSITIVE_INFINITY;
   do {
     const [, count, unit = ""] = part.exec(typed) ?? [];
     const ms = units.find(([names]) => names.test(unit))?.[1];

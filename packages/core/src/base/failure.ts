@@ -119,7 +119,8 @@ export function fail(
 /** Without the middle of a long text. An error may quote what a client has sent, and says why at its end. */
 export function abridged(text: string, charsMax = 4096): string {
   if (text.length <= charsMax) return text;
-  const [head, tail] = [text.slice(0, charsMax / 2), text.slice(1 - charsMax / 2)];
+  const head = text.slice(0, charsMax / 2);
+  const tail = text.slice(1 - charsMax / 2);
   return `${head.replace(/[\ud800-\udbff]$/, "")}…${tail.replace(/^[\udc00-\udfff]/, "")}`;
 }
 

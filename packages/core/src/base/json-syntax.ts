@@ -24,7 +24,8 @@ export function syntaxErrorIn(source: string, start: TextPlace = { line: 1, colu
   const text = source.replace(/^\ufeff/, "");
   const at = errorAt(text);
   if (at === undefined) return undefined;
-  const [before, [found]] = [text.slice(0, at).trimEnd(), text.slice(at, at + 2)];
+  const before = text.slice(0, at).trimEnd();
+  const [found] = text.slice(at, at + 2);
   const isLastComma = before.endsWith(",") && (found === "}" || found === "]");
   const head = isLastComma ? before.slice(0, -1) : text.slice(0, at);
   let { line } = start;
@@ -44,7 +45,8 @@ export function syntaxErrorSuffix(text: string, start?: TextPlace): string {
 }
 
 function errorAt(text: string): number | undefined {
-  let [at, steps] = [0, 0];
+  let at = 0;
+  let steps = 0;
   const skip = (pattern: RegExp): boolean => {
     pattern.lastIndex = at;
     if (++steps > STEPS_MAX || !pattern.test(text)) return false;

@@ -96,11 +96,13 @@ export function planMemory(
 }
 
 function interpolated(row: Row["at"], budget: number): number {
-  let [from, low] = [0, 0];
+  let from = 0;
+  let low = 0;
   for (const [column, to] of BUDGETS.entries()) {
     const high = row[column] as number;
     if (budget <= to) return low + ((high - low) * (budget - from)) / (to - from);
-    [from, low] = [to, high];
+    from = to;
+    low = high;
   }
   return low;
 }

@@ -78,7 +78,8 @@ export class PendingRequests<T> {
 
   /** Doubles the number of slots. Ids that had different slots before have different ones afterwards. */
   #grow(): void {
-    const [waiters, ids] = [this.#waiters, this.#ids];
+    const waiters = this.#waiters;
+    const ids = this.#ids;
     this.#waiters = emptySlots(ids.length * 2);
     this.#ids = new Array<number>(ids.length * 2).fill(0);
     for (const [slot, waiter] of waiters.entries()) {

@@ -62,7 +62,8 @@ export function all<T>(tasks: readonly Task<T>[], atOnce?: number): Task<T[]>;
 export function all<T>(tasks: readonly Task<T>[], atOnce = Infinity): Task<T[]> {
   return waitFor(undefined, (done, owner) => {
     const results: T[] = [];
-    let [begun, working] = [0, Math.min(atOnce, tasks.length) + 1];
+    let begun = 0;
+    let working = Math.min(atOnce, tasks.length) + 1;
     function* work(): Task {
       for (let at; (at = begun++) < tasks.length;) results[at] = yield* tasks[at] as Task<T>;
     }
@@ -147,7 +148,8 @@ export class Running<T> {
         if (this.waiting !== next.value) return;
         this.waiting = undefined;
         if (!this.#isAdvancing) return this.advance(result);
-        [answer, isAnswered] = [result, true];
+        answer = result;
+        isAnswered = true;
       };
       this.#cancel = next.value.begin(resume, this.owner);
     }

@@ -76,7 +76,8 @@ export function extended(past: Past, done: readonly Receipt[], refused: readonly
       else if (areDone) dropped = latest(dropped, place);
     });
   };
-  const [receipts, refusals] = [listWith(past.receipts, done, true), listWith(past.refusals, refused, false)];
+  const receipts = listWith(past.receipts, done, true);
+  const refusals = listWith(past.refusals, refused, false);
   while (spans[0] !== undefined && (spans[0].atSeconds < sinceSeconds || spans.length > SPANS_MAX)) {
     dropped = latest(dropped, spans[0]);
     spans = spans.slice(1);

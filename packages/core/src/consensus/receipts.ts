@@ -45,7 +45,8 @@ const writer = /* @__PURE__ */ new Writer(noText);
 const copies = /* @__PURE__ */ new CopyPool();
 
 export function findReceipt(receipts: Uint8Array, id: bigint, isRefusal = false): Receipt | undefined {
-  const [high, low] = [high32(id), low32(id)];
+  const high = high32(id);
+  const low = low32(id);
   for (let at = 0; at < receipts.length; at = after(receipts, at)) {
     if (u32At(receipts, at + ID_AT) === high && u32At(receipts, at + ID_AT + 4) === low)
       return readReceipt(receipts, at + ID_AT, after(receipts, at), isRefusal);
@@ -176,6 +177,8 @@ export function placeAt(receipts: Uint8Array, at: number): Place {
 
 function readReceipt(bytes: Uint8Array, from: number, end: number, isRefusal: boolean): Receipt {
   const reader = new Reader(noText, bytes, from, end);
-  const [id, check, atSeconds] = [reader.u64(), reader.u32(), reader.u32()];
+  const id = reader.u64();
+  const check = reader.u32();
+  const atSeconds = reader.u32();
   return { id, check, atSeconds, ballot: readBallot(reader), result: reader.raw(reader.remaining), isRefusal };
 }

@@ -174,10 +174,12 @@ export class Origin {
     const before = new Map(this.#entries);
     const corrected = [...kept, ...missing.map((entry) => ({ ...entry, value: entry.value.slice() }))];
     this.#entries.clear();
-    [this.#bytes, this.#inherited] = [0, 0];
+    this.#bytes = 0;
+    this.#inherited = 0;
     for (const entry of corrected.sort((a, b) => a.version - b.version)) this.#hold(entry);
     for (const key of new Set([...before.keys(), ...this.#entries.keys()])) {
-      const [old, value] = [before.get(key)?.value, this.get(key)];
+      const old = before.get(key)?.value;
+      const value = this.get(key);
       if (old === undefined || value === undefined || !equalBytes(old, value))
         changes.push({ instance: this.instance, key, value });
     }

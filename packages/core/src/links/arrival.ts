@@ -64,7 +64,8 @@ export class ArrivalRules {
 
   /** Why an owner does not replace its state by the merge. A write that resolves siblings adds its own dot, so it gets more room. */
   growthProblem(held: Uint8Array, merged: Uint8Array): string | undefined {
-    const [before, after] = [sizeOfState(held), sizeOfState(merged)];
+    const before = sizeOfState(held);
+    const after = sizeOfState(merged);
     const factor = after.siblings < before.siblings && after.bytes <= this.#most.bytes ? 2 : 1;
     const over = MEASURES.find(([name]) => after[name] > Math.max(before[name], factor * this.#most[name]));
     return over && excessText("with the other versions it would have", this.#most[over[0]], over[1]);

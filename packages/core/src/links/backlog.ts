@@ -163,9 +163,11 @@ export class Backlog {
   /** The next batch. Each of its keys must be given to {@link crossed} or {@link retry}. */
   take(nowMs: number, rule: BatchRule): WaitingKey[] {
     const keys: WaitingKey[] = [];
-    let [bytes, askedBytes] = [0, 0];
+    let bytes = 0;
+    let askedBytes = 0;
     for (const key of this.#due(nowMs)) {
-      const [isLarge, more] = [key.bytes > rule.stateBytes, key.bytes + offerBytesOf(key)];
+      const isLarge = key.bytes > rule.stateBytes;
+      const more = key.bytes + offerBytesOf(key);
       key.isAsked = isLarge || (bytes > 0 && bytes + more > rule.bytes);
       const mayAsk = askedBytes < rule.askedBytes;
       if (key.isAsked && !mayAsk && !isLarge) break;
@@ -251,8 +253,11 @@ export class Backlog {
       if (other === undefined) known.namings.push(naming);
       else {
         // The earlier page holds the cursor back for both.
-        if (naming.number > other.number)
-          [other.number, other.after, other.digest] = [naming.number, naming.after, naming.digest];
+        if (naming.number > other.number) {
+          other.number = naming.number;
+          other.after = naming.after;
+          other.digest = naming.digest;
+        }
         naming.feed.end(naming.page);
       }
     }

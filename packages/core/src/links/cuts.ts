@@ -43,7 +43,10 @@ export class Cuts {
 
   arrived(bytes: number): void {
     this.#lastName = undefined;
-    if (this.isTooLarge(bytes)) [this.#limit, this.#trials] = [undefined, 0];
+    if (this.isTooLarge(bytes)) {
+      this.#limit = undefined;
+      this.#trials = 0;
+    }
   }
 
   get hasLimit(): boolean {

@@ -37,7 +37,8 @@ export function writeTold(writer: Writer, { instance, hops, site }: ToldInstance
 
 /** @throws MalformedError */
 export function readTold(reader: Reader): ToldInstance {
-  const [instance, hops] = [reader.u48(), reader.u8()];
+  const instance = reader.u48();
+  const hops = reader.u8();
   const site = hops === 0 ? "" : reader.string();
   if (hops > 0 && linkNameProblem(site) !== undefined) throw new MalformedError("a name that no site can have");
   return { instance, hops, site };

@@ -37,9 +37,11 @@ export class FrameJoiner {
     if (this.#bytes === undefined) {
       const length = reader.u32();
       if (length > bytesMax) throw new MalformedError(`a message of ${length} bytes, where ${bytesMax} may come`);
-      [this.#bytes, this.#filled] = [new Uint8Array(length), 0];
+      this.#bytes = new Uint8Array(length);
+      this.#filled = 0;
     }
-    const [bytes, piece] = [this.#bytes, reader.raw(reader.remaining)];
+    const bytes = this.#bytes;
+    const piece = reader.raw(reader.remaining);
     if (this.#filled + piece.length > bytes.length) throw new MalformedError("a frame beyond the end of its message");
     bytes.set(piece, this.#filled);
     this.#filled += piece.length;

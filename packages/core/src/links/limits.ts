@@ -1,5 +1,6 @@
 /** The limits and times of links between clusters. Both sites must agree on those that bound a message. */
-const [KIB, MIB] = [1024, 1024 * 1024];
+const KIB = 1024;
+const MIB = 1024 * 1024;
 
 export const linkLimits = {
   linksMax: 1_000,

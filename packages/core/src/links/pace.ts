@@ -30,12 +30,14 @@ export class Pace {
   begin(sentMs: number): (bytes: number, nowMs: number) => void {
     const before = this.#confirmedBytes;
     return (bytes, nowMs) => {
-      const [window, tookMs] = [this.windowBytes, Math.max(1, nowMs - sentMs)];
+      const window = this.windowBytes;
+      const tookMs = Math.max(1, nowMs - sentMs);
       this.responded(tookMs);
       this.#confirmedBytes += bytes;
       // The least window causes no queue. So the way has become longer, or a disk slower, and less data would not help.
       if (window === WINDOW_BYTES.least) this.roundTripMs = Math.max(this.roundTripMs, tookMs / 2);
-      const [rate, spanMs] = [(this.#confirmedBytes - before) / tookMs, SPAN.roundTrips * this.roundTripMs + SPAN.ms];
+      const rate = (this.#confirmedBytes - before) / tookMs;
+      const spanMs = SPAN.roundTrips * this.roundTripMs + SPAN.ms;
       if (tookMs > 0.7 * spanMs) this.bytesPerSecond = 1_000 * rate;
       // A quick response to little data says nothing against the window. Growth is gradual, since a line may allow bursts.
       const next =

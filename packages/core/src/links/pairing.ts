@@ -19,7 +19,13 @@ export interface Greeting extends Narrowing {
 export const GREETING_DEFAULTS = { ...WIDE, knowsNarrowing: false };
 
 export const EMPTY_GREETING: Greeting = {
-  ...{ side: ANY_SIDE, name: "", isPaired: false, resyncs: 0, keepDeletesMs: 0, ...WIDE, knowsNarrowing: true },
+  side: ANY_SIDE,
+  name: "",
+  isPaired: false,
+  resyncs: 0,
+  keepDeletesMs: 0,
+  ...WIDE,
+  knowsNarrowing: true,
   buckets: [{ name: "", settings: "" }],
 };
 

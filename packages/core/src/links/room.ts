@@ -89,7 +89,8 @@ export class Room {
   }
 
   #free(claim: Claim): void {
-    const [lane, habit] = [this.#lanes.find(({ claims }) => claims.has(claim)), this.#habits.get(claim.link)];
+    const lane = this.#lanes.find(({ claims }) => claims.has(claim));
+    const habit = this.#habits.get(claim.link);
     if (!this.#waiting.delete(claim)) this.bytes -= claim.bytes;
     if (habit?.small?.claim === claim) {
       this.#learn(claim, this.clock.monotonicMs() - habit.small.sinceMs);
@@ -125,7 +126,8 @@ export class Room {
   }
 
   #place(claim: Claim, fromLane: number): void {
-    const [habit, sinceMs] = [this.#habitOf(claim.link), this.clock.monotonicMs()];
+    const habit = this.#habitOf(claim.link);
+    const sinceMs = this.clock.monotonicMs();
     const isSmall = habit.small === undefined && claim.bytes <= SMALL_BYTES;
     const first = this.#firstLaneOf(claim);
     const lane = isSmall ? undefined : this.#laneFor(claim, Math.max(fromLane, first));

@@ -9,14 +9,16 @@ const PURPOSE = /* @__PURE__ */ asciiOf("kvorum link token");
 
 /** The token's keyed hash is both its tag and the start of its key stream, as in SIV. So equal tokens give equal results. */
 export function sealToken({ keyedHash }: Primitives, memberKey: Uint8Array, token: string): string {
-  const [key, plain] = [keyedHash(memberKey, PURPOSE), asciiOf(token)];
+  const key = keyedHash(memberKey, PURPOSE);
+  const plain = asciiOf(token);
   const tag = keyedHash(key, Uint8Array.of(0, ...plain));
   return encodeBase64url(Uint8Array.of(...tag, ...masked(keyedHash, key, tag, plain)));
 }
 
 /** Undefined with another key. */
 export function openToken({ keyedHash }: Primitives, memberKey: Uint8Array, sealed: string): string | undefined {
-  const [key, bytes] = [keyedHash(memberKey, PURPOSE), decodeBase64url(sealed) ?? new Uint8Array()];
+  const key = keyedHash(memberKey, PURPOSE);
+  const bytes = decodeBase64url(sealed) ?? new Uint8Array();
   const tag = bytes.subarray(0, TAG_BYTES);
   const plain = masked(keyedHash, key, tag, bytes.subarray(TAG_BYTES));
   return equalBytes(tag, keyedHash(key, Uint8Array.of(0, ...plain))) ? String.fromCharCode(...plain) : undefined;

@@ -14,7 +14,8 @@ export function sourcesThrough(sources: string, cluster: string): string {
 
 /** What a site notes when the called one has `told` its sources. Empty if it keeps its own settings. */
 export function sourcesAfter(known: string, told: string, cluster: string): string {
-  const [own, tags] = [tagOf(cluster), tagsIn(told)];
+  const own = tagOf(cluster);
+  const tags = tagsIn(told);
   if (!tags.includes(own)) return told;
   const ring = tags.slice(tags.lastIndexOf(own) + 1);
   // If several sites have closed the ring at once, all of them follow. Only one of them may stop.

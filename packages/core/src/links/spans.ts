@@ -32,7 +32,8 @@ export function without(whole: Span, holes: readonly Span[]): Span[] {
 
 /** Whether one of the spans has all of `part`. */
 export function covers(spans: readonly Span[], part: Span): boolean {
-  let [low, high] = [0, spans.length];
+  let low = 0;
+  let high = spans.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((spans[middle] as Span).last < part.last) low = middle + 1;

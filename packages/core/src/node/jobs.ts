@@ -40,7 +40,8 @@ export class Jobs {
     const toWallMs = this.clock.wallMs() - this.clock.monotonicMs();
     const views = [...this.#scopes].map(([name, scope]): JobView => {
       const waits = scope.waits().sort((a, b) => a.sinceMs - b.sinceMs);
-      const [[longest], failure] = [waits, scope.lastFailure];
+      const [longest] = waits;
+      const failure = scope.lastFailure;
       return {
         name,
         waitsFor: longest?.what ?? null,

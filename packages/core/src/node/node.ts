@@ -125,7 +125,8 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
       adopt: (link, greeting, reply) => linkAdmin.adopt(link, greeting, reply),
     });
     const linkAdmin = this.#admin.administerLinks(this.#linking);
-    [this.links, this.linkAdmin] = [this.#linking.links, linkAdmin];
+    this.links = this.#linking.links;
+    this.linkAdmin = linkAdmin;
     this.#lifecycle = new Lifecycle(parts, {
       intake: requests.intake,
       shares: this.shares,

@@ -40,7 +40,11 @@ export interface Due {
 }
 
 /** Where the fields lie behind the lane. */
-const [TIME, PARTITION, TRAITS, SINCE, GAP] = [1, 7, 9, 10, 16];
+const TIME = 1;
+const PARTITION = 7;
+const TRAITS = 9;
+const SINCE = 10;
+const GAP = 16;
 /** No clock reaches it. */
 const TIME_MAX = 2 ** 47;
 

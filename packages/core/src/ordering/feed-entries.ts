@@ -5,7 +5,9 @@ import { bucketEntry, gapOf, idInBucketEntry, spaces } from "./spaces.js";
 import type { Span } from "./span.js";
 
 /** Where the fields lie behind the number, which has 96 bits here. */
-const [DIGEST, BYTES, GAP] = [12, 20, 24];
+const DIGEST = 12;
+const BYTES = 20;
+const GAP = 24;
 
 export function feedEntry(id: Uint8Array, number: bigint, digest: bigint, bytes: number): Uint8Array {
   const entry = bucketEntry(spaces.feed, id, GAP);

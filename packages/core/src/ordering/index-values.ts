@@ -35,7 +35,8 @@ export function partOfValue(value: unknown): string {
 /** The bits of a double are in its order once those of a negative number are inverted, and a positive one has the sign bit set. */
 function sortableDigits(number: number): string {
   double.setFloat64(0, number === 0 ? 0 : number);
-  const [high, low] = [double.getUint32(0), double.getUint32(4)];
+  const high = double.getUint32(0);
+  const low = double.getUint32(4);
   return number < 0 ? hex(~high) + hex(~low) : hex(high | SIGN) + hex(low);
 }
 
@@ -47,7 +48,8 @@ function hex(bits: number): string {
 function shortened(text: string): string {
   const bytesMax = sharedLimits.indexStringBytesMax;
   if (text.length * 3 <= bytesMax) return text;
-  let [end, bytes] = [0, 0];
+  let end = 0;
+  let bytes = 0;
   for (const character of text) {
     end += character.length;
     if ((bytes += utf8Length(character)) > bytesMax) break;
@@ -101,7 +103,8 @@ export function indexValueProblem(name: string, value: unknown): string | undefi
   if (typeof value !== "string")
     return `${name} is null, true, false, a finite number or a string, not ${typeof value === "number" ? value : kindOf(value)}`;
   if (/\p{Cs}/u.test(value)) return `${name} is not well-formed Unicode`;
-  const [bytes, bytesMax] = [utf8Length(value), sharedLimits.indexStringBytesMax];
+  const bytes = utf8Length(value);
+  const bytesMax = sharedLimits.indexStringBytesMax;
   if (bytes <= bytesMax) return undefined;
   return `${name} is ${bytes} bytes of UTF-8, and an index compares at most ${bytesMax}; search by a prefix`;
 }

@@ -7,7 +7,8 @@ import { concat, spanUnder, type Span } from "./span.js";
 
 export function itemEntries({ id, hash }: KeyId): Uint8Array[] {
   const item = bucketEntry(spaces.item, id, 2);
-  const [gap, group] = [gapOf(id), groupOfHash(hash)];
+  const gap = gapOf(id);
+  const group = groupOfHash(hash);
   item[gap] = group >>> 8;
   item[gap + 1] = group;
   return [item, bucketEntry(spaces.name, id)];
@@ -42,7 +43,8 @@ export class ItemSpace {
 
   /** A bound may come from a cursor, and so be any bytes. */
   #boundOf(bound: Uint8Array): Uint8Array {
-    const [group, id] = [concat(this.#head, bound.subarray(0, GROUP_BYTES)), idAt(bound)];
+    const group = concat(this.#head, bound.subarray(0, GROUP_BYTES));
+    const id = idAt(bound);
     if (startsWith(id, this.idHead)) return concat(group, id.subarray(this.idHead.length));
     return compareBytes(id, this.idHead) < 0 ? group : spanUnder(group).to;
   }

@@ -36,7 +36,8 @@ export function idAt(position: Uint8Array): Uint8Array {
 
 /** The position has the part of the hash that depends on the key alone, so the id is hashed only once. */
 export function keyAt(primitives: Primitives, partitions: number, position: Uint8Array): KeyId {
-  const [group, id] = [groupAt(position), idAt(position)];
+  const group = groupAt(position);
+  const id = idAt(position);
   const whole = primitives.hash64(id);
   const hash = joined((group << 16) | (high32(whole) & 0xffff), low32(whole));
   return { id, hash, partition: partitionOfGroup(group, partitions) };

@@ -49,7 +49,8 @@ export class Leaf {
   search(other: Uint8Array): number {
     const side = this.#compareShared(other);
     if (side !== 0) return side < 0 ? this.count : 0;
-    let [low, high] = [0, this.count];
+    let low = 0;
+    let high = this.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#compareRest(middle, other) < 0) low = middle + 1;
@@ -64,7 +65,8 @@ export class Leaf {
 
   /** Copies an entry into `target`, which must have its length. */
   read(index: number, target: Uint8Array): Uint8Array {
-    const [bytes, shared] = [this.#bytes, this.#shared];
+    const bytes = this.#bytes;
+    const shared = this.#shared;
     const shift = this.#offsetOf(index) + 2 - shared;
     for (let at = 0; at < shared; at++) target[at] = bytes[at] as number;
     for (let at = shared; at < target.length; at++) target[at] = bytes[shift + at] as number;

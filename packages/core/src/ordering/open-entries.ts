@@ -42,7 +42,8 @@ export interface Conflict {
   readonly sinceMs: number;
 }
 
-const [END, ESCAPE] = [0, 1];
+const END = 0;
+const ESCAPE = 1;
 const writer = /* @__PURE__ */ new Writer(noText);
 
 /** The entries of the ids that begin with `idPrefix`. */
@@ -66,7 +67,8 @@ export function openEntry(kind: number, key: KeyId, traits: number, versions: Op
 }
 
 export function openIn(entry: Uint8Array): Open {
-  let [end, length] = [2, 0];
+  let end = 2;
+  let length = 0;
   for (; end < entry.length && entry[end] !== END; length++) end += entry[end] === ESCAPE ? 2 : 1;
   const id = new Uint8Array(length);
   for (let from = 2, to = 0; to < length; from++)
@@ -89,7 +91,9 @@ export function idInPending(entry: Uint8Array): Uint8Array {
 }
 
 export function conflictAt(versions: Open["versions"], nowMs: number): Conflict {
-  let [live, shown, sinceMs] = [0, 0, 0];
+  let live = 0;
+  let shown = 0;
+  let sinceMs = 0;
   let isDeleted = false;
   for (const { expiresAtMs, deleted, writtenAtMs } of versions) {
     if (expiresAtMs <= nowMs) continue;

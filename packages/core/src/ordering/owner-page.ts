@@ -71,7 +71,8 @@ export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerP
   const same = packed.states.length === 0 && others.find((other) => equalBytes(other.packed.entries, packed.entries));
   if (same) return { packed, entries: same.entries };
   const entries: PageEntry[] = [];
-  const [reader, states] = [new Reader(noText, packed.entries), new Reader(noText, packed.states)];
+  const reader = new Reader(noText, packed.entries);
+  const states = new Reader(noText, packed.states);
   while (reader.remaining > 0) {
     const position = reader.blob();
     const holding = holdings[reader.u8()];
@@ -85,7 +86,8 @@ export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerP
 /** Whether another member's page is in order and leads on. With one that does not, a read would never end. */
 export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): boolean {
   if (cut !== undefined && compareIn(span, span.reverse ? span.to : span.from, cut) >= 0) return false;
-  const [first, last] = [entries[0]?.position, entries.at(-1)?.position];
+  const first = entries[0]?.position;
+  const last = entries.at(-1)?.position;
   if (first === undefined || last === undefined) return true;
   if (!contains(span, first) || !contains(span, last) || !isBeforeCut(span, last, cut)) return false;
   return entries.every(

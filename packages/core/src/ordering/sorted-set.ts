@@ -8,7 +8,10 @@ let chunk = new Uint8Array(CHUNK_BYTES);
 let used = 0;
 
 function roomFor(length: number): Uint8Array {
-  if (used + length > chunk.length) [chunk, used] = [new Uint8Array(Math.max(CHUNK_BYTES, length)), 0];
+  if (used + length > chunk.length) {
+    chunk = new Uint8Array(Math.max(CHUNK_BYTES, length));
+    used = 0;
+  }
   return chunk.subarray(used, (used += length));
 }
 
@@ -57,7 +60,8 @@ export class SortedSet {
   /** Copies of the span's first entries, in its direction. */
   take({ from, to, reverse }: Span, most: number): Uint8Array[] {
     const entries: Uint8Array[] = [];
-    const [first, last] = [this.#leafOf(from), this.#leafOf(to)];
+    const first = this.#leafOf(from);
+    const last = this.#leafOf(to);
     for (let step = 0; step <= last - first && entries.length < most; step++) {
       const at = reverse ? last - step : first + step;
       const leaf = this.#leaves[at];
@@ -74,7 +78,8 @@ export class SortedSet {
 
   /** The last leaf that does not begin behind the entry, or else the first. */
   #leafOf(entry: Uint8Array): number {
-    let [low, high] = [0, this.#leaves.length - 1];
+    let low = 0;
+    let high = this.#leaves.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if ((this.#leaves[middle] as Leaf).compare(0, entry) <= 0) low = middle;

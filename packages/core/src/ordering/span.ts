@@ -88,7 +88,8 @@ export function firstCut(span: Span, cuts: readonly (Uint8Array | undefined)[]):
   return cuts.filter((cut) => cut !== undefined).sort((a, b) => compareIn(span, a, b))[0];
 }
 
-const [FORWARD, REVERSE] = [1, 2];
+const FORWARD = 1;
+const REVERSE = 2;
 
 /** The cursor from which `rest` goes on. It leaves out the `head` with which all positions begin. */
 export function cursorOf({ from, to, reverse }: Span, head: Uint8Array): string {

@@ -82,7 +82,8 @@ export class Image {
 export function ownedBatch(batch: Batch): Batch {
   const records = (batch.records ?? []).map((write) => ({
     ...write,
-    ...{ key: write.key.slice(), value: write.value?.slice() },
+    key: write.key.slice(),
+    value: write.value?.slice(),
   }));
   return {
     drops: batch.drops ?? [],

@@ -145,7 +145,8 @@ export class Archive {
     const madeByMs = Math.max(...old.map((page) => page.madeByMs));
     const pages: Page[] = [];
     const writes = divided(kind, contents, low, high).map((part) => {
-      const [number, entries] = [records.newNumber(), part.writer.view()];
+      const number = records.newNumber();
+      const entries = part.writer.view();
       pages.push(new Page(number, partition, entries.length, { atMs, madeByMs }, part.low, part.high));
       // A copy must leave the reserve of a full disk to deletes.
       return { ...records.write({ number, form: "archived", kind, partition, atMs, entries }), reserve: undefined };

@@ -84,7 +84,9 @@ export class Journal {
       return new Volume({ kind, records, clock, budget, pageBytes, onChange: () => this.#fit() });
     };
     this.records = records;
-    [this.dot, this.ballot, this.answer] = [volumeOf("dot"), volumeOf("ballot"), volumeOf("answer")];
+    this.dot = volumeOf("dot");
+    this.ballot = volumeOf("ballot");
+    this.answer = volumeOf("answer");
     this.volumes = receiptKinds.map((kind) => this[kind]);
   }
 

@@ -92,7 +92,10 @@ export class OpenPage {
   take(): { readonly chunk: Chunk; readonly slots: readonly number[] } {
     const taken = { chunk: this.#asChunk(this.#entries.take()), slots: this.#slots };
     this.#entries.reset();
-    [this.#fingerprints, this.#slots, this.#atMs, this.#madeByMs] = [[], [], 0, -Infinity];
+    this.#fingerprints = [];
+    this.#slots = [];
+    this.#atMs = 0;
+    this.#madeByMs = -Infinity;
     return taken;
   }
 

@@ -113,7 +113,8 @@ export class Pages {
   }
 
   #pageOf(entry: number): Page {
-    let [low, high] = [0, this.all.length - 1];
+    let low = 0;
+    let high = this.all.length - 1;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.all[middle] as Page).end > entry) high = middle;

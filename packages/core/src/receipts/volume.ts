@@ -86,7 +86,8 @@ export class Volume {
     if (form === "horizon") this.#horizon = { atMs, madeByMs };
     else if (form === "slot") this.#openPage(partition).add({ entries, fingerprints, atMs, madeByMs }, [number]);
     else if (form === "archived") {
-      const [low, high] = [Math.min(...fingerprints), Math.max(...fingerprints) + 1];
+      const low = Math.min(...fingerprints);
+      const high = Math.max(...fingerprints) + 1;
       this.archive.keep(new Page(number, partition, entries.length, { atMs, madeByMs }, low, high));
     } else {
       const page = new Page(number, partition, entries.length, { atMs, madeByMs });
@@ -284,7 +285,8 @@ export class Volume {
     const removed = this.#surplus.splice(0, REMOVALS_AT_ONCE);
     const writes = removed.map((number) => records.removal(number));
     if (!this.#isHorizonStored) {
-      const [number, atMs] = [receiptKinds.indexOf(kind), this.#horizon?.atMs];
+      const number = receiptKinds.indexOf(kind);
+      const atMs = this.#horizon?.atMs;
       const horizon = { number, form: "horizon", kind, partition: 0, entries: NO_ENTRIES } as const;
       writes.push(atMs === undefined ? records.removal(number) : records.write({ ...horizon, atMs }));
     }

@@ -33,7 +33,8 @@ const HINT_VERSION = 1;
 
 /** `slot` distinguishes keys with equal hashes. The partition comes first, so that a partition's hints are one range of names. */
 export function hintName(partition: number, hash: bigint, instance: number, slot: number): string {
-  const [high, low] = [Math.floor(instance / 2 ** 32), instance >>> 0];
+  const high = Math.floor(instance / 2 ** 32);
+  const low = instance >>> 0;
   return `${hintPrefix}${hex16(partition)}/${hex32(high32(hash))}${hex32(low32(hash))}/${hex16(high)}${hex32(low)}/${slot}`;
 }
 

@@ -17,7 +17,8 @@ export interface JournalFindings {
 
 /** `reports`: by member, the JSON of its {@link JournalReport}. */
 export function journalFindings(reports: ReadonlyMap<string, string>): JournalFindings {
-  const [risks, notes]: [string[], string[]] = [[], []];
+  const risks: string[] = [];
+  const notes: string[] = [];
   for (const [name, json] of reports) {
     const { keptMs, isOutOfSpace } = parsed(json);
     if (typeof keptMs !== "number" || keptMs >= limits.operationMemoryMs) continue;

@@ -202,8 +202,12 @@ export class OverwrittenList {
 
   /** Leaves out the entries whose values are gone, and doubles the arrays if more than half of them is in use. */
   #rebuild(): void {
-    const [hashes, times, slots, sizes] = [this.#hashes, this.#times, this.#slots, this.#sizes];
-    const [first, end] = [this.#first, this.#end];
+    const hashes = this.#hashes;
+    const times = this.#times;
+    const slots = this.#slots;
+    const sizes = this.#sizes;
+    const first = this.#first;
+    const end = this.#end;
     const capacity = this.#count * 2 > sizes.length ? sizes.length * 2 : sizes.length;
     this.#hashes = new BigUint64Array(capacity);
     this.#times = new Float64Array(capacity);

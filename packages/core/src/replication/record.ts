@@ -82,7 +82,8 @@ export class RecordEncoder {
     const { body, digest, incomplete, lifetime, reaped, voted, unlisted, number } = record;
     const size = RECORD_HEADER_BYTES + (number === undefined ? 0 : NUMBER_BYTES) + body.length;
     if (size > this.#bytes.length || this.#bytes.length > BUFFER_BYTES_MAX) this.#makeRoom(size);
-    const [bytes, view] = [this.#bytes, this.#view];
+    const bytes = this.#bytes;
+    const view = this.#view;
     bytes[0] = number === undefined ? RECORD_VERSION : NUMBERED_VERSION;
     bytes[1] =
       (incomplete ? FLAG_INCOMPLETE : 0) |

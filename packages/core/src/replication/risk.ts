@@ -183,16 +183,24 @@ export function assessRisk(facts: RiskFacts): RiskView {
     faults: [...said].flatMap(([on, member]) => member.faults.map((fault) => ({ ...fault, on }))),
     certificates: facts.certificates ?? [],
   };
-  const [own, { links }] = [[...linesOf(facts, view), ...(facts.journals?.risks ?? [])], facts];
+  const own = [...linesOf(facts, view), ...(facts.journals?.risks ?? [])];
+  const { links } = facts;
   const risks = [...own, ...(links?.risks ?? [])];
   const linksAtRisk = links?.atRisk ?? [];
   const ok = risks.length === 0;
   const full = view.faults.filter(({ kind, isLasting }) => kind === "disk-full" && isLasting).map(({ on }) => on);
   const withRoom = new Map([...said].filter(([name]) => !full.includes(name)));
   const verdict = verdictOf({
-    ...{ isAtRisk: !ok, replicas: facts.replicas, quorum: facts.quorum, hasFallbacks: facts.hasFallbacks },
-    ...{ up: [...said.keys()], down: membersDown, fewest: underReplicated.fewest ?? facts.replicas },
-    ...{ full, hasConsistent: facts.hasConsistent, isLinkBehind: linksAtRisk.length > 0 },
+    isAtRisk: !ok,
+    replicas: facts.replicas,
+    quorum: facts.quorum,
+    hasFallbacks: facts.hasFallbacks,
+    up: [...said.keys()],
+    down: membersDown,
+    fewest: underReplicated.fewest ?? facts.replicas,
+    full,
+    hasConsistent: facts.hasConsistent,
+    isLinkBehind: linksAtRisk.length > 0,
     hasMajorities: hasMajorities(facts),
     hasMajoritiesWithRoom: hasMajorities({ ...facts, said: withRoom }),
   });
@@ -256,7 +264,8 @@ function comparedOf({ owners, said, comparedStaleMs }: RiskFacts): RiskView["com
   );
   /** Two members that were never compared count from the later of their starts. */
   const agoOf = (a: string, b: string): number => {
-    const [x, y] = [said.get(a), said.get(b)];
+    const x = said.get(a);
+    const y = said.get(b);
     if (x === undefined || y === undefined) return 0;
     const known = Math.min(ages.get(a)?.get(b) ?? Infinity, ages.get(b)?.get(a) ?? Infinity);
     return known === Infinity ? Math.min(x.upMs, y.upMs) : known;
@@ -336,7 +345,8 @@ function linesOf(facts: RiskFacts, found: Findings): string[] {
 function tiedClocksLine({ members, said }: RiskFacts): string[] {
   const heard = members.filter(({ name, clockAheadMs }) => said.has(name) || clockAheadMs !== 0);
   heard.sort((a, b) => a.clockAheadMs - b.clockAheadMs);
-  const [first, last] = [heard[0], heard.at(-1)];
+  const first = heard[0];
+  const last = heard.at(-1);
   if (first === undefined || last === undefined || (first.clockAheadMs === 0 && last.clockAheadMs === 0)) return [];
   const finding =
     first === last

@@ -34,7 +34,8 @@ export class Comparer {
   parts(text: string, beside: string): readonly TextPart[] {
     if (text === beside) return [{ text, differs: false }];
     const [head, tail] = equalEnds(text, beside);
-    const [own, other] = [text.slice(head, text.length - tail), beside.slice(head, beside.length - tail)];
+    const own = text.slice(head, text.length - tail);
+    const other = beside.slice(head, beside.length - tail);
     return [
       { text: text.slice(0, head), differs: false },
       ...this.changes(this.diffWords, other, own, own.length + other.length).map(({ value, added, removed }) => ({
@@ -69,7 +70,8 @@ const OF_WORD = /[\p{L}\p{N}\p{M}]/u;
 /** How many characters are equal at the beginning and at the end, without a part of a word or half a surrogate pair. */
 function equalEnds(a: string, b: string): [head: number, tail: number] {
   const shorter = Math.min(a.length, b.length);
-  let [head, tail] = [0, 0];
+  let head = 0;
+  let tail = 0;
   while (head < shorter && a[head] === b[head]) head++;
   for (let n = 0; n < WORD_CHARS_MAX && head > 0 && OF_WORD.test(a.charAt(head - 1)); n++) head--;
   if (/[\ud800-\udbff]/.test(a.charAt(head - 1))) head--;

@@ -35,7 +35,8 @@ const LOOK_AHEAD = 200;
 /** For each of `lines`, the line of `original` that it stems from; undefined for a new one. */
 function placesIn(original: readonly string[], lines: readonly string[]): (number | undefined)[] {
   const places = new Array<number | undefined>(lines.length);
-  let [oldEnd, newEnd] = [original.length, lines.length];
+  let oldEnd = original.length;
+  let newEnd = lines.length;
   while (oldEnd > 0 && newEnd > 0 && original[oldEnd - 1] === lines[newEnd - 1]) places[--newEnd] = --oldEnd;
   const agree = (old: number, at: number, count: number): boolean => {
     for (let next = 0; next < count; next++) {

@@ -68,7 +68,12 @@ export function movesTo(
   const all = [...arrivals.values()];
   const sum = (of: (arrival: Arrival) => number): number => all.reduce((total, arrival) => total + of(arrival), 0);
   return {
-    ...{ partitions, replicas, fewestReplicas, fewestAfter, arrivals: all },
-    ...{ keys: sum(({ keys }) => keys), bytes: sum(({ bytes }) => bytes) },
+    partitions,
+    replicas,
+    fewestReplicas,
+    fewestAfter,
+    arrivals: all,
+    keys: sum(({ keys }) => keys),
+    bytes: sum(({ bytes }) => bytes),
   };
 }

@@ -96,7 +96,9 @@ export function parseActor(text: string): Actor | undefined {
   const parts = ACTOR.exec(text);
   if (parts === null) return undefined;
   const instance = Number.parseInt(parts[1] as string, 16);
-  const [boot, birth, chain] = [Number(parts[2]), Number(parts[3]), Number(parts[4] ?? 0)];
+  const boot = Number(parts[2]);
+  const birth = Number(parts[3]);
+  const chain = Number(parts[4] ?? 0);
   const safe = Number.isSafeInteger(boot) && Number.isSafeInteger(birth) && Number.isSafeInteger(chain);
   return safe ? { instance, boot, birth, chain } : undefined;
 }

@@ -7,8 +7,11 @@ import type { Stamp } from "../base/hlc.js";
 import { noText } from "../base/no-text.js";
 import type { Sibling } from "./sibling.js";
 
-const [PLAIN, WITH_RECEIPTS, COMPACT] = [1, 2, 3];
-const [ENTRY, OTHER_REMOVALS] = [1, 16];
+const PLAIN = 1;
+const WITH_RECEIPTS = 2;
+const COMPACT = 3;
+const ENTRY = 1;
+const OTHER_REMOVALS = 16;
 const PLACEHOLDERS = 2;
 
 /**

@@ -71,7 +71,12 @@ function emptiedOf(original: Sibling): Sibling {
   const operations = operationsOf({ siblings: [original] });
   return {
     ...original,
-    ...{ dot, clock: original.clock.with(dot), contentType: "", value: NOTHING, changes: undefined },
-    ...{ operation: undefined, replaced: operations.length === 0 ? undefined : encodePast(operations) },
+    dot,
+    clock: original.clock.with(dot),
+    contentType: "",
+    value: NOTHING,
+    changes: undefined,
+    operation: undefined,
+    replaced: operations.length === 0 ? undefined : encodePast(operations),
   };
 }

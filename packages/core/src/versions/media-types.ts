@@ -19,7 +19,8 @@ export function mayBeJson({ contentType, value }: Pick<Sibling, "contentType" | 
 /** An object or a list, by its first and last character. */
 export function looksLikeJson(value: Uint8Array): boolean {
   const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
-  let [first, last] = [0, value.length - 1];
+  let first = 0;
+  let last = value.length - 1;
   while (first < last && isSpace(value[first] as number)) first++;
   while (last > first && isSpace(value[last] as number)) last--;
   return (value[first] === 0x7b && value[last] === 0x7d) || (value[first] === 0x5b && value[last] === 0x5d);

@@ -60,7 +60,8 @@ function survivors(a: KeyState, b: KeyState): Sibling[] {
   let i = 0;
   let j = 0;
   while (i < a.siblings.length || j < b.siblings.length) {
-    const [mine, theirs] = [a.siblings[i], b.siblings[j]];
+    const mine = a.siblings[i];
+    const theirs = b.siblings[j];
     const order = mine === undefined ? 1 : theirs === undefined ? -1 : compareSiblings(mine, theirs);
     if (order <= 0) i++;
     if (order >= 0) j++;

@@ -205,7 +205,8 @@ export function orderVectors(a: VersionVector, b: VersionVector): number {
   if (a === b) return 0;
   const shared = Math.min(a.lifetimes.length, b.lifetimes.length);
   for (let i = 0; i < shared; i++) {
-    const [x, y] = [a.lifetimes[i] as LifetimeEvents, b.lifetimes[i] as LifetimeEvents];
+    const x = a.lifetimes[i] as LifetimeEvents;
+    const y = b.lifetimes[i] as LifetimeEvents;
     const order = compareLifetimes(x, y) || orderRuns(x.runs, y.runs);
     if (order !== 0) return order;
   }

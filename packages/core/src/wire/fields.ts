@@ -106,7 +106,9 @@ export interface Flagged<T> extends Field<T> {
 
 function flagged<T>(isSet: (value: T) => boolean, body: Field<T>, unset: T): Flagged<T> {
   return {
-    ...{ isSet, body, unset },
+    isSet,
+    body,
+    unset,
     write(writer, value) {
       writeFlags(writer, isSet(value));
       if (isSet(value)) body.write(writer, value);

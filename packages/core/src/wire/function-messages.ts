@@ -33,7 +33,10 @@ export const functionMessages = {
       if (operation !== undefined) writeOperation(writer, operation);
     },
     read(reader) {
-      const [id, name, argument, has] = [reader.blob(), reader.string(), reader.blob(), readFlags(reader, 2)];
+      const id = reader.blob();
+      const name = reader.string();
+      const argument = reader.blob();
+      const has = readFlags(reader, 2);
       return {
         kind: "run-function",
         id,

@@ -63,7 +63,8 @@ export const getMessages = {
       const r = readQuorum(reader);
       const bits = readBits(reader, 3);
       const passing = reader.u8();
-      const [sloppy, local] = [hasFlag(bits, 0), hasFlag(bits, 1)];
+      const sloppy = hasFlag(bits, 0);
+      const local = hasFlag(bits, 1);
       const lostForMs = hasFlag(bits, 2) ? reader.uvarint() : undefined;
       const get = { kind: "get", id, r, sloppy, local, lostForMs, hops: countOf(passing) } as const;
       return isTraced(passing) ? { ...get, explain: true } : get;

@@ -211,7 +211,8 @@ function writeRange(writer: Writer, message: AskPage): void {
 
 function readRange(reader: Reader): AskRange {
   const { from, to, reverse, limit } = readAsked(reader);
-  const [prefix, bytesMax] = [reader.blob(), reader.uvarint()];
+  const prefix = reader.blob();
+  const bytesMax = reader.uvarint();
   const parts = readList(reader, () => ({
     partition: reader.u16(),
     epoch: reader.uvarint(),
@@ -271,10 +272,14 @@ export const rangeMessages = {
       writer.string(message.cursor);
     },
     read(reader) {
-      const [bucket, index, filter] = [reader.string(), reader.string(), reader.string()];
+      const bucket = reader.string();
+      const index = reader.string();
+      const filter = reader.string();
       const has = readFlags(reader, 2);
       const key = has(1) ? reader.string() : undefined;
-      const [limit, r, cursor] = [reader.uvarint(), readQuorum(reader), reader.string()];
+      const limit = reader.uvarint();
+      const r = readQuorum(reader);
+      const cursor = reader.string();
       return { kind: "client-find", bucket, index, key, filter, reverse: has(0), limit, r, cursor };
     },
   }),
@@ -308,10 +313,15 @@ export const rangeMessages = {
       writer.string(message.cursor);
     },
     read(reader) {
-      const [bucket, key, prefix, start] = [reader.string(), reader.string(), reader.string(), reader.string()];
+      const bucket = reader.string();
+      const key = reader.string();
+      const prefix = reader.string();
+      const start = reader.string();
       const has = readFlags(reader, 2);
       const end = has(1) ? reader.string() : undefined;
-      const [limit, r, cursor] = [reader.uvarint(), readQuorum(reader), reader.string()];
+      const limit = reader.uvarint();
+      const r = readQuorum(reader);
+      const cursor = reader.string();
       return { kind: "client-range", bucket, key, prefix, start, end, reverse: has(0), limit, r, cursor };
     },
   }),

@@ -217,11 +217,15 @@ export const registerMessages = {
       writer.u32(name.check);
     },
     read(reader) {
-      const [id, named, argument, ageMs] = [reader.blob(), reader.string(), reader.blob(), reader.uvarint()];
+      const id = reader.blob();
+      const named = reader.string();
+      const argument = reader.blob();
+      const ageMs = reader.uvarint();
       const bits = readBits(reader, 4);
       const revision = hasFlag(bits, 3) ? reader.uvarint() : undefined;
       const name = hasFlag(bits, 0) ? { id: reader.u64(), check: reader.u32() } : undefined;
-      const [isRetry, insists] = [hasFlag(bits, 1), hasFlag(bits, 2)];
+      const isRetry = hasFlag(bits, 1);
+      const insists = hasFlag(bits, 2);
       return { kind: "propose", id, function: named, argument, name, isRetry, ageMs, insists, revision };
     },
   }),

@@ -52,7 +52,12 @@ function readCall(reader: Reader): TracedCall {
   const answer = readOneOf(reader, tracedAnswers);
   const askedMs = readMs(reader);
   return {
-    ...{ node, role: flag(0) ? "fallback" : "primary", asked, answer, counted: flag(1), askedMs },
+    node,
+    role: flag(0) ? "fallback" : "primary",
+    asked,
+    answer,
+    counted: flag(1),
+    askedMs,
     ...(owner !== "" && { for: owner }),
     answeredMs: flag(2) ? readMs(reader) : null,
     ...(flag(3) && { gaveUpMs: readMs(reader) }),

@@ -47,8 +47,16 @@ it("merging is commutative, associative and idempotent, and never takes a revoca
 
 it("a record with invalid names is refused", () => {
   const valid: TokenRecord = {
-    ...{ id, kind: "access", name: "shop", hash: new Uint8Array(16), rights: ["read"], buckets: ["carts"] },
-    ...{ createdAtMs: 1, expiresAtMs: 0, revokedAtMs: 0, usedBy: 0 },
+    id,
+    kind: "access",
+    name: "shop",
+    hash: new Uint8Array(16),
+    rights: ["read"],
+    buckets: ["carts"],
+    createdAtMs: 1,
+    expiresAtMs: 0,
+    revokedAtMs: 0,
+    usedBy: 0,
   };
   expect(tokenProblem(valid)).toBeUndefined();
   expect(tokenProblem({ ...valid, kind: "join", name: "*" })).toBeUndefined();

@@ -11,7 +11,8 @@ const ascending = (numbers: Iterable<number>) => [...numbers].sort((a, b) => a -
 test("behaves like a Map, also while it grows", () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 600, maxLength: 900 }), (steps) => {
-      const [keys, model] = [new BusyKeys<number>(), new Map<bigint, number>()];
+      const keys = new BusyKeys<number>();
+      const model = new Map<bigint, number>();
       for (const [high, low, value] of steps) {
         const hash = joined(high, low);
         expect(keys.get(hash)).toBe(model.get(hash));

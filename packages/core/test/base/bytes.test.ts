@@ -102,7 +102,8 @@ describe("numbers and texts of any length", () => {
   test.each([42, 63, 64, 127, 128, 8_191, 8_192])(
     "have the length of their bytes before them: %i letters é",
     (letters) => {
-      const [string, blob] = [new Writer(text, 1), new Writer(text, 1)];
+      const string = new Writer(text, 1);
+      const blob = new Writer(text, 1);
       string.string("é".repeat(letters));
       blob.blob(new TextEncoder().encode("é".repeat(letters)));
       expect(string.take()).toEqual(blob.take());

@@ -19,8 +19,15 @@ test("I580: the shares add up to the budget, and no limit falls when it rises", 
 
 test("I580: 2 GiB give the limits of 0.2.0, and 1 GiB its memory of retries", () => {
   const released = {
-    ...{ storeCacheBytes: 256, httpBytesMax: 160, peerBytesMax: 256, peerQueueBytesMax: 64, pagesBytesMax: 128 },
-    ...{ peerWritesBytesMax: 48, unflushedBytesMax: 64, readRepairBytesMax: 64, watchBufferBytes: 32 },
+    storeCacheBytes: 256,
+    httpBytesMax: 160,
+    peerBytesMax: 256,
+    peerQueueBytesMax: 64,
+    pagesBytesMax: 128,
+    peerWritesBytesMax: 48,
+    unflushedBytesMax: 64,
+    readRepairBytesMax: 64,
+    watchBufferBytes: 32,
   };
   for (const [name, mib] of Object.entries(released)) expect(ampleMemory[name], name).toBeGreaterThanOrEqual(mib * MIB);
   const { shares } = planMemory(1024 * MIB);

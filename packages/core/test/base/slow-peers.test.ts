@@ -40,7 +40,8 @@ function watching(count: number) {
   let requests = 0;
   /** Sends each peer a request every 10 ms. Returns the highest rank that each has had meanwhile, and who has been slow. */
   const load = (forMs: number) => {
-    const [ranks, slow] = [peers.map(() => 0), peers.map(() => false)];
+    const ranks = peers.map(() => 0);
+    const slow = peers.map(() => false);
     for (let ms = 0; ms < forMs; ms += 10) {
       for (const [at, { promptness, delayMs, report }] of peers.entries()) {
         const id = ++requests;

@@ -25,7 +25,8 @@ class TestClock {
 }
 
 function world() {
-  const [clock, told] = [new TestClock(), [] as string[]];
+  const clock = new TestClock();
+  const told = [] as string[];
   function* nap(ms: number): Task<number> {
     try {
       yield* sleep(clock, ms, `${ms} ms`);
@@ -100,7 +101,8 @@ it("lets a task stop its own scope", () => {
 });
 
 it("wakes a task until its condition holds", () => {
-  const [{ scope, told }, signal] = [world(), new Signal()];
+  const { scope, told } = world();
+  const signal = new Signal();
   let count = 0;
   scope.start(
     signal.until("two", () => count === 2),

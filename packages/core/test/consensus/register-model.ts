@@ -59,10 +59,8 @@ export interface State {
   readonly isViolated: boolean;
 }
 
-const [OLD, NEW] = [
-  ["a", "b", "c"],
-  ["a", "b", "d"],
-];
+const OLD = ["a", "b", "c"];
+const NEW = ["a", "b", "d"];
 const ASSIGNMENTS: readonly Assignment[] = [
   { epoch: 1, from: [], to: OLD, phase: 3 },
   { epoch: 2, from: OLD, to: NEW, phase: 1 },

@@ -33,8 +33,13 @@ class Key {
   round(...attempts: Attempt[]): string[] {
     const { nowMs, register: before } = this;
     const round = new Round(before, {
-      ...{ wallMs: nowMs, monotonicMs: 0, earliestMs: nowMs, latestMs: nowMs, stamp: stampAt(nowMs) },
-      ...{ receiptsMax: 3, primitives },
+      wallMs: nowMs,
+      monotonicMs: 0,
+      earliestMs: nowMs,
+      latestMs: nowMs,
+      stamp: stampAt(nowMs),
+      receiptsMax: 3,
+      primitives,
       nextBallot: () => ({ epoch: 1, round: this.term, n: ++this.#n }),
       isBaseChosen: before.ballot.round === this.term,
       searched: () => ({ receipts: this.journal ?? [], isComplete: true }),
@@ -88,7 +93,8 @@ describe("a round", () => {
       const attempt = put(client);
       return { ...attempt, operation: { ...attempt.operation, function: { ...WRITE, apply } as typeof WRITE } };
     };
-    const [tooLong, mistaken] = [running(2, () => "x".repeat(2 ** 40)), running(3, () => JSON.parse(""))];
+    const tooLong = running(2, () => "x".repeat(2 ** 40));
+    const mistaken = running(3, () => JSON.parse(""));
     expect(new Key().round(put(1), tooLong, mistaken, read, put(4))).toEqual([
       "version 1",
       "too-large",

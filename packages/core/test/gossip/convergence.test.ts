@@ -123,7 +123,8 @@ describe("messages are bounded in size, however large the cluster", () => {
   });
 
   test("a syn with part of the digests is answered for its range only, so members with equal states send no deltas", () => {
-    const [a, b] = [crowd(3_000, 1), newState(2)];
+    const a = crowd(3_000, 1);
+    const b = newState(2);
     b.restore(a.origins().flatMap(({ instance }) => a.snapshot(instance) ?? []));
     exchange(a, b);
     for (let i = 0; i < 10; i++) {
@@ -135,7 +136,8 @@ describe("messages are bounded in size, however large the cluster", () => {
 
   test("heartbeats leave room for entries, though all of them change every round", () => {
     const members = Array.from({ length: 1_300 }, (_, i) => newState(instanceOf(i)).snapshot(instanceOf(i))!);
-    const [opener, answerer] = [newState(1), newState(2)];
+    const opener = newState(1);
+    const answerer = newState(2);
     opener.restore(members);
     answerer.restore(members.map((member) => ({ ...member, heartbeat: 1_000_000 })));
     for (let i = 0; i < 3; i++) answerer.set(`fact/${i}`, new Uint8Array(limits.gossipValueBytesMax));

@@ -24,7 +24,8 @@ describe("what a member has passed on falsely", () => {
   const entry = (key: string, text: string, version: number) => ({ key, value: bytesOf(text), version });
 
   test("is corrected by the instance that published it, under the same versions", () => {
-    const [a, b] = [newState(1), newState(2)];
+    const a = newState(1);
+    const b = newState(2);
     for (const [key, text] of [
       ["address", "true"],
       ["zone", "z"],
@@ -70,7 +71,8 @@ describe("what a member has passed on falsely", () => {
 
   test("about the instance itself is noticed in any entry, and outranked by a new incarnation", () => {
     const judge = { entry: () => undefined, isPossibleBoot: () => true, start: () => "own" as const };
-    const [a, b] = [newState(1), newState(2, { judge })];
+    const a = newState(1);
+    const b = newState(2, { judge });
     b.set("address", bytesOf("true"));
     b.set("zone", bytesOf("true"));
     const entries = [entry("address", "true", 1), entry("zone", "true", 2), entry("address", "false", 9)];
@@ -83,7 +85,8 @@ describe("what a member has passed on falsely", () => {
   });
 
   test("is not corrected by a third member", () => {
-    const [a, b] = [newState(1), newState(2)];
+    const a = newState(1);
+    const b = newState(2);
     b.set("address", bytesOf("true"));
     exchange(a, b);
     const entries = [entry("address", "false", 1)];
@@ -95,7 +98,8 @@ describe("what a member has passed on falsely", () => {
 
 describe("a round between two members", () => {
   test("brings each the entries that it is missing, once", () => {
-    const [a, b] = [newState(1), newState(2)];
+    const a = newState(1);
+    const b = newState(2);
     a.set("address", bytesOf("a"));
     b.set("address", bytesOf("b"));
     const news = exchange(a, b);
@@ -107,7 +111,9 @@ describe("a round between two members", () => {
   });
 
   test("a heartbeat travels in digests and does not change the version", () => {
-    const [a, b, c] = [newState(1), newState(2), newState(3)];
+    const a = newState(1);
+    const b = newState(2);
+    const c = newState(3);
     exchange(a, b);
     exchange(b, c);
     a.beat();
@@ -126,7 +132,8 @@ describe("a round between two members", () => {
   });
 
   test("entries are copied from the caller's and the message's bytes", () => {
-    const [a, b] = [newState(1), newState(2)];
+    const a = newState(1);
+    const b = newState(2);
     const value = bytesOf("as it was");
     a.set("k", value);
     const ack = encoded(a.receive(b.syn()).reply as GossipMessage);
@@ -149,7 +156,8 @@ describe("a round between two members", () => {
 
 describe("incarnations", () => {
   test("a later incarnation replaces all entries of the earlier one", () => {
-    const [old, b] = [newState(1, { republish: FACTS }), newState(2)];
+    const old = newState(1, { republish: FACTS });
+    const b = newState(2);
     old.set("load", bytesOf("high"));
     exchange(old, b);
     const again = newState(1, { boot: 2, republish: new Map([...FACTS].slice(0, 1)) });
@@ -162,7 +170,9 @@ describe("incarnations", () => {
   });
 
   test("an earlier incarnation never comes back, through any peer or late message", () => {
-    const [old, b, c] = [newState(1, { republish: FACTS }), newState(2), newState(3)];
+    const old = newState(1, { republish: FACTS });
+    const b = newState(2);
+    const c = newState(3);
     for (let i = 0; i < 9; i++) old.beat();
     exchange(old, b);
     exchange(old, c);
@@ -205,12 +215,14 @@ describe("incarnations", () => {
   });
 
   test("a second process that gossips as this instance is detected (known disaster 3)", () => {
-    const [b, c] = [newState(2), newState(3)];
+    const b = newState(2);
+    const c = newState(3);
     const clone = newState(1, { boot: 5 });
     exchange(clone, b);
     const self = newState(1, { boot: 4 });
     expect(exchange(self, b).a[0]?.rival).toBe(true);
-    const [twin, other] = [newState(1), newState(1)];
+    const twin = newState(1);
+    const other = newState(1);
     twin.beat();
     exchange(twin, c);
     // Of equal boots only the heartbeats differ, which the other side's round tells.
@@ -219,7 +231,8 @@ describe("incarnations", () => {
   });
 
   test("a member does not take its own entries for another process's when peers send them back", () => {
-    const [a, b] = [newState(1, { boot: 2, republish: FACTS }), newState(2)];
+    const a = newState(1, { boot: 2, republish: FACTS });
+    const b = newState(2);
     exchange(newState(1, { boot: 1 }), b);
     for (let i = 0; i < 5; i++) {
       a.beat();
@@ -232,7 +245,8 @@ describe("incarnations", () => {
 
 describe("a state restored from disk", () => {
   test("is available before any peer answers, and is passed on", () => {
-    const [a, b] = [newState(1, { republish: FACTS }), newState(2)];
+    const a = newState(1, { republish: FACTS });
+    const b = newState(2);
     exchange(a, b);
     const restarted = newState(2, { boot: 2 });
     restarted.restore([stored(b.snapshot(1)), stored(b.snapshot(2))]);
@@ -244,7 +258,8 @@ describe("a state restored from disk", () => {
   });
 
   test("never replaces newer entries", () => {
-    const [a, b] = [newState(1), newState(2)];
+    const a = newState(1);
+    const b = newState(2);
     a.set("status", bytesOf("old"));
     exchange(a, b);
     const old = stored(b.snapshot(1));
@@ -460,7 +475,8 @@ describe("the limits of what one member publishes", () => {
 });
 
 test("the highest 48-bit number is an instance like any other", () => {
-  const [a, b] = [newState(1), newState(2 ** 48 - 1)];
+  const a = newState(1);
+  const b = newState(2 ** 48 - 1);
   b.set("address", bytesOf("b"));
   exchange(a, b);
   expect(textOf(a.get(2 ** 48 - 1, "address"))).toBe("b");

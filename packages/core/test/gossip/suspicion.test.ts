@@ -32,7 +32,8 @@ class Watched {
   ) {
     this.detectors = Array.from({ length: size }, () => new FailureDetector({ intervalMs: INTERVAL_MS }));
     this.world = new World(size, {
-      ...{ seed: 11, lossProbability },
+      seed: 11,
+      lossProbability,
       onNews: (node, { heard }) => {
         for (const instance of heard) this.detectors[node]?.heard(instance, this.nowMs(node));
       },

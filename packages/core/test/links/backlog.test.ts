@@ -22,11 +22,15 @@ function read(backlog, feed, keys: number[], limit: number) {
 
 test("no cursor passes a change that has not crossed, and all reach the end", () => {
   for (let seed = 0; seed < count(200, 5_000); seed++) {
-    const [rng, backlog, feeds] = [new Rng(seed), new Backlog(), [new FeedReading(START), new FeedReading(START)]];
+    const rng = new Rng(seed);
+    const backlog = new Backlog();
+    const feeds = [new FeedReading(START), new FeedReading(START)];
     const keys = Array.from({ length: 40 }, () => rng.below(5));
-    const [crossing, arrived] = [[], [0, 0, 0, 0, 0]];
+    const crossing = [];
+    const arrived = [0, 0, 0, 0, 0];
     for (let step = 0; step < 300; step++) {
-      const [isFaulty, nowMs] = [step < 100, step * 3_600_000];
+      const isFaulty = step < 100;
+      const nowMs = step * 3_600_000;
       read(backlog, feeds[step % 2], keys, rng.below(3));
       if (isFaulty && rng.chance(0.05)) feeds[rng.below(2)].rewind();
       if (rng.chance(0.4)) crossing.push(...backlog.take(nowMs, RULE));
@@ -51,7 +55,8 @@ test("no cursor passes a change that has not crossed, and all reach the end", ()
 });
 
 test("a key that fails holds the cursor back and takes one place, while later keys cross", () => {
-  const [backlog, feed] = [new Backlog(), new FeedReading(START)];
+  const backlog = new Backlog();
+  const feed = new FeedReading(START);
   const keys = Array.from({ length: 200 }, (_, at) => (at % 2 === 0 ? 0 : at));
   let crossed = 0;
   for (let step = 0; step < 100; step++) {

@@ -7,7 +7,8 @@ const MB = 1_000_000;
 
 /** Each link moves its states one after the other, at its rate in bytes per millisecond. */
 function play(links: readonly { rate: number; bytes: () => number; fromMs?: number }[], forMs: number) {
-  let [nowMs, mostBytes] = [0, 0];
+  let nowMs = 0;
+  let mostBytes = 0;
   const room = new Room(8 * MB, { monotonicMs: () => nowMs });
   const all = links.map((link) => ({ ...link, free: undefined, endMs: Infinity, done: 0, evicted: 0, waitedMs: 0 }));
   for (; nowMs < forMs; nowMs += 250) {
@@ -15,11 +16,13 @@ function play(links: readonly { rate: number; bytes: () => number; fromMs?: numb
     for (const [at, link] of all.entries()) {
       const end = (): void => {
         link.free();
-        [link.free, link.endMs] = [undefined, Infinity];
+        link.free = undefined;
+        link.endMs = Infinity;
       };
       if (nowMs >= link.endMs) end(link.done++);
       if (link.free !== undefined || nowMs < (link.fromMs ?? 0)) continue;
-      const [bytes, askedMs] = [link.bytes(), nowMs];
+      const bytes = link.bytes();
+      const askedMs = nowMs;
       const run = (): void => {
         link.waitedMs = Math.max(link.waitedMs, nowMs - askedMs);
         link.endMs = nowMs + bytes / link.rate;

@@ -59,8 +59,15 @@ class Key {
     for (const { value, changes } of made) {
       const stamp = ((1_800_000_000_000 + ++this.#writes) * 1024) as Stamp;
       this.state = write(this.state, {
-        ...{ value, contentType: "application/json", deleted: false, changes, stamp },
-        ...{ mode: "siblings", instance, lifetime: { boot: 1, birth: 1 }, fresh: { boot: 2, birth: this.#writes } },
+        value,
+        contentType: "application/json",
+        deleted: false,
+        changes,
+        stamp,
+        mode: "siblings",
+        instance,
+        lifetime: { boot: 1, birth: 1 },
+        fresh: { boot: 2, birth: this.#writes },
         context: { vector: read.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector), stamp },
         origin: { node: "n", fallback: false, context: read.length > 0 },
       }).state;

@@ -82,7 +82,8 @@ test("a copy reads and exports as its original: in a new key, over the original,
       reading(each, {}),
       exported(each).map(({ history }) => history?.join()),
     ];
-    const [given, original] = [exported(key), about(key)];
+    const given = exported(key);
+    const original = about(key);
     for (const target of [new Key(), key, key])
       expect(about(imported(given, target)), `seed ${seed}`).toEqual(original);
   }

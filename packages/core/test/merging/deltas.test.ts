@@ -181,7 +181,8 @@ describe("I273: a secret that was removed from a long list", () => {
 
 it("a faulty delta gives no value, and throws nothing", () => {
   const rng = new Rng(1);
-  const [old, next] = [words(60), words(60).replace("word30", "")];
+  const old = words(60);
+  const next = words(60).replace("word30", "");
   const trail = Trail.root(RulesAt.root({}), hashing);
   const sealed = DeltaSealer.for(trail, old, next)?.seal(old, [], () => 0, Infinity) as Sealed;
   const recovered = (share: Uint8Array): unknown =>

@@ -16,7 +16,8 @@ function migrating(site: Site, by = 0): Site {
 
 it("a version without a record does not remove a field that it has never had", () => {
   const [a, b] = sites({ count: 5, title: "milk" }, SUMS);
-  const [read, node] = [b.read(), b.node];
+  const read = b.read();
+  const node = b.node;
   b.edit("put", { count: 5, title: "tea" }, { read, node, isForgotten: true });
   const { value, questions } = meet(migrating(a), b);
   expect([value, questions]).toEqual([{ qty: 5, title: "tea" }, {}]);

@@ -58,9 +58,18 @@ export class DocumentKey extends Key {
         start: how.start === undefined ? undefined : bytesOf(JSON.stringify(how.start)),
       },
       seen: read && { context: read.context, versions: isForgotten ? undefined : read.versions, sent: how.sent },
-      ...{ versions: held.versions, vector: this.state.vector, rules: this.rules, changes: this.changes },
-      ...{ attempt, isFromQuorum: true, isPrepared: false, nowMs: 0 },
-      ...{ operation: undefined, receipt: how.receipt, settled: undefined, valueBytesMax: 2 ** 20 },
+      versions: held.versions,
+      vector: this.state.vector,
+      rules: this.rules,
+      changes: this.changes,
+      attempt,
+      isFromQuorum: true,
+      isPrepared: false,
+      nowMs: 0,
+      operation: undefined,
+      receipt: how.receipt,
+      settled: undefined,
+      valueBytesMax: 2 ** 20,
     };
     const made = EDIT_DOCUMENT.run(input, hashing);
     if (!made.ok) return made.failure.code;

@@ -50,7 +50,8 @@ it("every change is in the value or in a conflict", () => {
     fc.property(edits(3), edits(4), edits(3), edits(2), (before, later, apart, own) => {
       const fresh = Array.from("ghijklmnopqrstuvwxyz");
       const edited = (letters: string, { does, at }: (typeof own)[number]): string => {
-        const [all, place] = [Array.from(letters), at % letters.length];
+        const all = Array.from(letters);
+        const place = at % letters.length;
         if (does === "add" || all.length < 2) return all.toSpliced(place, 0, fresh.shift()!).join("");
         return all.toSpliced(place, 1, ...(does === "edit" ? [all[place]!.toUpperCase()] : [])).join("");
       };

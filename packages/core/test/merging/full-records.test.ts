@@ -98,7 +98,8 @@ describe("a long split", () => {
 
   it.each(Object.entries(shapes))("of %s asks nothing while each side edits its own", (_, { make, show }) => {
     for (let seed = 0; seed < count(1, 30); seed++) {
-      const [key, rng] = [new Key(), new Rng(seed)];
+      const key = new Key();
+      const rng = new Rng(seed);
       const own = ["a", "b"].map((side): Items =>
         Object.fromEntries(times(12, (n) => [`${side}.${n}`, make(`${side}.${n}`)])),
       );

@@ -11,7 +11,8 @@ import type { Dot } from "../../src/versions/actor.js";
 import { hashing } from "./support.js";
 
 const dotOf = (instance: number): Dot => ({ actor: { instance, boot: 1, birth: 1, chain: 0 }, n: 1 });
-const [a, b] = [dotOf(1), dotOf(2)];
+const a = dotOf(1);
+const b = dotOf(2);
 const total = (dot: Dot): Total => ({ dot, from: 1, sum: 1, stamp: 0, receipts: NO_RECEIPTS });
 const absent: Earlier = { since: [a, b], kept: ABSENT, at: undefined };
 

@@ -80,7 +80,8 @@ describe.each([
 describe("long histories", () => {
   it("applies `whole` to versions from before the rule, and merges their parts when it is removed", () => {
     const sides = [point(2, 1), point(1, 3)];
-    const [before, under] = [forked(point(1, 1), sides), forked(point(1, 1), sides, { rules: { "/at": "whole" } })];
+    const before = forked(point(1, 1), sides);
+    const under = forked(point(1, 1), sides, { rules: { "/at": "whole" } });
     [before.rules, under.rules] = [under.rules, before.rules];
     expect(before.merge().open).toMatchObject([{ path: "/at", kind: "conflict", ancestor: { value: { x: 1, y: 1 } } }]);
     expect(under.result()).toEqual(point(2, 3));

@@ -23,7 +23,8 @@ const KINDS = {
     rules: { "/cards": { by: "name" } },
   },
 } satisfies Record<string, Kind>;
-const [PLAIN, WITH_IDS] = [KINDS["plain values"], KINDS["elements with ids"]];
+const PLAIN = KINDS["plain values"];
+const WITH_IDS = KINDS["elements with ids"];
 
 const lettersOf = (value: unknown): string =>
   JSON.stringify(value)
@@ -119,7 +120,8 @@ describe("ids never make a result worse", () => {
     for (const [n, { site: at, does, from, to }] of story.entries()) {
       const site = all[at]!;
       const letters = shown(site);
-      const [cards, target] = [Array.from(letters), to % letters.length];
+      const cards = Array.from(letters);
+      const target = to % letters.length;
       const place = letters.toLowerCase().indexOf("abcdefghi"[at + 3 * from]!);
       let next = letters;
       if (does === "learn") site.learn(all[from]!);

@@ -22,7 +22,8 @@ type Verb = "insert" | "remove" | "move" | "change" | "change and move";
 
 function listEdit(verbs: Verb[], make: (trace: Trace, rng: Rng, site: string) => Value, change?: Value): Model["edit"] {
   return (list = [], trace, rng, site) => {
-    const [verb, at] = [list.length === 0 ? "insert" : rng.pick(verbs), rng.below(Math.max(1, list.length))];
+    const verb = list.length === 0 ? "insert" : rng.pick(verbs);
+    const at = rng.below(Math.max(1, list.length));
     if (verb === "insert") return list.toSpliced(rng.chance(0.6) ? list.length : at, 0, make(trace, rng, site));
     if (verb === "change and move") {
       // From one end to the other, it would be the shift of a queue.
@@ -102,11 +103,16 @@ export interface Playing {
 
 export function play({ first, rules = {}, edit, isClean }: Model, seed: number, { steps, older }: Playing) {
   const all = sites(first === undefined && seed % 2 === 0 ? undefined : { v: first, n: 0 }, { ...rules, "/n": "sum" });
-  const [written, removed, ambiguous] = [new Set(tracesIn(first)), new Set<string>(), new Set<string>()];
+  const written = new Set(tracesIn(first));
+  const removed = new Set<string>();
+  const ambiguous = new Set<string>();
   const repeated = new Set<string>();
   const forms = new Map<Site, Read>();
   const told: string[] = [];
-  let [edits, candidatesMax, siblingsMax, bytesMax] = [0, 0, 0, 0];
+  let edits = 0;
+  let candidatesMax = 0;
+  let siblingsMax = 0;
+  let bytesMax = 0;
   const faults: string[] = [];
   const report = (what: string): unknown => faults.push(`seed ${seed}: ${what}\n${told.slice(-80).join("\n")}`);
   const look = (site: Site, what: string): void => {
@@ -160,7 +166,8 @@ export function play({ first, rules = {}, edit, isClean }: Model, seed: number, 
   const site = meet(...all);
   look(site, "at last");
   if (edits > 0 && faults.length === 0) {
-    const [shown, candidates] = [new Set(tracesIn(site.value)), Object.values(site.questions).flat().map(tracesIn)];
+    const shown = new Set(tracesIn(site.value));
+    const candidates = Object.values(site.questions).flat().map(tracesIn);
     const isDisputed = (trace: string): boolean => candidates.some((each) => each.includes(trace));
     const kept = [...written].filter((trace) => !removed.has(trace));
     const lost = kept.filter((trace) => !shown.has(trace) && !isDisputed(trace));

@@ -69,7 +69,8 @@ test("rules need JSON and siblings, unless they take the value as a whole", () =
 });
 
 test("a busy bucket is sampled, and takes nothing from the others", () => {
-  let [nowMs, parsed] = [0, 0];
+  let nowMs = 0;
+  let parsed = 0;
   const check = new RuleCheck(text, () => nowMs);
   const write = (bucket: string) =>
     check.warnings(bucket, { merge: VOTES }, () => (parsed++, written({ o: [{ v: 0 }] })));

@@ -136,11 +136,9 @@ describe("a list without ids", () => {
   });
 
   it("merges a tick that is saved with an append, and the same tick", () => {
-    const [tea, ticked, eggs] = [
-      { done: false, t: "tea" },
-      { done: true, t: "tea" },
-      { done: false, t: "eggs" },
-    ];
+    const tea = { done: false, t: "tea" };
+    const ticked = { done: true, t: "tea" };
+    const eggs = { done: false, t: "eggs" };
     expectResult(merged([tea], [[[ticked, eggs]], [[ticked]]]), [ticked, eggs]);
   });
 

@@ -68,7 +68,8 @@ it("copying the parts that a write leaves alone gives the same bytes as encoding
       const site = rng.chance(0.9) ? all[0].learn(...all) : rng.pick(all);
       if (rng.chance(0.1)) site.lifetime = { boot: 1, birth: step + 2 };
       site.update(({ cards, tags }) => {
-        const [at, card] = [rng.below(cards.length), rng.pick<Record<string, unknown>>(cards)];
+        const at = rng.below(cards.length);
+        const card = rng.pick<Record<string, unknown>>(cards);
         rng.pick([
           () => (card.column = rng.pick(["done", "später", `column ${step}`])),
           () => (card.title = `Number ${step}`),
@@ -128,7 +129,8 @@ it("a splice gives the provenance that comparing all elements gives", () => {
       const stored = items.map((item) =>
         item.born === OWN ? { ...item, born: dot, disputed: n % 4 ? NO_MARKS : dot } : item,
       );
-      [list, sequence] = [next, { ...rest, items: stored }];
+      list = next;
+      sequence = { ...rest, items: stored };
     }
   }
   expect(splices).toBeGreaterThan(100);
@@ -137,7 +139,8 @@ it("a splice gives the provenance that comparing all elements gives", () => {
 it("lists that share their equal ends give the same record as lists that are parsed as wholes", () => {
   const rng = new Rng(2);
   for (let n = 0; n < count(150, 50_000); n++) {
-    const [a, b] = [spliced(spliced([], rng), rng), spliced([], rng)];
+    const a = spliced(spliced([], rng), rng);
+    const b = spliced([], rng);
     const old = { a, inner: { b, n: 1 } };
     const next = { a: spliced(a, rng), inner: { b: spliced(b, rng), n: rng.below(2) } };
     const [was, is] = [old, next].map((value) => bytesOf(JSON.stringify(value, null, n % 2))) as [

@@ -61,7 +61,9 @@ interface Found {
 function exchange(mine: Side, theirs: Side): Found {
   const descent = new Descent(mine.forest, ALL);
   const differences: Difference[] = [];
-  let [messages, nodes, listed] = [0, 0, 0];
+  let messages = 0;
+  let nodes = 0;
+  let listed = 0;
   for (;;) {
     const questions = descent.next();
     if (questions.length === 0) return { differences, messages, nodes, listed };

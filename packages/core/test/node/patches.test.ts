@@ -44,7 +44,8 @@ it("in one round, a refused patch and a retry change nothing, and the others tak
     [ONE_MORE, { name: "a" }],
     [ONE_MORE],
   ]);
-  const [one, two] = ['{"tags":7,"n":1}', '{"tags":7,"n":2}'];
+  const one = '{"tags":7,"n":1}';
+  const two = '{"tags":7,"n":2}';
   expect(outcomes.map((each) => shown(cluster, each))).toEqual(['{"tags":7}', one, "unpatchable", one, two]);
 });
 

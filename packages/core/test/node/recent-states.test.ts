@@ -70,7 +70,9 @@ it("deltas give back the bytes through any series of edits", () => {
   const rng = new Rng(1);
   const some = (): string => Array.from({ length: rng.below(40) }, () => rng.pick(["aaaaaaaa", rng.u32()])).join();
   for (let run = 0; run < count(100, 10_000); run++) {
-    const [first, writer, ends] = [some(), new Writer(text), [0]];
+    const first = some();
+    const writer = new Writer(text);
+    const ends = [0];
     let last = first;
     for (let left = 1 + rng.below(9); left > 0; left--) {
       const next = last.slice(0, rng.below(last.length + 1)) + some() + last.slice(rng.below(last.length + 1));

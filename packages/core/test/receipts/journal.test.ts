@@ -213,7 +213,8 @@ test("I951: it keeps far more than its index holds, reads few pages for a search
 test("I951: a search and an excerpt find the receipts whose pages a merge moves while they are read", () => {
   const member = new Member({ journalBytesMax: 64 * MIB, journalMemoryBytes: 5_000 }).fill(100);
   const { records } = member.journal;
-  const [read, held] = [records.read.bind(records), [] as (() => void)[]];
+  const read = records.read.bind(records);
+  const held = [] as (() => void)[];
   const slow = vi.spyOn(records, "read").mockImplementation((number, done) => void held.push(() => read(number, done)));
   const to = new Member();
   let copies = 0;
@@ -251,7 +252,8 @@ test("it copies no pages when the disk has no room for values, although no write
 });
 
 test("I590: excerpts copy a partition's receipts once, with the horizon, and tell of a full disk", () => {
-  const [from, to] = [new Member().fill(12_000), new Member()];
+  const from = new Member().fill(12_000);
+  const to = new Member();
   from.volume.lose();
   const copy = (after = 0, kept: boolean[] = []) => {
     readExcerpt(from.journal, 1, after, (excerpt) => {

@@ -77,7 +77,8 @@ describe("a quiescence check", () => {
   });
 
   it("counts everyone as noted if a member keeps no notes, or none has made up for members that have left", () => {
-    const [earlier, departed] = [newCheck(), newCheck(true)];
+    const earlier = newCheck();
+    const departed = newCheck(true);
     confirm(earlier, { a: undefined });
     confirm(departed, { a: [{ ...nothing, isProven: true }] });
     expect([earlier.noted(0), departed.noted(0), departed.noted(1)].map((each) => [...each])).toEqual([
@@ -96,7 +97,9 @@ describe("a quiescence check", () => {
     const move = fc.record({ kind: fc.constant("pass" as const), to: fc.nat(2) });
     const ask = fc.record({ kind: fc.constant("ask" as const), whom: fc.nat(2) });
     const steps = fc.array(fc.oneof({ weight: 1, arbitrary: move }, { weight: 6, arbitrary: ask }), {
-      ...{ minLength: 40, maxLength: 160, size: "max" as const },
+      minLength: 40,
+      maxLength: 160,
+      size: "max" as const,
     });
     let passed = 0;
     fc.assert(

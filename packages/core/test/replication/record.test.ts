@@ -66,10 +66,8 @@ describe("a replica's record", () => {
 
   it("has the same digest on every replica with this state, although each also stores data of its own", () => {
     const body = new Uint8Array(10).fill(1);
-    const [plain, incomplete] = [
-      encode(5n, { body, incomplete: false, lifetime: undefined }),
-      encode(5n, { body, incomplete: true, lifetime: { boot: 3, birth: 4 } }),
-    ];
+    const plain = encode(5n, { body, incomplete: false, lifetime: undefined });
+    const incomplete = encode(5n, { body, incomplete: true, lifetime: { boot: 3, birth: 4 } });
     expect(plain).not.toEqual(incomplete);
     expect(plain.subarray(RECORD_HEADER_BYTES)).toEqual(incomplete.subarray(RECORD_HEADER_BYTES));
     expect(decodeRecord(testPrimitives, 5n, plain)?.digest).toBe(decodeRecord(testPrimitives, 5n, incomplete)?.digest);

@@ -3,9 +3,15 @@ import { describe, expect, it } from "vitest";
 import { assessRisk, type MemberRisk, type RiskFacts, type RiskView } from "../../src/replication/risk.js";
 
 const healthy: MemberRisk = {
-  ...{ upMs: 600_000, filling: [], damaged: 0, hints: 0, oldestHintAgeMs: 0, tombstones: 0 },
+  upMs: 600_000,
+  filling: [],
+  damaged: 0,
+  hints: 0,
+  oldestHintAgeMs: 0,
+  tombstones: 0,
   oldestTombstone: undefined,
-  ...{ compared: [], faults: [] },
+  compared: [],
+  faults: [],
 };
 const names = ["n1", "n2", "n3"];
 const since = (...others: readonly (readonly [string, number])[]): MemberRisk["compared"] =>
@@ -19,7 +25,10 @@ const all: Readonly<Record<string, MemberRisk>> = {
 function assess(said: Readonly<Record<string, MemberRisk>> = all, more: Partial<RiskFacts> = {}): RiskView {
   const { owners = [names, names] } = more;
   return assessRisk({
-    ...{ replicas: 3, quorum: 2, hasFallbacks: true, hasConsistent: false },
+    replicas: 3,
+    quorum: 2,
+    hasFallbacks: true,
+    hasConsistent: false,
     members: names.map((name) => ({ name, status: "up", clockAheadMs: 0 })),
     owners,
     voters: owners.map((set) => [set]),

@@ -7,7 +7,8 @@ test("all comparisons of a conflict share one bound", () => {
   const comparer = new Comparer(
     (old, now, { maxEditLength }) => void (steps += maxEditLength * (old.length + now.length)),
   );
-  const [a, b] = ["a ".repeat(10_000), "b ".repeat(10_000)];
+  const a = "a ".repeat(10_000);
+  const b = "b ".repeat(10_000);
   for (let field = 0; field < 1000; field++)
     expect(
       comparer

@@ -10,7 +10,9 @@ const version = (value: string, contentType: string, expires?: number): ShownVer
   contentType,
   expires,
 });
-const [stays, soon, late] = [version("1", "a/a"), version("2\r\n", "b/b", 10), version("3", "b/b", 20)];
+const stays = version("1", "a/a");
+const soon = version("2\r\n", "b/b", 10);
+const late = version("3", "b/b", 20);
 
 test("a chosen version keeps its own type and expiry, however it was chosen", () => {
   const shown = [stays, soon, late];

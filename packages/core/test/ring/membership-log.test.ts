@@ -90,7 +90,9 @@ describe("the encoding of events", () => {
 describe("the order of the log", () => {
   test("is by stamp, then author, then content; repetitions are dropped", () => {
     const late = { ...joined(2, "n2", 2), by: 9 };
-    const [a, b, c] = [joined(1, "n1", 1), { ...joined(2, "n3", 3), by: 3 }, { ...late, name: "n9" }];
+    const a = joined(1, "n1", 1);
+    const b = { ...joined(2, "n3", 3), by: 3 };
+    const c = { ...late, name: "n9" };
     expect(orderEvents([c, late, a, b, late, { ...a }])).toEqual([a, b, late, c]);
     expect(membershipEventId(b)).toBe("2048-3");
     expect(canonicalText(a)).not.toBe(canonicalText(b));

@@ -76,7 +76,11 @@ function inForceAfter(logs: readonly Log[], mistake: Mistake, rng: Rng): Set<str
     const self = id.toLowerCase();
     if (!log.instances.includes(id) || authorOf(current, target, isMember) !== self) return;
     const step = stepAfter(current, {
-      ...{ members, isMember, target, needsAll: false, hasConfirmed: () => true },
+      members,
+      isMember,
+      target,
+      needsAll: false,
+      hasConfirmed: () => true,
       proposal: author.proposal ?? author.reported,
       hasSeen: (name) => name === self || author.seen.has(name),
       hasAccepted: (name) => author.accepted.has(name),

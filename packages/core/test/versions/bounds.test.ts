@@ -214,7 +214,8 @@ describe("a full vector (I660)", () => {
   }
 
   it("keeps the dot that a write replaces, and so does a context that is too large", () => {
-    const [gone, till] = [new Replica(1), new Replica(2)];
+    const gone = new Replica(1);
+    const till = new Replica(2);
     writeDaily(till, 450);
     gone.put();
     till.receive(gone.state);
@@ -228,7 +229,8 @@ describe("a full vector (I660)", () => {
   });
 
   it("keeps the last weeks of a new till beside the years of an old one", () => {
-    const [old, young] = [new Replica(1), new Replica(2)];
+    const old = new Replica(1);
+    const young = new Replica(2);
     writeDaily(old, 600);
     young.receive(old.state);
     writeDaily(young, 1);

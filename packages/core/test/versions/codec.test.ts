@@ -103,10 +103,12 @@ describe("the encoding of a state", () => {
   });
 
   it("adds a writer's name and its length, and nothing where there is none", () => {
-    const [named, nameless] = [new Replica(1), new Replica(1)];
+    const named = new Replica(1);
+    const nameless = new Replica(1);
     named.put({ value: "v", writer: "Łena" });
     nameless.put({ value: "v" });
-    const [longer, shorter] = [encoded(named.state), encoded(nameless.state)];
+    const longer = encoded(named.state);
+    const shorter = encoded(nameless.state);
     expect(longer.length).toBe(shorter.length + 6);
     expect(decoded(longer).siblings[0]?.origin.writer).toBe("Łena");
     expect(decoded(shorter).siblings[0]?.origin).toEqual({ node: "n1", fallback: false, context: false });
@@ -181,7 +183,8 @@ describe("the encoding of a state", () => {
   });
 
   it("refuses a version whose clock does not cover its own dot", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     a.put({ value: "a" });
     b.put({ value: "b" });
     a.receive(b.state);

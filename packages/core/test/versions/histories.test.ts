@@ -89,7 +89,8 @@ function put(world: World, at: number, { context, mask }: Known, mode: ConflictM
 }
 
 function receive(world: World, from: number, to: number, mode: ConflictMode): World {
-  const [sender, receiver] = [world.nodes[from] as Node, world.nodes[to] as Node];
+  const sender = world.nodes[from] as Node;
+  const receiver = world.nodes[to] as Node;
   const { vector } = sender.state;
   const next: Node = {
     state: merge(receiver.state, sender.state, mode),
@@ -133,7 +134,8 @@ function standingOf(seen: number, events: readonly Event[], mode: ConflictMode):
   const maximal = all.filter((i) => !all.some((j) => ((events[j] as Event).past & bit(i)) !== 0));
   if (mode === "siblings") return maximal;
   const newest = maximal.sort((i, j) => {
-    const [x, y] = [events[i] as Event, events[j] as Event];
+    const x = events[i] as Event;
+    const y = events[j] as Event;
     return x.stamp - y.stamp || compareDots(x.dot, y.dot);
   });
   return newest.slice(-1);

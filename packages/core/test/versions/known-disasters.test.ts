@@ -19,7 +19,8 @@ const valuesOf = (state: KeyState): string[] => {
 
 describe("known disaster 1: a coordinator forgets a key and reuses a dot (riak_kv #679)", () => {
   it("a blind write after the coordinator lost its record is kept by replicas that saw earlier writes", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     a.put({ value: "old" });
     b.receive(a.state);
     a.lose();
@@ -31,7 +32,8 @@ describe("known disaster 1: a coordinator forgets a key and reuses a dot (riak_k
   });
 
   it("a write with a context from the lost lifetime replaces what the context covers, and is kept", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     const { context } = a.put({ value: "old" });
     b.receive(a.state);
     a.lose();
@@ -41,7 +43,8 @@ describe("known disaster 1: a coordinator forgets a key and reuses a dot (riak_k
   });
 
   it("a key that is written again after its tombstone was reaped is not taken for the deleted one", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     const { context } = a.put({ value: "old" });
     a.put({ context, deleted: true });
     b.receive(a.state);
@@ -65,7 +68,8 @@ describe("known disaster 1: a coordinator forgets a key and reuses a dot (riak_k
 
 describe("known disaster 2: a replica receives more events of its own actor than it knows", () => {
   it("merges the state, and starts a new lifetime before it next coordinates", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     const first = a.put({ value: "one" });
     const early = { state: a.state, lifetime: a.lifetime };
     a.put({ value: "two", context: first.context });
@@ -80,7 +84,8 @@ describe("known disaster 2: a replica receives more events of its own actor than
   });
 
   it("also when it receives a chain of its own that it does not know", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     a.put({ value: "one" });
     const early = { state: a.state, lifetime: a.lifetime };
     a.put({ value: "blind" });
@@ -104,7 +109,8 @@ describe("known disaster 2: a replica receives more events of its own actor than
   });
 
   it("continues its lifetime when it receives only what it knows", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     a.put();
     b.receive(a.state);
     b.put();
@@ -117,7 +123,8 @@ describe("known disaster 2: a replica receives more events of its own actor than
 describe("known disaster 4: one clock for a whole list of siblings", () => {
   it("two clients that each replace what they read never see more than two versions", () => {
     const a = new Replica(1);
-    let [x, y] = [a.put().context, a.put().context];
+    let x = a.put().context;
+    let y = a.put().context;
     for (let round = 0; round < 50; round++) {
       x = a.put({ context: x }).context;
       y = a.put({ context: y }).context;
@@ -156,7 +163,9 @@ describe("known disaster 10: equal clocks with different bytes", () => {
   it.each([{ value: bytes("rotten") }, { contentType: "x/y" }, { deleted: true }, { stamp: stamp(7) }])(
     "keeps both contents, reports the dot, and merges consistently (%o)",
     (change) => {
-      const [a, b, c] = [new Replica(1), new Replica(2), new Replica(3)];
+      const a = new Replica(1);
+      const b = new Replica(2);
+      const c = new Replica(3);
       const { context } = a.put({ value: "sound" });
       const bad = rotten(a.state, change);
       b.receive(bad);
@@ -182,7 +191,8 @@ describe("known disaster 10: equal clocks with different bytes", () => {
 
 describe("known disaster 17: an old tombstone meets a recreated key (riak_kv #847)", () => {
   it("removes only versions that it covers", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     const { context } = a.put({ value: "old" });
     b.put({ context, deleted: true });
     a.lose();
@@ -210,7 +220,8 @@ describe("known disaster 30: names with a special meaning in JavaScript", () => 
 
 describe("deletes", () => {
   it("a tombstone is a version like any other: it removes what it covers and nothing else", () => {
-    const [a, b] = [new Replica(1), new Replica(2)];
+    const a = new Replica(1);
+    const b = new Replica(2);
     const { context } = a.put({ value: "deleted" });
     b.put({ value: "concurrent" });
     a.put({ context, deleted: true });
@@ -223,7 +234,8 @@ describe("deletes", () => {
 
   it("with last-write-wins, the newer of a concurrent put and delete wins", () => {
     const ticks = { now: 1000 };
-    const [a, b] = [new Replica(1, "lww", ticks), new Replica(2, "lww", ticks)];
+    const a = new Replica(1, "lww", ticks);
+    const b = new Replica(2, "lww", ticks);
     a.put({ value: "value" });
     b.put({ deleted: true });
     a.receive(b.state);
@@ -235,7 +247,9 @@ describe("deletes", () => {
 
 describe("last write wins: causality outranks clocks", () => {
   it("a write's stamp exceeds those that its context covers, also if its coordinator never saw them", () => {
-    const [a, b, c] = [new Replica(1, "lww"), new Replica(2, "lww"), new Replica(3, "lww")];
+    const a = new Replica(1, "lww");
+    const b = new Replica(2, "lww");
+    const c = new Replica(3, "lww");
     const { context } = a.put({ value: "from the future", skew: 5_000 });
     expect(stampFloor(b.state, EMPTY_CONTEXT)).toBe(0);
     b.put({ value: "after it", context });

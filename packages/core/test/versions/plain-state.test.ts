@@ -56,7 +56,8 @@ function receiptsLeaving(before: KeyState, after: KeyState): string[] {
 
 it("can replace the winner of two concurrent writes, but makes no context of it", () => {
   const ticks = { now: 1000 };
-  const [one, other] = [new Replica(1, "lww", ticks), new Replica(2, "lww", ticks)];
+  const one = new Replica(1, "lww", ticks);
+  const other = new Replica(2, "lww", ticks);
   one.put({});
   other.put({});
   one.receive(other.state);
@@ -107,7 +108,8 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
         const { states } = played(history);
         for (const held of states) {
           for (const arrived of states) {
-            const [mine, theirs] = [toReplace(held), plain(arrived)];
+            const mine = toReplace(held);
+            const theirs = plain(arrived);
             if (mine === undefined || theirs?.replaces(mine) !== true) continue;
             taken++;
             const merged = merge(held, arrived, mode);
@@ -169,7 +171,12 @@ describe.each(modes)("the fast path for plain states (%s)", (mode) => {
             const operation = isNamed ? { id: new Uint8Array(16).fill(9), check: 9n } : undefined;
             const writer = isLate === isNamed ? "shop" : undefined;
             const { state, lifetime } = write(replica.state, {
-              ...{ ...request, mode, context, fresh, lifetime: replica.lifetime, deleted },
+              ...request,
+              mode,
+              context,
+              fresh,
+              lifetime: replica.lifetime,
+              deleted,
               ...(expiresAtMs !== undefined && { expiresAtMs }),
               origin: { node: "n1", fallback: false, context: true, ...(writer !== undefined && { writer }) },
               ...(operation && { operation }),
@@ -217,7 +224,8 @@ it("recognises an earlier write of the same client", () => {
     fc.property(ids, ids, (earlier, later) => {
       const replica = new Replica(1);
       replica.put({ operation: { id: earlier, check: 1n } });
-      const [mine, next] = [plain(replica.state) as PlainState, { id: later, check: 2n }];
+      const mine = plain(replica.state) as PlainState;
+      const next = { id: later, check: 2n };
       expect(mine.isOwnOf(next)).toBe(isEarlierOfClient({ id: earlier, check: 1n }, next));
     }),
     { numRuns: 200, examples: [[new Uint8Array(16), new Uint8Array(16).fill(1, 15)]] },

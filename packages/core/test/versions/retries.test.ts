@@ -173,7 +173,8 @@ function converge(steps: readonly Step[]): { current: string[]; expected: string
   steps.forEach((step, i) => {
     if (step.kind === "lose") return;
     const at = step.kind === "merge" ? step.to : step.at;
-    const [replica, node] = [replicas[at] as Replica, nodes[at] as Set<string>];
+    const replica = replicas[at] as Replica;
+    const node = nodes[at] as Set<string>;
     if (step.kind === "merge") {
       replica.receive((replicas[step.from] as Replica).state);
       for (const write of nodes[step.from] as Set<string>) node.add(write);

@@ -102,7 +102,9 @@ export class Replica {
       touch: options.touch,
       receipt: options.receipt,
       origin: {
-        ...{ node: `n${this.instance}`, fallback: options.isFallback ?? false, context: !context.vector.isEmpty },
+        node: `n${this.instance}`,
+        fallback: options.isFallback ?? false,
+        context: !context.vector.isEmpty,
         ...(options.writer !== undefined && { writer: options.writer }),
       },
       ...(options.expiresAtMs !== undefined && { expiresAtMs: options.expiresAtMs }),

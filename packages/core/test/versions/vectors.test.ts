@@ -60,10 +60,13 @@ describe("a version vector equals a simple map", () => {
   it("in union, dominance, order and masking", () => {
     fc.assert(
       fc.property(histories, histories, (xs, ys) => {
-        const [x, y] = [vectorOf(xs), vectorOf(ys)];
-        const [dumbX, dumbY] = [dumb(xs), dumb(ys)];
+        const x = vectorOf(xs);
+        const y = vectorOf(ys);
+        const dumbX = dumb(xs);
+        const dumbY = dumb(ys);
         expect(asMap(x.union(y))).toEqual(dumb([...xs, ...ys]));
-        const [above, below] = [dominates(dumbX, dumbY), dominates(dumbY, dumbX)];
+        const above = dominates(dumbX, dumbY);
+        const below = dominates(dumbY, dumbX);
         expect(x.dominates(y)).toBe(above);
         expect(x.compare(y)).toBe(above ? (below ? "equal" : "after") : below ? "before" : "concurrent");
         expect(asMap(x.maskedBy(y))).toEqual(new Map([...dumbX].filter(([actor]) => dumbY.has(actor))));

@@ -68,7 +68,8 @@ export abstract class Chapter {
 
   /** By default, what the node's disk holds of the cart. */
   noteOn(name: string): Note | undefined {
-    const [versions, hints] = [this.cluster.versionsOn(name), this.cluster.hintsOn(name)];
+    const versions = this.cluster.versionsOn(name);
+    const hints = this.cluster.hintsOn(name);
     if (versions.length === 0) return undefined;
     const text = `${versionsText(versions)}${hints.length > 0 ? `, for ${names(hints)}` : ""}`;
     return { text, tone: versions.length > 1 || hints.length > 0 ? "open" : undefined };

@@ -85,7 +85,8 @@ export class Gossip extends Chapter {
     this.told = `Every node has the last heartbeat. They keep gossiping, but no newer heartbeat from ${VICTIM} arrives, so their suspicion grows.`;
     yield* this.#watchUntil(() => this.#allThink("down"));
     yield* this.cluster.sleep(SHOWN_MS);
-    const [suspected, down] = [this.#lastChangeTo("suspect"), this.#lastChangeTo("down")];
+    const suspected = this.#lastChangeTo("suspect");
+    const down = this.#lastChangeTo("down");
     this.told = `No message ever said "${VICTIM} is dead". Each node detected the failure on its own: all of them suspected ${VICTIM} after ${milliseconds(suspected)}, and marked it as down after ${milliseconds(down)}.`;
     this.#isDown = true;
   }

@@ -34,7 +34,11 @@ export interface Trial {
 export function quorumSliders(shoppers: readonly [Shopper, ...Shopper[]]): Slider[] {
   const titles = { w: "Write quorum W", r: "Read quorum R" };
   return (["w", "r"] as const).map((quorum) => ({
-    ...{ kind: "slider", name: titles[quorum], value: shoppers[0][quorum], min: 1, max: REPLICAS },
+    kind: "slider",
+    name: titles[quorum],
+    value: shoppers[0][quorum],
+    min: 1,
+    max: REPLICAS,
     set: (value) => shoppers.forEach((shopper) => (shopper[quorum] = value)),
   }));
 }
@@ -123,7 +127,8 @@ export class Quorums extends Chapter {
     this.told = "Alice's write has succeeded. Bob reads through n3.";
     const seen = cartOfBytes((yield* bob.get()).versions[0]?.value as Uint8Array);
     const isStale = seen.milk !== milk;
-    const [wrote, asked] = [this.#heardBy(alice, "put-done"), this.#heardBy(bob, "got")];
+    const wrote = this.#heardBy(alice, "put-done");
+    const asked = this.#heardBy(bob, "got");
     const replicas = held.map((replica) => ({
       ...replica,
       inWrite: wrote.includes(replica.name),

@@ -106,7 +106,11 @@ export class VectorClocks extends Chapter {
 
   #quantities(cart: Cart): Slider[] {
     return ITEMS.map((item) => ({
-      ...{ kind: "slider", name: item, value: cart[item] ?? 0, min: 0, max: QUANTITY_MAX },
+      kind: "slider",
+      name: item,
+      value: cart[item] ?? 0,
+      min: 0,
+      max: QUANTITY_MAX,
       set: (value) => (this.draft = { way: "By hand", cart: withQuantity(this.draft?.cart ?? cart, item, value) }),
     }));
   }

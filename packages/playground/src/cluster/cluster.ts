@@ -28,9 +28,12 @@ const REACTION_MS = 4;
 
 const shape: WorldShape = {
   ...calmShape,
-  ...{ replicas: REPLICAS, partitions: PARTITIONS, gossipIntervalMs: 1_000 },
+  replicas: REPLICAS,
+  partitions: PARTITIONS,
+  gossipIntervalMs: 1_000,
   // As between cities. In a data centre, flushes and timers would take longer than the messages, which are the subject.
-  ...{ delayMinMs: 22, delayMaxMs: DELAY_MS_MAX },
+  delayMinMs: 22,
+  delayMaxMs: DELAY_MS_MAX,
 };
 
 export class Cluster {

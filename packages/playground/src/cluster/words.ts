@@ -109,10 +109,28 @@ export function shortHash(hash: bigint): string {
 }
 
 const LABELS: Partial<Record<Flight["message"]["kind"], string>> = {
-  ...{ put: "PUT", "put-done": "done", get: "GET", got: "cart", pull: "ask", pulled: "keys", gossip: "heartbeat" },
-  ...{ store: "copy", stores: "copy", "store-hint": "copy + hint", stored: "stored", "stores-said": "stored" },
-  ...{ digest: "hash?", digests: "hash?", digested: "hash", "digests-said": "hash" },
-  ...{ fetch: "copy?", peek: "copy?", fetched: "copy", compared: "differs", branch: "below?", branched: "hashes" },
+  put: "PUT",
+  "put-done": "done",
+  get: "GET",
+  got: "cart",
+  pull: "ask",
+  pulled: "keys",
+  gossip: "heartbeat",
+  store: "copy",
+  stores: "copy",
+  "store-hint": "copy + hint",
+  stored: "stored",
+  "stores-said": "stored",
+  digest: "hash?",
+  digests: "hash?",
+  digested: "hash",
+  "digests-said": "hash",
+  fetch: "copy?",
+  peek: "copy?",
+  fetched: "copy",
+  compared: "differs",
+  branch: "below?",
+  branched: "hashes",
 };
 
 /** A word that fits on the message while it flies. */

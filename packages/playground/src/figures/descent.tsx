@@ -4,7 +4,10 @@ import type { Branch, MerkleTrees } from "../chapters/merkle-trees.js";
 const FANOUT = 16;
 const CHILDREN = Array.from({ length: FANOUT }, (_, index) => index);
 const WIDTH = 480;
-const [ROOT_Y, BRANCHES_Y, LEAVES_Y, KEYS_Y] = [14, 68, 128, 178] as const;
+const ROOT_Y = 14;
+const BRANCHES_Y = 68;
+const LEAVES_Y = 128;
+const KEYS_Y = 178;
 const KEY_ROW = 17;
 
 const SIGNS = { unseen: "", sent: "?", equal: "=", differs: "≠" } as const;
@@ -21,7 +24,9 @@ const column = (place: number, count: number): number => ((place + 0.5) / count)
 export function Descent({ of: { branches, found } }: { readonly of: MerkleTrees }) {
   const at = (level: number): Branch[] =>
     branches.filter((each) => each.level === level).sort((a, b) => a.path - b.path);
-  const [[root], opened, leaves] = [at(0), at(1), at(2)];
+  const [root] = at(0);
+  const opened = at(1);
+  const leaves = at(2);
   const groupWidth = WIDTH / Math.max(2, opened.length) - 14;
   const leafX = (path: number): number => {
     const group = opened.findIndex((each) => each.path === Math.floor(path / FANOUT));
@@ -39,7 +44,8 @@ export function Descent({ of: { branches, found } }: { readonly of: MerkleTrees 
         aria-label={`A tree with ${FANOUT} branches. Found to differ: ${opened.length} branches, ${leaves.length} leaves, and these keys: ${differing.map(({ name }) => name).join(", ") || "none"}.`}
       >
         {CHILDREN.map((index) => {
-          const [x, verdict] = [column(index, FANOUT), verdictOf(root, opened, index)];
+          const x = column(index, FANOUT);
+          const verdict = verdictOf(root, opened, index);
           return (
             <g key={index} class={verdict}>
               <Edge from={[WIDTH / 2, ROOT_Y + 12]} to={[x, BRANCHES_Y - 11]} />

@@ -18,7 +18,8 @@ export function Places({ of: { cluster, place } }: { readonly of: PreferenceList
         </thead>
         <tbody>
           {[...place.preferenceList, ...place.fallbacks].map((name, at) => {
-            const [hints, versions] = [cluster.hintsOn(name), cluster.versionsOn(name)];
+            const hints = cluster.hintsOn(name);
+            const versions = cluster.versionsOn(name);
             const role = at < place.preferenceList.length ? "primary" : "fallback";
             return (
               <tr key={name} class={`${role} ${hints.length > 0 ? "waits" : ""}`}>

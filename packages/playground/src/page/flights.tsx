@@ -15,7 +15,8 @@ interface Props {
 
 /** Undefined for a client that is not drawn, and for a node that calls itself. */
 function arrowOf({ from, to }: Flight, places: Props["places"]): ReturnType<typeof arrow> | undefined {
-  const [start, end] = [places.get(from), places.get(to)];
+  const start = places.get(from);
+  const end = places.get(to);
   return start && end && from !== to ? arrow(start, end) : undefined;
 }
 

@@ -47,7 +47,8 @@ export function arrow(from: Point, to: Point): { readonly path: string; at(share
   };
   const edge = (end: Point): Point =>
     between(end, bend, (NODE_RADIUS + 5) / Math.hypot(bend.x - end.x, bend.y - end.y));
-  const [start, end] = [edge(from), edge(to)];
+  const start = edge(from);
+  const end = edge(to);
   return {
     path: `M${text(start)}Q${text(bend)} ${text(end)}`,
     at: (share) => between(between(start, bend, share), between(bend, end, share), share),

@@ -112,7 +112,8 @@ function Cut({ names, cutOff }: { readonly names: readonly string[]; readonly cu
   return (
     <g class="severed">
       {names.map((name, at) => {
-        const [from, to] = [(at - 0.5) / names.length, (at + 0.5) / names.length];
+        const from = (at - 0.5) / names.length;
+        const to = (at + 0.5) / names.length;
         const isCut = cutOff.includes(name);
         const { x, y } = polar(to, INSIDE);
         return (

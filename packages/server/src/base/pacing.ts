@@ -14,7 +14,8 @@ let spentMs: number | undefined;
 function runWaiting(): void {
   while ((spentMs ?? 0) < SLICE_MS && waiting.length > 0) {
     if (spentMs === undefined) setImmediate(nextTurn);
-    const [beforeMs, fromMs] = [spentMs ?? 0, performance.now()];
+    const beforeMs = spentMs ?? 0;
+    const fromMs = performance.now();
     // A step that asks for another one must not run it itself.
     spentMs = Infinity;
     waiting.shift()?.();

@@ -86,7 +86,8 @@ export class Differences {
     const lines = first.split("\n").length + second.split("\n").length;
     const changes = this.#comparer.changes(diffLines, first, second, lines);
     const blocks = changes.slice(0, CHANGES_MAX).map(({ value, added, removed }, place) => {
-      const [before, next] = [changes[place - 1], changes[place + 1]];
+      const before = changes[place - 1];
+      const next = changes[place + 1];
       if (removed) return this.#block(value, next?.added ? next.value : "", 0);
       if (added) return this.#block(value, before?.removed ? before.value : "", 1);
       return this.equal(value, before !== undefined, next !== undefined);
@@ -236,7 +237,9 @@ function wrapped(letters: readonly TextPart[], width: number): (readonly TextPar
   const rows = [];
   let from = 0;
   do {
-    let [to, used, gap] = [from, 0, 0];
+    let to = from;
+    let used = 0;
+    let gap = 0;
     for (; to < letters.length; to++) {
       const { text } = letters[to] as TextPart;
       used += text < "\u0300" ? 1 : columnsOf(text);

@@ -47,7 +47,8 @@ function mountsOf(root: string, version: 1 | 2): Mount[] {
 
 /** The folders of a group and of its parents, as far as the mount has them. */
 function foldersOf(group: string, mount: Mount): string[] {
-  const [names, top] = [namesIn(group), namesIn(mount.group)];
+  const names = namesIn(group);
+  const top = namesIn(mount.group);
   const below = top.every((name, at) => name === names[at]) ? names.slice(top.length) : names;
   // The group is outside of the process's cgroup namespace, so the mount shows neither it nor a parent.
   if (below.includes("..")) return [];

@@ -176,7 +176,13 @@ async function recordPage(
   }
   const entry: Resolution = {
     ...storedRule(rule),
-    ...{ id, bucket, by, key: null, how: `rule "${rule}"`, batch: id, undone: null },
+    id,
+    bucket,
+    by,
+    key: null,
+    how: `rule "${rule}"`,
+    batch: id,
+    undone: null,
     at: known?.at ?? keys.nowMs(),
     versions: 0,
     count: (known?.count ?? 0) + done.length,

@@ -48,11 +48,19 @@ const count = z.int().nonnegative();
 const person = z.string().nullable();
 
 export const storedResolution: z.ZodType<Resolution> = z.looseObject({
-  ...{ id: z.string(), at: count, by: person, bucket: z.string().nullable(), key: z.string().nullable() },
-  ...{ how: z.string(), rule: z.enum(firstRules).nullable(), batch: z.string().nullable() },
+  id: z.string(),
+  at: count,
+  by: person,
+  bucket: z.string().nullable(),
+  key: z.string().nullable(),
+  how: z.string(),
+  rule: z.enum(firstRules).nullable(),
+  batch: z.string().nullable(),
   sort: z.string().optional(),
   laterRule: z.string().optional(),
-  ...{ versions: count, count, pages: count },
+  versions: count,
+  count,
+  pages: count,
   undone: z.looseObject({ at: count, by: person }).nullable(),
 });
 

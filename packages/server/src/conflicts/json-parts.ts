@@ -177,7 +177,10 @@ export class JsonParts {
     if (orders.every((order) => inSameOrder(order, merged))) return undefined;
     const old = ancestor && idsOf(ancestor.value);
     return {
-      ...{ ...placed, state: "merged", values: orders.map(listed), result: listed(merged) },
+      ...placed,
+      state: "merged",
+      values: orders.map(listed),
+      result: listed(merged),
       ...(old !== undefined && { ancestor: listed(old) }),
       changedBy: [...orders.keys()].filter((at) => old !== undefined && !inSameOrder(orders[at] ?? [], old)),
     };

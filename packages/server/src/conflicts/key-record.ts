@@ -39,8 +39,12 @@ interface Header extends Name {
 }
 
 const headerSchema: z.ZodType<Header> = z.looseObject({
-  ...{ bucket: z.string(), key: z.string(), sort: z.string().optional(), resolutions: z.array(storedResolution) },
-  ...{ shown: z.string(), undoneWith: z.string().nullable() },
+  bucket: z.string(),
+  key: z.string(),
+  sort: z.string().optional(),
+  resolutions: z.array(storedResolution),
+  shown: z.string(),
+  undoneWith: z.string().nullable(),
   leftWith: z.string().optional(),
   wrote: z.enum(["value", "delete"]).optional(),
   replacedAll: z.boolean().optional(),

@@ -35,7 +35,8 @@ const notesKind: DocumentKind<Notes> = {
     z.looseObject({
       postponed: z.number().nullable(),
       assigned: z.looseObject({ to: z.string(), note: z.string() }).nullable(),
-      ...{ by: z.string().nullable(), at: z.number() },
+      by: z.string().nullable(),
+      at: z.number(),
     }),
   ),
   merge(a, b) {
@@ -53,7 +54,8 @@ const itemName = z.tuple([z.string(), z.string()]);
 /** The reverse of {@link nameOf}; undefined if the text names no key. */
 export function namedBy(text: string): Name | undefined {
   const end = text.search(/[ /]/);
-  const [bucket, rest] = [text.slice(0, Math.max(0, end)), text.slice(end + 1)];
+  const bucket = text.slice(0, Math.max(0, end));
+  const rest = text.slice(end + 1);
   const [[key, sort] = [""]] = text[end] === " " ? (parsed(itemName, Buffer.from(rest)) ?? []) : [[rest]];
   const problem = bucketProblem(bucket) ?? keyProblem(key, sort !== undefined) ?? sortProblem(sort ?? "");
   return problem === undefined ? { bucket, key, sort } : undefined;

@@ -29,7 +29,8 @@ function amongOffers(open: OpenPath, texts: readonly string[], old: string | und
   const offers = wovenOffers(open, texts) as readonly string[];
   const holders = open.candidates.flatMap(({ versions }) => versions).sort((a, b) => a - b);
   return groupOf(textHunks(old ?? (offers[0] as string), [...texts, ...offers]), (hunk) => {
-    const [own, offered] = [hunk.texts.slice(0, texts.length), hunk.texts.slice(texts.length)];
+    const own = hunk.texts.slice(0, texts.length);
+    const offered = hunk.texts.slice(texts.length);
     const known = old !== undefined && { ancestor: hunk.ancestor };
     if (new Set(offered).size > 1)
       return { state: open.kind, ...known, values: offered, changedBy: open.kind === "conflict" ? holders : [] };

@@ -182,7 +182,12 @@ async function startOn(
     gauge: { admits: (bytes) => gauge.admits(bytes), hasRoomFor: (bytes) => gauge.hasRoomFor(bytes) },
   });
   const gauge: Gauge = new Gauge({
-    ...{ limitBytes: availableBytes, clock: systemClock, log, workers, ownMemory, collectGarbage },
+    limitBytes: availableBytes,
+    clock: systemClock,
+    log,
+    workers,
+    ownMemory,
+    collectGarbage,
     emptyCaches: () => releaseCache?.(),
   });
   const primitives = { ...plainPrimitives, onMistake, offload: workers.offload };
@@ -195,7 +200,8 @@ async function startOn(
     hello: (to) => starter.hello(to),
     clusterId: () => starter.clusterId(),
     httpAddress: () => httpAddress,
-    ...{ log, faults },
+    log,
+    faults,
     mayDial: scratch && ((address) => scratch.peers.has(address)),
     limits: {
       ...transportMemory(memory.limits),
@@ -246,7 +252,12 @@ async function startOn(
     return () => stay.abort();
   };
   const starter = new Starter({
-    ...{ primitives, storage, network, log, faults, name: config.name },
+    primitives,
+    storage,
+    network,
+    log,
+    faults,
+    name: config.name,
     clock: scratch === undefined ? systemClock : { ...systemClock, wallMs: () => scratch.atMs, isStopped: true },
     ...tableHooks(catalog),
     isFromRelease02: folder.format <= FORMAT_OF_RELEASE_02,
@@ -256,7 +267,9 @@ async function startOn(
     replicas: config.replicas,
     settings: settingsOf(config, memory.limits, disk?.size, gauge),
     access: {
-      ...{ isWanted: config.auth, joinToken: config.joinToken, memberKey },
+      isWanted: config.auth,
+      joinToken: config.joinToken,
+      memberKey,
       hmac: (key, text) => createHmac("sha256", key).update(text).digest(),
       keepMemberKey: (key, done) => {
         writeMemberKey(folder.path, key).then(
@@ -287,7 +300,11 @@ async function startOn(
     },
   });
   const server = new HttpServer({
-    ...{ clock: systemClock, metrics, log, faults, logsRequests: config.logLevel === "debug" },
+    clock: systemClock,
+    metrics,
+    log,
+    faults,
+    logsRequests: config.logLevel === "debug",
     isWorking: hasPacedWork,
     memoryGauge: gauge,
     secure: certificates && ((listener) => secureServer(listener, certificates, new Obstacles(log, systemClock))),
@@ -345,7 +362,7 @@ async function startOn(
       const isFounder = node.membership.memberTable.members().length === 1;
       const { name, newAdminToken: isLost } = config;
       const joinToken = isFounder ? config.joinToken : undefined;
-      await requireTokens({ ...{ access, primitives, name, joinToken, isLost, log }, folder: folder.path });
+      await requireTokens({ access, primitives, name, joinToken, isLost, log, folder: folder.path });
     } else if (config.newAdminToken) {
       log("warn", "--new-admin-token is ignored: this cluster does not require tokens; --auth turns them on");
     }
@@ -355,7 +372,8 @@ async function startOn(
     const served = servedOf({ ...apis, catalog, registry, provided }, systemClock, config.dynamodbAccount);
     const stated = { provided, account: config.dynamodb && served.account };
     const tables: Tables = {
-      ...{ catalog, stated },
+      catalog,
+      stated,
       open: (...asked) => new BulkItems(served, ...asked),
       restored: (...asked) => new RestoredTable(served, ...asked),
     };
@@ -368,7 +386,14 @@ async function startOn(
       ]);
     addMemoryMetrics(metrics.registry, memoryNow);
     rest = createRestApi(server.context, {
-      ...{ ...apis, metrics, tables, snapshots, slowRequests, linkTransport, webClients, usage: usage.now },
+      ...apis,
+      metrics,
+      tables,
+      snapshots,
+      slowRequests,
+      linkTransport,
+      webClients,
+      usage: usage.now,
       resources: () => ({ memory: memoryNow(), store: stats && storeReport(stats()) }),
       certificate: certificates && (() => certificates.report),
     });
@@ -394,12 +419,22 @@ async function startOn(
     isStarted = true;
     log("info", "started", { version, ...whereabouts, data: folder.path, memory: formatSize(memory.budgetBytes) });
     return {
-      ...{ httpAddress: addressText(http), peerAddress: addressText(peer), api: meter.api(node), access, primitives },
-      ...{ names: node.names, shares: node.shares, links: node.links, linkAdmin: node.linkAdmin },
+      httpAddress: addressText(http),
+      peerAddress: addressText(peer),
+      api: meter.api(node),
+      access,
+      primitives,
+      names: node.names,
+      shares: node.shares,
+      links: node.links,
+      linkAdmin: node.linkAdmin,
       dynamodbAddress: dynamodb && formatAddress(dynamodb),
       memoryBytes: memory.budgetBytes,
       isSecure: certificates !== undefined,
-      ...{ built, stop, failed: fatal.received, departed: departed.received },
+      built,
+      stop,
+      failed: fatal.received,
+      departed: departed.received,
     };
   } catch (error) {
     await close();

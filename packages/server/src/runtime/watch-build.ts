@@ -19,7 +19,8 @@ export function watchBuild(
   let build: { readonly beganMs: number; tellAtMs: number; isTold: boolean; isOutOfRoom: boolean } | undefined;
   let cancel: () => void;
   const look = (): void => {
-    const [progress, nowMs] = [node.orderProgress(), clock.monotonicMs()];
+    const progress = node.orderProgress();
+    const nowMs = clock.monotonicMs();
     if (progress === undefined) {
       if (build?.isTold === true) log("info", "the build is complete", { ms: Math.round(nowMs - build.beganMs) });
       build = undefined;
@@ -29,7 +30,8 @@ export function watchBuild(
       if (progress.isOutOfRoom ? !build.isOutOfRoom : nowMs >= build.tellAtMs) {
         if (progress.isOutOfRoom) log("error", NO_ROOM, { percent });
         else log("info", progress.isAwaited ? "building the sorted index of keys" : "building indexes", { percent });
-        [build.tellAtMs, build.isTold] = [nowMs + TELL_MS.further, true];
+        build.tellAtMs = nowMs + TELL_MS.further;
+        build.isTold = true;
       }
       build.isOutOfRoom = progress.isOutOfRoom;
     }

@@ -38,9 +38,14 @@ export async function openLogStorage(given: LogStorageOptions): Promise<LogStora
   const { blocks, bsize } = await statfs(path);
   const segmentBytes = clamp((blocks * bsize) / SEGMENTS_ON_A_DISK, SEGMENT_BYTES_MIN, limits.segmentBytes);
   const options: LogOptions = {
-    ...{ disk: new NodeDisk(path, onTruncated), primitives, segmentBytes, pace, opensWhenFull },
+    disk: new NodeDisk(path, onTruncated),
+    primitives,
+    segmentBytes,
+    pace,
+    opensWhenFull,
     reserveBytes: Math.max(segmentBytes, RESERVE_BYTES_MIN),
-    ...{ cacheBytes: ampleMemory.storeCacheBytes, spaceTarget: limits.storeSpaceTarget },
+    cacheBytes: ampleMemory.storeCacheBytes,
+    spaceTarget: limits.storeSpaceTarget,
     segmentBytesMin: limits.segmentBytesMin,
     salt: () => new DataView(getRandomValues(new Uint8Array(8)).buffer).getBigUint64(0),
     // The cache is still empty then.

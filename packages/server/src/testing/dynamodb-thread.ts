@@ -31,8 +31,15 @@ async function serve({ port, account }: { readonly port: number; readonly accoun
   const catalog = new Catalog();
   const node = await new Promise<Node>((resolve) => {
     new Starter({
-      ...{ name, primitives, clock, log, network: noNetwork, settings: defaultSettings },
-      ...{ partitions: PARTITIONS, replicas: 1, ...tableHooks(catalog) },
+      name,
+      primitives,
+      clock,
+      log,
+      network: noNetwork,
+      settings: defaultSettings,
+      partitions: PARTITIONS,
+      replicas: 1,
+      ...tableHooks(catalog),
       storage: new MemoryStorage((run) => void setImmediate(run)),
       rng: new Rng(randomInt(2 ** 32)),
       entropy: (count) => getRandomValues(new Uint8Array(count)),

@@ -80,7 +80,9 @@ export class LocalCluster implements AsyncDisposable {
     const ports = await freePorts(3 * count);
     return Array.from({ length: count }, (_, place) => {
       const on = (offset: number): string => `127.0.0.1:${ports[3 * place + offset]}`;
-      const [http, address, dynamodb] = [on(0), on(1), on(2)];
+      const http = on(0);
+      const address = on(1);
+      const dynamodb = on(2);
       const name = `n${this.#nodes.length + 1}`;
       const seeds = this.#nodes.length === 0 ? [] : ["--seeds", this.seeds.join(",")];
       const own = ["--name", name, "--data", join(this.#folder, name), "--http", http, "--listen", address];

@@ -53,10 +53,21 @@ function contextOf(
 ): Context {
   const { clock, catalog } = api;
   const context: Partial<Context> = {
-    ...{ ...api, caller: everyone, operation, body, hasFixedId },
-    ...{ accessKeyId: "key", invocationId: id, attempt, deadlineAtMs: clock.monotonicMs() + HELD_MS },
+    ...api,
+    caller: everyone,
+    operation,
+    body,
+    hasFixedId,
+    accessKeyId: "key",
+    invocationId: id,
+    attempt,
+    deadlineAtMs: clock.monotonicMs() + HELD_MS,
     options: () => ({ via: "dynamodb", timeoutMs: limits.requestTimeoutMs }),
-    ...{ region: "local", account: "0".repeat(12), accounts: ["0".repeat(12)], provided: [], allowed: nameIn },
+    region: "local",
+    account: "0".repeat(12),
+    accounts: ["0".repeat(12)],
+    provided: [],
+    allowed: nameIn,
     table(name) {
       const table = catalog.find(nameIn(name));
       if (table === undefined)

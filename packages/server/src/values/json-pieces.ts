@@ -60,7 +60,8 @@ function roomAfter(value: unknown, room: number): number {
 /** Undefined if they are more than `bytesMax`. A short text takes one step. */
 export function* joining(pieces: Pieces, bytesMax: number): Steps<Buffer | undefined> {
   const chunks: Uint8Array[] = [];
-  let [text, length] = ["", 0];
+  let text = "";
+  let length = 0;
   for (const piece of pieces) {
     if (typeof piece === "string" && (text += piece).length < PIECE_CHARS) continue;
     for (const chunk of typeof piece === "string" ? [Buffer.from(text)] : [Buffer.from(text), piece]) {

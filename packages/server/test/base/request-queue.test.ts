@@ -102,7 +102,10 @@ function dial(port: number): Socket {
 }
 
 beforeEach(() => {
-  [nowMs, accepted, sockets.length, onAccept] = [Math.ceil(performance.now()), 0, 0, () => {}];
+  nowMs = Math.ceil(performance.now());
+  accepted = 0;
+  sockets.length = 0;
+  onAccept = () => {};
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);
   subscribe("net.server.socket", countAccepted);
   const tick = (): void => {
@@ -137,7 +140,9 @@ describe.each([
     });
 
   beforeEach(async () => {
-    [refused, begun, onBegin] = [0, [], () => {}];
+    refused = 0;
+    begun = [];
+    onBegin = () => {};
     port = await open((timeoutMs) => {
       begun.push({ accepted, turn, timeoutMs });
       onBegin();

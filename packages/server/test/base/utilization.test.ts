@@ -8,7 +8,8 @@ it("notices a burst after a pause within a few milliseconds, and then measures f
   const loop = { idle: 0, active: 0 };
   vi.spyOn(performance, "now").mockImplementation(() => loop.idle + loop.active);
   vi.spyOn(performance, "eventLoopUtilization").mockImplementation((later = { ...loop, utilization: 0 }, earlier) => {
-    const [idle, active] = [later.idle - (earlier?.idle ?? 0), later.active - (earlier?.active ?? 0)];
+    const idle = later.idle - (earlier?.idle ?? 0);
+    const active = later.active - (earlier?.active ?? 0);
     return { idle, active, utilization: active / (idle + active) };
   });
   const utilization = watchUtilization();

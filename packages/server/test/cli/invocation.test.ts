@@ -9,7 +9,8 @@ import { invocationOf } from "../../src/cli/invocation.js";
 test("commands are named as the user can type them: global, through npx, and as one file", async () => {
   const home = await mkdtemp(join(tmpdir(), "kvorum-path-"));
   onTestFinished(() => rm(home, { recursive: true }));
-  const [global, project] = [join(home, "bin"), join(home, "node_modules/.bin")];
+  const global = join(home, "bin");
+  const project = join(home, "node_modules/.bin");
   for (const folder of [global, project]) {
     await mkdir(folder, { recursive: true });
     await writeFile(join(folder, "kvorum"), "");

@@ -6,8 +6,19 @@ import { runCli, type CliSetup } from "./run-cli.js";
 
 const TOKEN = `kvorum_${"ab".repeat(26)}`;
 const LINK = {
-  ...{ name: "hq", to: null, buckets: ["b"], state: "syncing", reason: null, via: "n1", syncedAt: null },
-  ...{ lagSeconds: 300, failedKeys: [], failedCount: 0, keysSent: 0, keysReceived: 0, keysLeft: 0 },
+  name: "hq",
+  to: null,
+  buckets: ["b"],
+  state: "syncing",
+  reason: null,
+  via: "n1",
+  syncedAt: null,
+  lagSeconds: 300,
+  failedKeys: [],
+  failedCount: 0,
+  keysSent: 0,
+  keysReceived: 0,
+  keysLeft: 0,
 };
 
 let fake: FakeKvorum;

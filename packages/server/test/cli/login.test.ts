@@ -7,7 +7,8 @@ import { savedToken } from "../../src/cli/saved-tokens.js";
 import { FakeKvorum, problem } from "./fake-kvorum.js";
 import { runCli } from "./run-cli.js";
 
-const [GOOD, OTHER] = [`kvorum_${"a1".repeat(26)}`, `kvorum_${"b2".repeat(26)}`];
+const GOOD = `kvorum_${"a1".repeat(26)}`;
+const OTHER = `kvorum_${"b2".repeat(26)}`;
 let fake: FakeKvorum;
 let env: { HOME: string; KVORUM_URL: string };
 beforeEach(async () => {

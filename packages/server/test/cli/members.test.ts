@@ -13,8 +13,15 @@ afterAll(() => fake.stop());
 
 const moved = { partitions: 64, keys: 1_000, bytes: 2_048 };
 const view = {
-  ...{ change: "leave", name: "n2", ...moved, replicas: 64, arrivals: [{ to: "n3", ...moved }] },
-  ...{ fewestReplicas: 3, fewestAfter: 2, expectedMs: 1_200, unreached: ["n4"] },
+  change: "leave",
+  name: "n2",
+  ...moved,
+  replicas: 64,
+  arrivals: [{ to: "n3", ...moved }],
+  fewestReplicas: 3,
+  fewestAfter: 2,
+  expectedMs: 1_200,
+  unreached: ["n4"],
 };
 
 beforeEach(() => {

@@ -55,7 +55,8 @@ async function fork(base: string, ...sides: readonly string[]): Promise<string> 
 const by: Entrance = {
   configure: ({ merge = {}, ...settings }) =>
     done(
-      ...["bucket", bucket],
+      "bucket",
+      bucket,
       ...Object.entries(merge as object).flatMap(([path, rule]) => ["--merge", `${path}=${String(rule)}`]),
       ...Object.entries(settings).flatMap(([name, setting]) => [`--${name}`, String(setting)]),
     ),

@@ -57,7 +57,8 @@ test.each(["get", "delete", "explain", "history", "resolve", "ring", "put"])(
 );
 
 test.each(["", " --consistent"])("an export of an ordered bucket%s creates it again (I438)", async (kind) => {
-  const [source, copy] = [`source${kind.length}`, `copy${kind.length}`];
+  const source = `source${kind.length}`;
+  const copy = `copy${kind.length}`;
   await kvorum(`bucket ${source} --ordered${kind}`);
   const imported = await kvorum(`import ${source} - --json`, "key,sort,value\nk,,empty\nk, b,old\nk,a,1\nk, b,new\n");
   expect(imported.json).toMatchObject({ stored: 3, repeated: 1 });

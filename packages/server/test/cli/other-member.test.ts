@@ -17,7 +17,8 @@ let down: string;
 beforeEach(async () => {
   fake = await FakeKvorum.start();
   home = await mkdtemp(join(tmpdir(), "kvorum-home-"));
-  [other, down] = [await FakeKvorum.start(), fake.url];
+  other = await FakeKvorum.start();
+  down = fake.url;
   const members = [fake, other].map(({ url }) => ({ http: url.slice("http://".length) }));
   for (const each of [fake, other]) each.documents.set("/v1/cluster", { cluster: "c1", members });
   rememberMembers({ HOME: home }, down, { cluster: "c1", members } as unknown as ClusterView);

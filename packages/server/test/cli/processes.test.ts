@@ -76,7 +76,8 @@ test("each member has its own name, folder, ports and token, and all have one zo
   writeFileSync(config, 'http-hosts = ["one.example", "two.example"]\n');
   const running = start(["--no-hints", "--config", config], env);
   await isReady(running);
-  const [first, second] = [told("a-1"), told("a-2")];
+  const first = told("a-1");
+  const second = told("a-2");
   expect(first.settings).toEqual({
     KVORUM_NAME: "a-1",
     KVORUM_MEMORY: String(defaultMemory(availableMemory(), 2)),

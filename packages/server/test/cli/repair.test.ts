@@ -12,7 +12,15 @@ beforeAll(async () => {
 afterAll(() => fake.stop());
 
 const member = (node: string, keysRepaired: number, bytesSent: number) => ({
-  ...{ node, reached: true, running: false, exchanges: 4, keysRepaired, bytesSent, finishedAt: 1, done: 0, total: 2 },
+  node,
+  reached: true,
+  running: false,
+  exchanges: 4,
+  keysRepaired,
+  bytesSent,
+  finishedAt: 1,
+  done: 0,
+  total: 2,
 });
 const away = { ...member("n3", 0, 0), reached: false, total: 0 };
 
@@ -20,8 +28,14 @@ function view(running: boolean, done: number, members: readonly ReturnType<typeo
   const sum = (of: (each: ReturnType<typeof member>) => number): number =>
     members.reduce((total, each) => total + of(each), 0);
   return {
-    ...{ running, exchanges: 8, keysRepaired: sum((each) => each.keysRepaired), finishedAt: running ? null : 7 },
-    ...{ bytesSent: sum((each) => each.bytesSent), done, total: 4, members },
+    running,
+    exchanges: 8,
+    keysRepaired: sum((each) => each.keysRepaired),
+    finishedAt: running ? null : 7,
+    bytesSent: sum((each) => each.bytesSent),
+    done,
+    total: 4,
+    members,
   };
 }
 

@@ -9,7 +9,8 @@ const { ask, url, close } = await documentApi(() => ({ log }) as object);
 afterAll(close);
 await ask("PUT", "buckets/polls", '{"merge":{"/wähl€n/*/votes":"sum"}}');
 
-const [GOOD, BAD] = ['{"wähl€n":[{"id":1,"votes":0}]}', '{"wähl€n":[{"votes":0}]}'];
+const GOOD = '{"wähl€n":[{"id":1,"votes":0}]}';
+const BAD = '{"wähl€n":[{"votes":0}]}';
 const kvorum = (line: string, setup?: CliSetup) => runCli([...line.split(" "), "--url", url], setup);
 
 async function warningOf(method: string, path: string, type: string, body: string): Promise<string | null> {

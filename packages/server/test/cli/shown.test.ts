@@ -35,13 +35,15 @@ const now = (...siblings: SiblingView[]): Envelope => ({ bucket: "b", key: "k", 
 
 test("a version that was written later is not among the choices", () => {
   const seen = contextOf(base, red, blue);
-  const [a, b] = [version(red, base), version(blue, base)];
+  const a = version(red, base);
+  const b = version(blue, base);
   expect(shownWith(seen, now(a, b))).toEqual({ siblings: [a, b], isWhole: true });
   expect(shownWith(seen, now(version(late), a, b))).toEqual({ siblings: [a, b], isWhole: true });
 });
 
 test("if one of the versions was replaced, their numbers are no longer reliable", () => {
-  const [b, c] = [version(blue, base), version(late, base, red)];
+  const b = version(blue, base);
+  const c = version(late, base, red);
   expect(shownWith(contextOf(base, red, blue), now(b, c))).toEqual({ siblings: [b], isWhole: false });
 });
 

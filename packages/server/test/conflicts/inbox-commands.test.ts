@@ -11,7 +11,8 @@ import { N } from "../dynamodb/virtual-tables.js";
 const served = useServedNodes();
 
 test("kvorum conflicts takes a table's name, and tells of items that were changed and deleted", async () => {
-  const [{ TableName, bucket, decide }, other] = [await inboxOf(served), await inboxOf(served)];
+  const { TableName, bucket, decide } = await inboxOf(served);
+  const other = await inboxOf(served);
   const conflicts = () =>
     runCli(["conflicts", TableName], { env: { KVORUM_URL: `http://${served.nodes[0]?.httpAddress}` } });
   const { context } = (await (await decide({})).json()) as { context: string };

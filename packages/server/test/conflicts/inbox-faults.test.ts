@@ -10,8 +10,15 @@ import { virtualInbox } from "./virtual-inbox.js";
 import { N, S } from "../dynamodb/virtual-tables.js";
 
 const RULE = {
-  ...{ rule: "newest", previewed: undefined, bucket: undefined, ageMs: 0, limit: 10, cursor: undefined },
-  ...{ dryRun: false, batch: undefined, by: undefined },
+  rule: "newest",
+  previewed: undefined,
+  bucket: undefined,
+  ageMs: 0,
+  limit: 10,
+  cursor: undefined,
+  dryRun: false,
+  batch: undefined,
+  by: undefined,
 } as const;
 
 afterEach(() => void vi.restoreAllMocks());

@@ -56,8 +56,14 @@ export class ServedNodes {
     const { count: _count, log, ...options } = this.options;
     const name = `n${at + 1}`;
     const config = openConfigOf({
-      ...{ name, data: join(this.#folder, name), listen: ANY_PORT, http: ANY_PORT, dynamodb: ANY_PORT },
-      ...{ partitions: 64, gossipInterval: "100ms", seeds: this.#others().map(({ peerAddress }) => peerAddress) },
+      name,
+      data: join(this.#folder, name),
+      listen: ANY_PORT,
+      http: ANY_PORT,
+      dynamodb: ANY_PORT,
+      partitions: 64,
+      gossipInterval: "100ms",
+      seeds: this.#others().map(({ peerAddress }) => peerAddress),
       ...(options.auth && { joinToken: JOIN_TOKEN }),
       ...options,
       ...own,

@@ -63,9 +63,20 @@ export class VirtualTables {
     const { tableBuckets } = this.cluster.node("n1");
     const revision = (this.#revision = tableBuckets.revisionAfter(this.#revision));
     const table: Table = {
-      ...{ name, id: name, bucket: tableBucket(name, "0".repeat(12)), createdAtMs: 0, isAvailable: false },
-      ...{ key: { hash: [{ name: "pk", type: "S" }], range: [] }, localIndexes: [], globalIndexes: [], streams: [] },
-      ...{ isProtected: false, capacity: {}, ...this.catalog.find(name), ...settings, revision },
+      name,
+      id: name,
+      bucket: tableBucket(name, "0".repeat(12)),
+      createdAtMs: 0,
+      isAvailable: false,
+      key: { hash: [{ name: "pk", type: "S" }], range: [] },
+      localIndexes: [],
+      globalIndexes: [],
+      streams: [],
+      isProtected: false,
+      capacity: {},
+      ...this.catalog.find(name),
+      ...settings,
+      revision,
     };
     const kind = table.isAvailable ? { merge: ITEM_RULES } : { consistency: "consistent" as const };
     const bucket = {

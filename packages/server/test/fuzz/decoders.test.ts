@@ -60,8 +60,15 @@ function refusing(read: (reader: Reader, input: Uint8Array) => void): Target["re
 
 function stateOf(value: string, instance: number): Uint8Array {
   const { state } = write(EMPTY_STATE, {
-    ...{ mode: "siblings", instance, lifetime: undefined, fresh: { boot: 1, birth: 1 }, context: EMPTY_CONTEXT, stamp },
-    ...{ deleted: false, contentType: "text/plain", value: Buffer.from(value) },
+    mode: "siblings",
+    instance,
+    lifetime: undefined,
+    fresh: { boot: 1, birth: 1 },
+    context: EMPTY_CONTEXT,
+    stamp,
+    deleted: false,
+    contentType: "text/plain",
+    value: Buffer.from(value),
     origin: { node: "n1", fallback: false, context: false },
   });
   return written((writer) => encodeState(writer, state));
@@ -90,7 +97,12 @@ function indexFile(entries: number, facts: readonly string[]): Uint8Array {
   const list = new EntryList(new Uint32Array(entries * LISTED_WORDS), entries);
   for (const name of facts) list.facts.push({ name, value: Uint8Array.of(1), offset: 0, units: 1 });
   const encoding = encodeIndexFile(primitives, 0n, {
-    ...{ segment: 0, length: 64, factsWritten: 0, lastSequence: 0, hasGap: false, lostFacts: false },
+    segment: 0,
+    length: 64,
+    factsWritten: 0,
+    lastSequence: 0,
+    hasGap: false,
+    lostFacts: false,
     entries: list,
   });
   for (;;) {
@@ -127,7 +139,11 @@ const targets: readonly Target[] = [
         kind: "ack2",
         deltas: [
           {
-            ...{ instance: 1, boot: 1, heartbeat: 1, base: 0, after: 0 },
+            instance: 1,
+            boot: 1,
+            heartbeat: 1,
+            base: 0,
+            after: 0,
             entries: [{ key: "k", value: Uint8Array.of(1, 2, 3), version: 1 }],
           },
         ],
@@ -194,7 +210,12 @@ const targets: readonly Target[] = [
     name: "hint",
     valid: [
       encodeHint(primitives, "h", {
-        ...{ target: { name: "n1", instance: 1 }, partition: 1, id, digest: 1n, bytes: 1, sinceMs: 1 },
+        target: { name: "n1", instance: 1 },
+        partition: 1,
+        id,
+        digest: 1n,
+        bytes: 1,
+        sinceMs: 1,
       }),
     ],
     read: (input) => void decodeHint(primitives, "h", seal(primitives, "h", input)),

@@ -31,7 +31,8 @@ test("among 100,000 keys and 20,000 requests a second, it finds exactly the hot 
   const hot = new HotKeys(clock, () => rng.float());
   let counted = 0;
   const ids = Array.from({ length: 100_000 }, (_, at) => idOf(`cold-${at}`));
-  const [a, b] = [idOf("hot-a"), idOf("hot-b")];
+  const a = idOf("hot-a");
+  const b = idOf("hot-b");
   for (let second = 0; second < 20; second++) {
     for (let i = 0; i < 20_000; i++) {
       const dice = rng.float();

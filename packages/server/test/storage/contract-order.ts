@@ -17,7 +17,8 @@ export function order(held: Held): void {
       const model = new Set<string>();
       for (let step = 1; step <= 45; step++) {
         const some = () => Array.from({ length: rng.below(12) }, entry);
-        const [removed, added] = [some(), some()];
+        const removed = some();
+        const added = some();
         for (const each of removed) model.delete(each);
         for (const each of added) model.add(each);
         const durable = settled(held.storage, { entries: { removed: removed.map(bytes), added: added.map(bytes) } });

@@ -108,7 +108,9 @@ export function scans(held: Held): void {
   describe("the index", () => {
     const marked = (hash: bigint, key: string, digest: bigint, mark: number, tag: number): RecordWrite => ({
       ...record(3, hash, key, `value of ${key}`),
-      ...{ digest, mark, tag },
+      digest,
+      mark,
+      tag,
     });
 
     it("lists the hash and the marks of each record in order, also for two keys with one hash", async () => {

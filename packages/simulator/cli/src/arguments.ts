@@ -159,7 +159,8 @@ function slowIn(values: ReturnType<typeof parse>["values"]): Arguments["slow"] {
     throw new UsageError(`--fault is one of ${names}, or the word before a colon, not ${fault}`);
   }
   return {
-    ...{ check: check as SlowCheck | undefined, fault },
+    check: check as SlowCheck | undefined,
+    fault,
     nodes: nodes === undefined ? undefined : nodeCount(nodes),
     rate: rate === undefined ? undefined : positive("rate", rate),
     request: request === undefined ? undefined : wholeNumber("request", request),

@@ -14,8 +14,15 @@ export interface Spent {
 export function jsonReport(totals: Totals, spent: Spent): string {
   const { seeds, steps, virtualMs, acknowledged, unknown, violations, digest } = totals;
   return JSON.stringify({
-    ...{ seeds, steps, virtualSeconds: Math.round(virtualMs / 1000), violations, digest },
-    ...{ acknowledged, unknown, faults: sorted(totals.faults), sometimes: sorted(totals.sometimes) },
+    seeds,
+    steps,
+    virtualSeconds: Math.round(virtualMs / 1000),
+    violations,
+    digest,
+    acknowledged,
+    unknown,
+    faults: sorted(totals.faults),
+    sometimes: sorted(totals.sometimes),
     excused: sorted(totals.excused),
     void: totals.void,
     commit: spent.commit,

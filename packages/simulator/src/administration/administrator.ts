@@ -172,7 +172,8 @@ export class Administrator {
   /** Asks any member, and hangs up when its patience ends. Half of the time a proxy hides that. */
   #overHttp(question: AdminRequest): Promise<void> {
     const { node, process } = this.site.member(this.#rng.pick(this.site.standing));
-    const [hangup, isHidden] = [new Hangup(), this.#rng.chance(0.5)];
+    const hangup = new Hangup();
+    const isHidden = this.#rng.chance(0.5);
     return new Promise((resolve, reject) => {
       const cancel = this.site.after(HTTP_PATIENCE_MS, () => {
         if (!isHidden) process?.run(() => hangup.happen());

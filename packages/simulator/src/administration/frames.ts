@@ -84,7 +84,8 @@ async function requestsOf({ kv }: Connected): Promise<Record<"get" | "put" | "pa
   };
   for (let number = 0; number < DOCUMENTS; number++) await put(number);
   return {
-    ...{ put, find },
+    put,
+    find,
     get: (number) => documents.get(keyOf(number)),
     patch: (number) => documents.patch(keyOf(number), { visits: number + 1 }),
   };

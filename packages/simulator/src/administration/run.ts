@@ -54,9 +54,16 @@ export async function runAdministration(seed: number, options: RunOptions): Prom
   const sum = (what: "acknowledged" | "unknown"): number =>
     administrators.reduce((all, { counts }) => all + counts[what], 0);
   return {
-    ...{ seed, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs), digest: timeline.digest.value },
-    ...{ acknowledged: sum("acknowledged"), unknown: sum("unknown"), faults: Object.fromEntries(site.faults) },
-    ...{ sometimes: { [STALLS]: stalls }, excused: {}, violations: ledger.list },
+    seed,
+    steps: timeline.steps,
+    virtualMs: Math.round(timeline.nowMs),
+    digest: timeline.digest.value,
+    acknowledged: sum("acknowledged"),
+    unknown: sum("unknown"),
+    faults: Object.fromEntries(site.faults),
+    sometimes: { [STALLS]: stalls },
+    excused: {},
+    violations: ledger.list,
   };
 }
 

@@ -37,7 +37,8 @@ interface Form {
   readonly sum: number;
 }
 
-const [BUCKET, KEY] = ["forms", "minutes"];
+const BUCKET = "forms";
+const KEY = "minutes";
 const PEOPLE = 3;
 /** A person counts less often than this, so the sum tells each one's count. */
 const DIGITS = 1_000;
@@ -55,9 +56,15 @@ export async function runEditors(seed: number, options: RunOptions): Promise<Run
   if (!(await inVirtualTime({ timeline, seed, limitMs: LIMIT_MS }, () => run.play())))
     ledger.report("settles", "the editors have not ended");
   return {
-    ...{ seed, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs), digest: timeline.digest.value },
-    ...{ acknowledged: run.people.reduce((sum, { least }) => sum + least, 0), unknown: 0 },
-    ...{ faults: Object.fromEntries(run.site.faults), sometimes: ledger.sometimes, excused: {} },
+    seed,
+    steps: timeline.steps,
+    virtualMs: Math.round(timeline.nowMs),
+    digest: timeline.digest.value,
+    acknowledged: run.people.reduce((sum, { least }) => sum + least, 0),
+    unknown: 0,
+    faults: Object.fromEntries(run.site.faults),
+    sometimes: ledger.sometimes,
+    excused: {},
     violations: ledger.list,
   };
 }
@@ -220,7 +227,8 @@ class Meeting {
   async #outage(forMs: number): Promise<void> {
     const { timeline } = this.world;
     const [first, second] = this.people as [Person, Person];
-    [first.line.state, second.line.state] = ["about-to-end", "offline"];
+    first.line.state = "about-to-end";
+    second.line.state = "offline";
     for (const endMs = timeline.nowMs + forMs; timeline.nowMs < endMs; await sleep(timeline, forMs / 20))
       for (const person of this.people) person.type();
     first.line.state = second.line.state = "good";
@@ -242,7 +250,8 @@ class Meeting {
     const valuesAt = (path: string): unknown[] | undefined =>
       questions.find((each) => each.path === path)?.candidates.map(({ value }) => value);
     for (const { at, editor, least, most, words, wasAsked } of this.people) {
-      const [count, shown] = [countOf(at, stored), editor.value];
+      const count = countOf(at, stored);
+      const shown = editor.value;
       if (editor.status !== "saved" || editor.error !== undefined)
         ledger.report("editors-save", `person ${at} is ${editor.status}, with ${editor.error?.message}`);
       if (count < least || count > most)

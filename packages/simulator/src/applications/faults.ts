@@ -41,11 +41,13 @@ export class Faults {
   /** One cut or two. In half of the runs the last one lasts until the users stop, so that no later write tidies up. */
   *#cutting(side: number, forMs: number): Routine {
     const { rng, world } = this;
-    const [count, spareMs] = [rng.pick([1, 2, 2]), rng.pick([0, 3_000])];
+    const count = rng.pick([1, 2, 2]);
+    const spareMs = rng.pick([0, 3_000]);
     for (let left = count; left > 0; left--) {
       const pauseMs = 500 + rng.below(2_000);
       yield* sleep(pauseMs);
-      const [fromMs, mend] = [world.timeline.nowMs, world.lines.length > 0 ? this.#cutOff(side) : this.#split()];
+      const fromMs = world.timeline.nowMs;
+      const mend = world.lines.length > 0 ? this.#cutOff(side) : this.#split();
       yield* sleep((forMs - spareMs) / count - pauseMs);
       mend();
       this.cuts.push({ side, fromMs, toMs: world.timeline.nowMs });
@@ -71,7 +73,8 @@ export class Faults {
     const members = this.rng.shuffle(site.standing);
     const size = this.sideMin + this.rng.below(Math.max(1, members.length - 2 * this.sideMin + 1));
     // A member that joins during the split must not connect its sides.
-    const [one, other] = [members.slice(0, size), [...members.slice(size), `n${site.names.length + 1}`]];
+    const one = members.slice(0, size);
+    const other = [...members.slice(size), `n${site.names.length + 1}`];
     this.#sides = [one, other];
     const heal = site.partition(one, other, "both");
     return () => {
@@ -81,7 +84,8 @@ export class Faults {
   }
 
   *#restarting(site: Site, forMs: number): Routine {
-    const [rng, endMs] = [site.rng("restarts"), site.nowMs + forMs];
+    const rng = site.rng("restarts");
+    const endMs = site.nowMs + forMs;
     const pauseMs = rng.pick([2_000, 8_000]);
     for (let waitMs = rng.below(pauseMs); site.nowMs + waitMs < endMs; waitMs = 500 + rng.below(pauseMs)) {
       yield* sleep(waitMs);

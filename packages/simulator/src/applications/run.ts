@@ -85,8 +85,13 @@ async function runPrograms(seed: number, options: RunOptions): Promise<RunSummar
   const writes = run.documents.flatMap(({ evidence }) => evidence.writes);
   const count = (wanted: string): number => writes.filter(({ outcome }) => outcome === wanted).length;
   return {
-    ...{ seed, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs), digest: timeline.digest.value },
-    ...{ acknowledged: count("acknowledged"), unknown: count("unknown"), faults },
+    seed,
+    steps: timeline.steps,
+    virtualMs: Math.round(timeline.nowMs),
+    digest: timeline.digest.value,
+    acknowledged: count("acknowledged"),
+    unknown: count("unknown"),
+    faults,
     sometimes: { ...ledger.sometimes, ...run.counts },
     excused: Object.fromEntries(ledger.excused.counts),
     violations: [...ledger.list, ...run.verdicts.flatMap(({ violations }) => violations)],
@@ -123,8 +128,14 @@ class ApplicationsRun {
       application.keys.map((key) => {
         const { bucket, settings, showsInsertions } = application;
         const evidence = {
-          ...{ name: `${bucket}/${key}`, bucketTtlMs: (settings.ttl ?? Infinity) * 1_000, showsInsertions },
-          ...{ cuts: this.#faults.cuts, writes: [], sights: [], history: new Set<string>(), ends: [] },
+          name: `${bucket}/${key}`,
+          bucketTtlMs: (settings.ttl ?? Infinity) * 1_000,
+          showsInsertions,
+          cuts: this.#faults.cuts,
+          writes: [],
+          sights: [],
+          history: new Set<string>(),
+          ends: [],
         };
         return { application, key, evidence };
       }),
@@ -171,7 +182,8 @@ class ApplicationsRun {
   }
 
   *#found(): Routine {
-    const [{ world }, { sizes, links }] = [this, this.#layout];
+    const { world } = this;
+    const { sizes, links } = this.#layout;
     const shape = { ...calmShape, gossipIntervalMs: 700, handoffIntervalMs: 1_000, reapIntervalMs: 5_000 };
     const sites = sizes.map((nodes, at) => world.addSite("abc".charAt(at), { ...shape, nodes }));
     yield* until(() => world.sites.every(({ settled }) => settled));
@@ -238,7 +250,9 @@ class ApplicationsRun {
     const watched = (key: string): Watched =>
       this.documents.find((each) => each.application === application && each.key === key) as Watched;
     return new User({
-      ...{ name, side, timeline },
+      name,
+      side,
+      timeline,
       documents: client.documents(application.bucket, { r: this.#quorum, w: this.#quorum }),
       tracesIn: application.tracesIn,
       alikeIn: application.alikeIn,
@@ -256,7 +270,8 @@ class ApplicationsRun {
 }
 
 function mayStillChange(sights: readonly Sight[]): boolean {
-  const [first, last] = [sights[0], sights.at(-1)];
+  const first = sights[0];
+  const last = sights.at(-1);
   if (first === undefined || last === undefined) return true;
   return first.expiresMs < Infinity && last.value !== undefined && last.startMs < first.expiresMs + EXPIRY_SLACK_MS;
 }

@@ -81,7 +81,8 @@ export class User<T> {
 
   /** A put with the context. Returns the document for the next save, or undefined if the call has failed. */
   async save(from: Opened<T>, value: T, { ttl }: Lifetime = {}): Promise<Opened<T> | undefined> {
-    const [{ key, context }, opened] = [from, this.#openedAt.get(from) as Sight];
+    const { key, context } = from;
+    const opened = this.#openedAt.get(from) as Sight;
     const intent = { kind: "edit", call: "put", opened, ...this.#change(from.value, value), ttlMs: msOf(ttl) } as const;
     const done = await this.#write(key, intent, (documents) => documents.put(key, value, { context, ttl }));
     return done && this.#open({ key, value, context: done.context }, opened);
@@ -117,7 +118,8 @@ export class User<T> {
   }
 
   async delete(from: Opened<T>): Promise<void> {
-    const [{ key, context }, opened] = [from, this.#openedAt.get(from)];
+    const { key, context } = from;
+    const opened = this.#openedAt.get(from);
     const intent = { kind: "delete", call: "delete", opened, ...this.#change(from.value, undefined) } as const;
     await this.#write(key, intent, (documents) => documents.delete(key, { context: context ?? undefined }));
   }
@@ -128,7 +130,8 @@ export class User<T> {
   }
 
   #change(before: T | undefined, after: T | undefined): Change {
-    const [saw, left] = [this.#desk.tracesIn(before), this.#desk.tracesIn(after)];
+    const saw = this.#desk.tracesIn(before);
+    const left = this.#desk.tracesIn(after);
     // Users only append elements that look alike.
     const addsAlike = this.#alikeIn(after).slice(this.#alikeIn(before).length);
     return { saw, left, adds: without(left, saw), addsAlike, removes: without(saw, left) };
@@ -175,8 +178,13 @@ export class User<T> {
     const { name: user, timeline, tracesIn, evidenceOf, tell } = this.#desk;
     const { value, questions = [], expires = Infinity } = (found ?? {}) as Partial<Document<unknown>>;
     const sight = {
-      ...{ user, startMs, endMs: timeline.nowMs, expiresMs: expires - EPOCH_MS },
-      ...{ value: JSON.stringify(value), shown: tracesIn(value), alike: this.#alikeIn(found?.value) },
+      user,
+      startMs,
+      endMs: timeline.nowMs,
+      expiresMs: expires - EPOCH_MS,
+      value: JSON.stringify(value),
+      shown: tracesIn(value),
+      alike: this.#alikeIn(found?.value),
       questions: questions.map(({ candidates }) => candidates.map((candidate) => tracesIn(candidate.value))),
     };
     tell?.(`${evidenceOf(key).name}: ${sightText(sight)}`);

@@ -18,7 +18,8 @@ export function inVirtualTime(
   { timeline, seed, limitMs }: { timeline: Timeline; seed: number; limitMs: number },
   work: () => Promise<void>,
 ): Promise<boolean> {
-  const [rng, pauses] = [new Rng(seed).fork("names"), new Rng(seed).fork("pauses")];
+  const rng = new Rng(seed).fork("names");
+  const pauses = new Rng(seed).fork("pauses");
   // The JSON codec draws its mark for big numbers once in a process. Within a run, that would shift the keys of later transactions.
   void json({ bigint: true }).encode(0n);
   return seeded(seed, async () => {

@@ -22,7 +22,8 @@ function firstMistake(world: World): string | undefined {
     const membership = world.node(by)?.membership;
     if (membership === undefined) continue;
     for (const name of standing) {
-      const [seems, is] = [membership.seemsOf(name), world.isUp(name) ? "up" : "down"];
+      const seems = membership.seemsOf(name);
+      const is = world.isUp(name) ? "up" : "down";
       if (seems !== is) return `${name} is ${is}, but seems ${seems} to ${by}: ${membership.health(name).why}`;
     }
   }

@@ -37,7 +37,8 @@ interface Counted {
 
 export function counts(bench: Bench): Checker {
   const { world } = bench;
-  const [damaged, restarted] = [new Set<string>(), new Set<string>()];
+  const damaged = new Set<string>();
+  const restarted = new Set<string>();
   return {
     event: (event) => {
       if (event.kind === "fault" && event.fault === "damage") damaged.add(event.node);
@@ -45,7 +46,8 @@ export function counts(bench: Bench): Checker {
     },
     end: () => {
       for (const name of world.standing) {
-        const [sinceMs, limitMs] = [world.nowMs, restarted.has(name) ? SCRUB_MS : COUNT_MS];
+        const sinceMs = world.nowMs;
+        const limitMs = restarted.has(name) ? SCRUB_MS : COUNT_MS;
         world.until(() => problemsOf(bench, name).every(({ excuse }) => excuse !== false), limitMs, LOOK_MS);
         for (const { what, excuse } of problemsOf(bench, name)) bench.report(INVARIANT, `${name} ${what}`, excuse);
         if (restarted.has(name) && world.nowMs - sinceMs > COUNT_MS)

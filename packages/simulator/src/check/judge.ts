@@ -49,7 +49,11 @@ export class Judge implements parts.Judge {
   ) {
     const { record: history, lens } = clients;
     this.#bench = {
-      ...{ world, history, lens, past: new Past(history), heals: makeEqual(expectations.healers) },
+      world,
+      history,
+      lens,
+      past: new Past(history),
+      heals: makeEqual(expectations.healers),
       ends: new Ends(world, 2 * (expectations.clockErrorMs + expectations.clockDrift * DRIFTING_MS)),
       report: this.#violations.report,
       skip: this.#violations.skip,

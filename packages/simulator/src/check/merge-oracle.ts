@@ -47,7 +47,8 @@ export class MergeOracle {
     const write = this.next;
     const past = this.#pastOf(read);
     this.#pasts.push(past | (1n << BigInt(write)));
-    const [before, after] = [leavesOf(merge?.value), leavesOf(document)];
+    const before = leavesOf(merge?.value);
+    const after = leavesOf(document);
     const open = merge?.open.filter(({ order }) => order === undefined) ?? [];
     for (const path of new Set([...this.#history.paths, ...after.keys()])) {
       const isDecided = open.some((each) => isWithin(path, each.path)) && this.#history.heads(path, past).length > 0;

@@ -32,7 +32,8 @@ export function order(
     );
   /** Returns the dropped indexes that are still on the disk. */
   const compare = (name: string, when: string): string[] => {
-    const [node, image] = [world.node(name), world.withOrder(name)];
+    const node = world.node(name);
+    const image = world.withOrder(name);
     if (node === undefined) return [];
     if (image.order.size === 0 && built.has(name) && !hasSuffered(name, ORDER_DAMAGE)) lost(name);
     const { missing, surplus, undefinedIndexes, dropped } = differencesOn(node, image);

@@ -69,7 +69,8 @@ export function problemsOfResults(found: readonly Row[], paths: readonly string[
   const places = found.map((row) => placeOf(row, paths, search));
   const direction = search.reverse === true ? -1 : 1;
   return found.flatMap((row, at) => {
-    const [before, place] = [places[at - 1], places[at]];
+    const before = places[at - 1];
+    const place = places[at];
     if (place === undefined) return `has ${rowText(row)}, which does not match`;
     const isInOrder = before === undefined || direction * comparePlaces(before, place) < 0;
     return isInOrder ? [] : `has ${rowText(row)} out of order, or twice`;

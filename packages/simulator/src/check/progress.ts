@@ -113,7 +113,8 @@ function unconcerned({ world, clients }: ProgressStage): Set<number> {
 function probe({ world, clients }: ProgressStage, partitions: Set<number>): Operation[] {
   const bucket = clients.workload.buckets[0]?.name ?? "";
   const deleted: Operation[] = [];
-  let [begun, ended] = [0, 0];
+  let begun = 0;
+  let ended = 0;
   for (let i = 0; partitions.size > 0 && begun < PROBES_MAX; i++) {
     const key = `probe-${i}`;
     if (!partitions.delete(world.keyOf(bucket, key).partition)) continue;

@@ -13,7 +13,10 @@ export interface AddressFault {
 export const addresses: Family<AddressFault> = {
   bites: ["swap-addresses", "met-itself"],
   draw: ({ rng, target, downMs }, { nodes }) => ({
-    ...{ kind: "swap-addresses", target, count: 2 + rng.below(Math.max(1, nodes - 1)), power: rng.chance(0.5) },
+    kind: "swap-addresses",
+    target,
+    count: 2 + rng.below(Math.max(1, nodes - 1)),
+    power: rng.chance(0.5),
     downMs: Math.min(downMs, 1_500),
   }),
   strike: (fault, stage, subject) => {

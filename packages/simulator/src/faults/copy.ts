@@ -17,7 +17,9 @@ export const copy: Family<CopyFault> = {
   bites: ["old-copy", "snapshot"],
   draw: ({ rng, target, downMs }) => ({
     kind: rng.fork("kind").pick(["old-copy", "snapshot"] as const),
-    ...{ target, downMs: Math.min(downMs, 800), afterMs: 100 + rng.float() * 2_500 },
+    target,
+    downMs: Math.min(downMs, 800),
+    afterMs: 100 + rng.float() * 2_500,
   }),
   strike: (fault, stage, subject) => {
     const { world, atlas } = stage;

@@ -12,7 +12,9 @@ export const partition: Family<PartitionFault> = {
   bites: ["held"],
   draw: ({ rng, forMs }, shape) => ({
     ...drawSides(rng, shape),
-    ...{ kind: "partition", direction: rng.pick(["one-way", "both", "both"]), forMs },
+    kind: "partition",
+    direction: rng.pick(["one-way", "both", "both"]),
+    forMs,
   }),
   strike: (fault, { world, later }) => {
     later(fault.forMs, world.partition(fault.from, fault.to, fault.direction));

@@ -10,8 +10,15 @@ export function withOrdering(rng: Rng, drawn: RunConfig): RunConfig {
   return {
     ...drawn,
     ...(wrong && { wrongFromStart: { ...wrong, place: wrong.place % nodes } }),
-    ...{ nodes, sameSeeds: false, partitions: 64, ordered: true, operations: 130, keys: 40 },
-    ...{ errs: false, editors: 0, administrators: 0 },
+    nodes,
+    sameSeeds: false,
+    partitions: 64,
+    ordered: true,
+    operations: 130,
+    keys: 40,
+    errs: false,
+    editors: 0,
+    administrators: 0,
     engine: rng.pick(["log", "image"]),
     logSizes: { ...drawn.logSizes, cacheBytes: rng.pick([0, 16 * 1024]) },
     // Only a run without damage shows that no order is lost for another reason.

@@ -21,9 +21,17 @@ export function drawRetried(rng: Rng, { nodes, replicas, contention, errs, absen
 export function withRetrying(rng: Rng, config: RunConfig, retrying: Retried): RunConfig {
   const { contention: _, ...drawn } = config;
   return {
-    ...{ ...drawn, ...CLOCKS, retrying, activeMs: 6_000, operations: 160, keys: 40 },
-    ...{ nodes: Math.max(OWNERS_MIN, drawn.nodes), replicas: Math.max(OWNERS_MIN, drawn.replicas) },
-    ...{ streams: false, ordered: drawn.ordered === true && !hasTables(retrying), requestsInFlightMax: 4_096 },
+    ...drawn,
+    ...CLOCKS,
+    retrying,
+    activeMs: 6_000,
+    operations: 160,
+    keys: 40,
+    nodes: Math.max(OWNERS_MIN, drawn.nodes),
+    replicas: Math.max(OWNERS_MIN, drawn.replicas),
+    streams: false,
+    ordered: drawn.ordered === true && !hasTables(retrying),
+    requestsInFlightMax: 4_096,
     // With all families beside the restarts, there would seldom be a quorum.
     families: drawn.families.filter((family) => family === "ring" || rng.fork(family).chance(0.7)),
     ...(takesOneCopy(retrying) && { healers: allHealers }),

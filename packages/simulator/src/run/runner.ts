@@ -122,8 +122,10 @@ class Run {
     const { callers } = this.#contenders;
     const spoiled = this.#erring?.clients.record.count();
     return {
-      ...{ seed: this.script.seed, config: this.script.config },
-      ...{ steps: world.timeline.steps, virtualMs: Math.round(world.nowMs) },
+      seed: this.script.seed,
+      config: this.script.config,
+      steps: world.timeline.steps,
+      virtualMs: Math.round(world.nowMs),
       acknowledged:
         acknowledged +
         (spoiled?.acknowledged ?? 0) +

@@ -42,14 +42,13 @@ export function send(
   const command = {
     kind: "put",
     id: world.keyOf(PATCHED, "k").id,
-    ...{ value: bytesOf(json), contentType: "application/json" },
-    ...{
-      context: from?.context ?? new Uint8Array(),
-      document: { ...document, read: from?.body },
-      sloppy: false,
-      ifAbsent: false,
-      hops: 0,
-    },
+    value: bytesOf(json),
+    contentType: "application/json",
+    context: from?.context ?? new Uint8Array(),
+    document: { ...document, read: from?.body },
+    sloppy: false,
+    ifAbsent: false,
+    hops: 0,
     w: "one",
     ttlSeconds,
   } as const;

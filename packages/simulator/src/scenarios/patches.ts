@@ -27,8 +27,16 @@ interface Manner {
 function patch(scene: Scene, node: string, name: string, body: object, { attempt = 1, w }: Manner = {}): void {
   const { world } = scene;
   const command: PutCommand = {
-    ...{ kind: "put", id: world.keyOf(PATCHED, "k").id, context: new Uint8Array(), operation: undefined },
-    ...{ value: bytesOf(JSON.stringify(body)), patch: { r: undefined }, w, sloppy: true, ifAbsent: false, hops: 1 },
+    kind: "put",
+    id: world.keyOf(PATCHED, "k").id,
+    context: new Uint8Array(),
+    operation: undefined,
+    value: bytesOf(JSON.stringify(body)),
+    patch: { r: undefined },
+    w,
+    sloppy: true,
+    ifAbsent: false,
+    hops: 1,
     contentType: "increment" in body ? KVORUM_PATCH_TYPE : MERGE_PATCH_TYPE,
   };
   const reply = ask(scene, node, { ...command, operation: operationTag(world.primitives, name, command, attempt) });
@@ -65,7 +73,8 @@ function demand(scene: Scene, wanted: object): void {
   const { world, clients } = scene;
   startAll(scene);
   const shown = showDocument(live(clients.lens.state(read(scene, "n1").body), 0), RULES, world.primitives);
-  const [json, right] = [JSON.stringify(shown?.value), JSON.stringify(wanted)];
+  const json = JSON.stringify(shown?.value);
+  const right = JSON.stringify(wanted);
   if (json !== right || shown?.questions.length !== 0)
     scene.report("nothing-takes-effect-twice", `the document is ${json}, and must be ${right} without a conflict`);
 }

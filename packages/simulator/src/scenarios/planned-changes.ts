@@ -95,9 +95,14 @@ class Counting {
       kind: "put",
       id: world.keyOf(PATCHED, this.key).id,
       value: Uint8Array.from(`{"n":${this.#countIn(from) + 1}}`, (ascii) => ascii.charCodeAt(0)),
-      ...{ contentType: "application/json", context: from.context, ttlSeconds: 0 },
+      contentType: "application/json",
+      context: from.context,
+      ttlSeconds: 0,
       document: { action: "update", read: from.body, isImmediate: true },
-      ...{ w: undefined, sloppy: true, ifAbsent: false, hops: 0 },
+      w: undefined,
+      sloppy: true,
+      ifAbsent: false,
+      hops: 0,
     } as const;
     const answered = (reply: Message | undefined): void => {
       const failure = reply?.kind === "failed" ? reply.failure : undefined;

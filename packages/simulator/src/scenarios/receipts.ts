@@ -24,8 +24,13 @@ export function repeat(
   const write = {
     kind: "put",
     id: world.keyOf(bucket, key).id,
-    ...{ value: encodeValue(world.primitives, tag, 0), contentType: "text/plain", context: new Uint8Array() },
-    ...{ w: quorum, sloppy, ifAbsent: false, hops: 0 },
+    value: encodeValue(world.primitives, tag, 0),
+    contentType: "text/plain",
+    context: new Uint8Array(),
+    w: quorum,
+    sloppy,
+    ifAbsent: false,
+    hops: 0,
   } as const;
   let answer: string | undefined;
   const command = { ...write, operation: operationTag(world.primitives, idempotencyKey, write, 2) };

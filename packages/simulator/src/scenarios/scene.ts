@@ -116,7 +116,15 @@ export class Scene {
       session = false,
     } = manner;
     const step: WorkloadStep = {
-      ...{ kind, key, bucket: BUCKET, context, attempts, again, timeoutMs, thinkMs: 0, filler: 0 },
+      kind,
+      key,
+      bucket: BUCKET,
+      context,
+      attempts,
+      again,
+      timeoutMs,
+      thinkMs: 0,
+      filler: 0,
       tag: kind === "put" ? `w${++this.#tags}` : "",
       node: this.world.names.indexOf(node),
       ...(quorum !== undefined && { quorum }),

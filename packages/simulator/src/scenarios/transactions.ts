@@ -43,7 +43,8 @@ export const transactions: readonly Scenario[] = [
     play: (scene) => {
       const { registers, world } = scene;
       for (const round of ROUNDS) {
-        const [x, y] = [keyAt(scene, "n1", `x-${round}`), keyAt(scene, "n2", `y-${round}`)];
+        const x = keyAt(scene, "n1", `x-${round}`);
+        const y = keyAt(scene, "n2", `y-${round}`);
         const versions = new Map([x, y].map((key) => [key, versionOf(registers.put("n3", key))]));
         const change = (key: string, other: string): Access[] => [
           { key, action: "put" },
@@ -85,7 +86,8 @@ export const transactions: readonly Scenario[] = [
     name: "while the expiry of a transaction's record is in doubt, its intent is resolved and its retry is answered",
     play: (scene) => {
       const { registers, world } = scene;
-      const [key, taken] = [keyAt(scene, "n2", "free"), keyAt(scene, "n1", "taken")];
+      const key = keyAt(scene, "n2", "free");
+      const taken = keyAt(scene, "n1", "taken");
       const committed = registers.transact("n1", [{ key: taken, action: "put" }]);
       // A refusal finishes the record, which then has an expiry, before the intents are resolved.
       const steps = { from: "n1", to: "n2", kind: "propose" } as const;

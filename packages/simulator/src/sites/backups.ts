@@ -48,7 +48,8 @@ export function* goBack(world: LinkedWorld, site: Site, backup: Backup, how: "re
 
 /** Returns false if a fault of the disk has spoiled it. */
 function* restore(site: Site, member: string): Routine<boolean> {
-  const [{ primitives, timeline, shape }, { disk, wall }] = [site, site.member(member)];
+  const { primitives, timeline, shape } = site;
+  const { disk, wall } = site.member(member);
   const process = new Process(timeline, wall, (error) => {
     throw error;
   });

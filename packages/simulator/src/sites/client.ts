@@ -43,7 +43,8 @@ export class SiteClient {
       const number = rng.below(4);
       return yield* this.edit(`papers/${prefixOf(number)}p${number}`, rng.chance(0.5));
     }
-    const [now, choice] = [Math.floor(this.site.nowMs / 1_000), rng.float()];
+    const now = Math.floor(this.site.nowMs / 1_000);
+    const choice = rng.float();
     const keyAt = (number: number): string =>
       bucket === "items" ? `items/${prefixOf(number)}c/${number}` : `${bucket}/${prefixOf(number)}k${number}`;
     const recent = (from: number, count: number): string => keyAt(Math.max(0, now - from - rng.below(count)));
@@ -73,17 +74,20 @@ export class SiteClient {
     if (read === undefined || read.values.length === 0)
       return yield* this.#write("edit", key, UNREAD, (tag) => ({
         value: ascii(JSON.stringify({ increment: { "/sum": amountOf(tag) }, add: { "/patches": [tag] } })),
-        ...{ contentType: KVORUM_PATCH_TYPE, document: { action: "patch" } },
+        contentType: KVORUM_PATCH_TYPE,
+        document: { action: "patch" },
       }));
     const paper = paperOf(this.world.ledger, this.site, key, read.values);
     yield* this.#write("edit", key, { ...read, values: [] }, (tag) => ({
       value: ascii(JSON.stringify({ ...paper, sum: (paper.sum ?? 0) + amountOf(tag), [tag]: true })),
-      ...{ contentType: "application/json", document: { action: "put", read: read.body } },
+      contentType: "application/json",
+      document: { action: "put", read: read.body },
     }));
   }
 
   *read(key: string): Routine<Read | undefined> {
-    const [{ primitives }, { sloppy = false, quorum: r }] = [this.site, this.habits];
+    const { primitives } = this.site;
+    const { sloppy = false, quorum: r } = this.habits;
     const reply = yield* this.#ask(this.#via(key), {
       kind: "get",
       id: idOfName(primitives, key),
@@ -102,24 +106,42 @@ export class SiteClient {
   }
 
   *#write(kind: SiteWrite["kind"], key: string, read: Read, fieldsOf: (tag: string) => Partial<PutCommand>): Routine {
-    const [{ world, site }, { sloppy = false, quorum: w }] = [this, this.habits];
-    const [via, line] = [this.#via(key), world.lines.find(({ caller }) => caller === site)];
+    const { world, site } = this;
+    const { sloppy = false, quorum: w } = this.habits;
+    const via = this.#via(key);
+    const line = world.lines.find(({ caller }) => caller === site);
     const isBarred = (): boolean =>
       line !== undefined && !carries(line, site, key) && site.viewsOf(line.host).some(({ node }) => node.self === via);
     const wasBarred = isBarred();
     // A read-only link needs buckets that are not written to while it is added.
     if (line?.narrowing.readOnly === true && !wasBarred) return;
-    const [tag, replaces] = [`w${world.ledger.writes.length + 1}`, read.values.map(tagIn)];
+    const tag = `w${world.ledger.writes.length + 1}`;
+    const replaces = read.values.map(tagIn);
     const fields = fieldsOf(tag);
     const isPatch = fields.document?.action === "patch";
     const write: SiteWrite = {
-      ...{ tag, kind, site, key, replaces, isPatch },
-      ...{ outcome: "unknown", endMs: Infinity, isSynced: false },
+      tag,
+      kind,
+      site,
+      key,
+      replaces,
+      isPatch,
+      outcome: "unknown",
+      endMs: Infinity,
+      isSynced: false,
     };
     world.ledger.writes.push(write);
     const reply = yield* this.#ask(via, {
-      ...{ kind: "put", id: idOfName(site.primitives, key), value: undefined, contentType: "text/plain" },
-      ...{ context: read.context, w, sloppy, ifAbsent: false, operation: undefined, hops: 0 },
+      kind: "put",
+      id: idOfName(site.primitives, key),
+      value: undefined,
+      contentType: "text/plain",
+      context: read.context,
+      w,
+      sloppy,
+      ifAbsent: false,
+      operation: undefined,
+      hops: 0,
       ...fields,
     });
     const failure = reply?.kind === "failed" ? reply.failure : undefined;

@@ -43,7 +43,9 @@ const LASTING: readonly FaultFamily[] = ["ring", "loss", "copy"];
 export function drawLinkedConfig(seed: number): LinkedConfig {
   const rng = new Rng(seed).fork("config");
   const layout = rng.pick(["pair", "pair", "pair", "pair", "chain", "chain", "star", "triangle"] as const);
-  const [trouble, troubled, callees] = [rng.pick(troubles), rng.below(2), [undefined, ...layouts[layout]]];
+  const trouble = rng.pick(troubles);
+  const troubled = rng.below(2);
+  const callees = [undefined, ...layouts[layout]];
   const goesBack = trouble === "restore" || trouble === "rollback" || trouble === "twin";
   // Each member costs time, so with many sites most are small.
   const large = rng.below(callees.length);
@@ -63,7 +65,11 @@ export function drawLinkedConfig(seed: number): LinkedConfig {
     };
   });
   return {
-    ...{ layout, sites, trouble, troubled, activeMs: ACTIVE_MS },
+    layout,
+    sites,
+    trouble,
+    troubled,
+    activeMs: ACTIVE_MS,
     buckets: ["carts", ...(["items", "latest", "papers"] as const).filter(() => rng.chance(0.5))],
     keepDeletesMs: rng.pick([500, 500, 2_000]),
     delayMs: rng.pick([2, 2, 20, 20, 50, 50, 150, 150, 500]),
@@ -74,7 +80,8 @@ export function drawLinkedConfig(seed: number): LinkedConfig {
 
 /** For each site. A narrow caller invites only links that are at least as narrow, so a triangle has none. */
 function drawNarrowings(rng: Rng, layout: keyof typeof layouts, mayBeReadOnly: boolean): Narrowing[] {
-  const [drawn, isWide] = [[WIDE], layout === "triangle" || rng.chance(0.4)];
+  const drawn = [WIDE];
+  const isWide = layout === "triangle" || rng.chance(0.4);
   const choices = ["", "", ...PREFIXES].flatMap((prefix) =>
     [false, mayBeReadOnly].map((readOnly) => ({ prefix, readOnly })),
   );
@@ -87,10 +94,22 @@ function drawSite(rng: Rng, nodes: number, goesBack: boolean): RunConfig {
   const drawn = drawConfig(rng.fork("cluster"));
   return {
     ...drawn,
-    ...{ nodes, replicas: rng.pick([1, 2, 3, 3, 3, 3]), partitions: rng.pick([64, 64, 64, 128]) },
-    ...{ sameSeeds: false, ordered: false, streams: false, healers: allHealers, gossipIntervalMs: 700 },
-    ...{ clients: 2, activeMs: ACTIVE_MS, longOutages: rng.chance(0.3), queueBytesMax: 1024 * 1024 },
-    ...{ clockErrorMs: 0, clockDrift: 0, wrongFromStart: undefined, skewMsMax: 20_000 },
+    nodes,
+    replicas: rng.pick([1, 2, 3, 3, 3, 3]),
+    partitions: rng.pick([64, 64, 64, 128]),
+    sameSeeds: false,
+    ordered: false,
+    streams: false,
+    healers: allHealers,
+    gossipIntervalMs: 700,
+    clients: 2,
+    activeMs: ACTIVE_MS,
+    longOutages: rng.chance(0.3),
+    queueBytesMax: 1024 * 1024,
+    clockErrorMs: 0,
+    clockDrift: 0,
+    wrongFromStart: undefined,
+    skewMsMax: 20_000,
     clockOffsetMs: rng.pick([0, 0, 300, -300, 15_000, -2_000]),
     families: [...PASSING, ...(goesBack ? [] : LASTING)].filter((family) => rng.chance(family === "clock" ? 0.1 : 0.3)),
     engine: !goesBack && rng.chance(0.04) ? "log" : "image",

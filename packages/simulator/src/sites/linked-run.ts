@@ -20,17 +20,24 @@ const REAPED_IN_FAULTS = `${REAPED} during the faults`;
 /** What a batch of runs must have met, as faults or as rare paths. */
 export const linkedEvents: readonly string[] = [
   ...lineFaults,
-  ...["restore", "rollback", "twin", "link-remade", "link-resync", "join", "leave", "remove", "disk-full", "skew"],
-  ...[
-    REAPED_IN_FAULTS,
-    REFUSED,
-    "a link diverged",
-    "a merge was judged",
-    "a find showed a merge",
-    "a find was compared with the entries",
-    "syncedAt was checked",
-    "a fallback took a linked write",
-  ],
+  "restore",
+  "rollback",
+  "twin",
+  "link-remade",
+  "link-resync",
+  "join",
+  "leave",
+  "remove",
+  "disk-full",
+  "skew",
+  REAPED_IN_FAULTS,
+  REFUSED,
+  "a link diverged",
+  "a merge was judged",
+  "a find showed a merge",
+  "a find was compared with the entries",
+  "syncedAt was checked",
+  "a fallback took a linked write",
 ];
 
 const ROUTINES_MS = 90_000;
@@ -48,9 +55,17 @@ export function runLinked(seed: number, options: RunOptions): RunResult {
   for (const [fault, count] of sites.flatMap((site) => [...site.faults])) faults[fault] = (faults[fault] ?? 0) + count;
   const count = (wanted: string): number => ledger.writes.filter(({ outcome }) => outcome === wanted).length;
   return {
-    ...{ seed, config: config.sites[0] as SiteConfig, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs) },
-    ...{ acknowledged: count("done"), unknown: count("unknown"), faults, sometimes: ledger.sometimes },
-    ...{ excused: Object.fromEntries(ledger.excused.counts), violations: ledger.list, digest: timeline.digest.value },
+    seed,
+    config: config.sites[0] as SiteConfig,
+    steps: timeline.steps,
+    virtualMs: Math.round(timeline.nowMs),
+    acknowledged: count("done"),
+    unknown: count("unknown"),
+    faults,
+    sometimes: ledger.sometimes,
+    excused: Object.fromEntries(ledger.excused.counts),
+    violations: ledger.list,
+    digest: timeline.digest.value,
   };
 }
 
@@ -109,7 +124,8 @@ class LinkedRun {
   }
 
   *#work(site: Site, name: string, sloppyShare: number): Routine {
-    const [{ activeMs, sites, buckets }, rng] = [this.config, site.rng(name)];
+    const { activeMs, sites, buckets } = this.config;
+    const rng = site.rng(name);
     const pauseMs = (activeMs * 2 * sites.length) / STEPS;
     // A site that begins after the faults writes a little too.
     for (let step = 0; this.#isActive || step < 8; step++) {
@@ -120,7 +136,8 @@ class LinkedRun {
   }
 
   *#open(site: Site, { calls, begins, sloppyShare, narrowing }: SiteConfig): Routine {
-    const [{ world, operator, config }, rng] = [this, site.rng("link")];
+    const { world, operator, config } = this;
+    const rng = site.rng("link");
     if (begins === "used") this.startClients(site, sloppyShare);
     if (calls === undefined) return void this.#hosts.add(site);
     const host = world.sites[calls] as Site;

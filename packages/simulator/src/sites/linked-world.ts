@@ -37,7 +37,10 @@ export class LinkedWorld {
   addSite(name: string, shape: WorldShape): Site {
     const { primitives, story } = this.options;
     const site: Site = new Site(name, {
-      ...{ seed: this.rng.fork(name).u32(), primitives, shape, timeline: this.timeline },
+      seed: this.rng.fork(name).u32(),
+      primitives,
+      shape,
+      timeline: this.timeline,
       extend: (member) => {
         this.disks.follow(site, member);
         return {

@@ -18,7 +18,8 @@ export function* disturb(line: Line, rng: Rng, isActive: () => boolean): Routine
     });
   });
   if (!isActive()) return;
-  const [fault, forMs] = [rng.pick(lineFaults), 200 + rng.float() ** 2 * 12_000];
+  const fault = rng.pick(lineFaults);
+  const forMs = 200 + rng.float() ** 2 * 12_000;
   site.chronicle.fault(fault, line.name, `${Math.round(forMs)} ms`);
   site.chronicle.bit(fault);
   switch (fault) {
@@ -48,7 +49,8 @@ export interface TroubleStage {
 export function* trouble({ operator, config, begin, startClients }: TroubleStage, rng: Rng): Routine {
   const { world } = operator;
   const site = world.sites[config.troubled] as Site;
-  const [lines, forMs] = [world.linesOf(site), rng.pick([300, 3_000, 8_000])];
+  const lines = world.linesOf(site);
+  const forMs = rng.pick([300, 3_000, 8_000]);
   yield* sleep(rng.float() * 4_000);
   switch (config.trouble) {
     case "none":

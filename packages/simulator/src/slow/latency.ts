@@ -111,7 +111,8 @@ class LatencyRun {
     for (const [name, group] of groups) {
       const [verdict = "", kind = "", entrance = ""] = name.split(" ");
       const worst = group.reduce((a, b) => (b.tookMs > a.tookMs ? b : a));
-      const [count, what] = [group.length, this.#describe(worst)];
+      const count = group.length;
+      const what = this.#describe(worst);
       const invariant = verdict === "kept" ? undefined : verdict;
       const { number, tookMs } = worst;
       this.latencies.push({

@@ -29,7 +29,8 @@ export class Load {
   static async started(stage: Stage, rate: number, isHealthy = (_member: string): boolean => true): Promise<Load> {
     const { world } = stage;
     await fillBuckets(stage);
-    const [tcp, urls] = [await clientOver(world, "tcp"), await clientOver(world, "urls")];
+    const tcp = await clientOver(world, "tcp");
+    const urls = await clientOver(world, "urls");
     const direct = new Map(world.names.map((member) => [member, callerAt(world, member)]));
     const picks = stage.rng.fork("entrances");
     const http = (): Caller => direct.get(picks.pick(world.names.filter(isHealthy))) as Caller;

@@ -26,7 +26,8 @@ export function runSpread(seed: number, options: SlowOptions): Promise<RunSummar
     await fillBuckets(stage);
     const { kv } = callerAt(world, entrance);
     for (const { name, send } of requestKinds.filter((kind) => ["find", "scan"].includes(kind.name))) {
-      const [asked, able] = [new Tally<string>(), new Set<string>()];
+      const asked = new Tally<string>();
+      const able = new Set<string>();
       const unlisten = stage.wire.on(({ from, to, message }) => {
         const members = from === entrance ? ableFor(message) : [];
         if (members.length > 0) asked.mark(to);

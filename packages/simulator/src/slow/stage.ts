@@ -54,7 +54,10 @@ export class Stage {
     this.rng = new Rng(seed).fork("slow");
     const shape: WorldShape = {
       ...calmShape,
-      ...{ nodes, isAsShipped: true, partitions: 256, queueBytesMax: limits.peerQueueBytesMax },
+      nodes,
+      isAsShipped: true,
+      partitions: 256,
+      queueBytesMax: limits.peerQueueBytesMax,
       ...(this.rng.fork("engine").chance(LOG_SHARE) && { engine: "log", logSizes: LOG_SIZES }),
       ...changes,
     };
@@ -92,9 +95,15 @@ export class Stage {
     const hasEnded = world.found() && (await inVirtualTime({ timeline, seed, limitMs: LIMIT_MS }, work));
     if (!hasEnded) violations.report("settles", "the founding or a call has not ended");
     return {
-      ...{ seed, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs), digest: timeline.digest.value },
+      seed,
+      steps: timeline.steps,
+      virtualMs: Math.round(timeline.nowMs),
+      digest: timeline.digest.value,
       ...this.writes,
-      ...{ faults: Object.fromEntries(world.faults), sometimes: this.counts, excused: {}, violations: violations.list },
+      faults: Object.fromEntries(world.faults),
+      sometimes: this.counts,
+      excused: {},
+      violations: violations.list,
     };
   }
 }

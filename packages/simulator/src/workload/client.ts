@@ -133,7 +133,10 @@ export class Client {
       contentType: isPut ? "text/plain" : "",
       ...(step.ttlSeconds !== undefined && { ttlSeconds: step.ttlSeconds }),
       context: heard.context,
-      ...{ w: step.quorum, sloppy: step.sloppy === true, ifAbsent: step.ifAbsent === true, hops: 0 },
+      w: step.quorum,
+      sloppy: step.sloppy === true,
+      ifAbsent: step.ifAbsent === true,
+      hops: 0,
     } as const;
     if (step.context === "own") {
       const id = ownId(this.name, ++this.#begun);

@@ -8,7 +8,8 @@ const ASK_AGAIN_MS = 200;
 /** Lets time pass until all members know the bucket. Returns false if they do not. */
 export function createBucket(world: World, bucket: string, change: BucketChange): boolean {
   const nodes = world.standing.flatMap((name) => world.node(name) ?? []);
-  let [isAsked, isCreated] = [false, false];
+  let isAsked = false;
+  let isCreated = false;
   const ask = (): boolean => {
     if (isAsked) return isCreated;
     isAsked = true;

@@ -80,7 +80,8 @@ export class Editors {
       if (reply?.kind !== "got") return done(undefined);
       const state = lens.state(reply.body);
       for (const version of state.siblings) {
-        const [write, dot] = [numberOf(version), formatDot(version.dot)];
+        const write = numberOf(version);
+        const dot = formatDot(version.dot);
         if (!subject.dots.has(write)) subject.dots.set(write, dot);
         subject.isDoubled ||= subject.dots.get(write) !== dot;
       }

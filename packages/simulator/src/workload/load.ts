@@ -43,7 +43,11 @@ export function load(all: Company, loaded: readonly Loaded[], firstId: Uint8Arra
   };
   if (first === undefined || node === undefined) return finish(loaded.map(() => "alone"));
   const message: ClientPuts = {
-    ...{ kind: "client-puts", bucket: first.step.bucket, contentType: "text/plain", writer: "", withReceipts: true },
+    kind: "client-puts",
+    bucket: first.step.bucket,
+    contentType: "text/plain",
+    writer: "",
+    withReceipts: true,
     entries: loaded.map(({ step }, at) => {
       const key = new Uint8Array(step.key.length);
       world.primitives.text.encodeInto(step.key, key, 0);

@@ -12,7 +12,8 @@ export function startWatchers(all: Company, count: number, buckets: readonly str
     const bucket = buckets[at % buckets.length] as string;
     const keys = at < buckets.length ? {} : rng.pick([{ prefix: "hot" }, { prefix: "once" }, { key: "hot-1" }]);
     const watcher = new Watcher(all, `watcher${at + 1}`, { bucket, key: "", prefix: "", ...keys });
-    const [movesShare, awayShare] = [rng.pick([0, 0.05, 0.5]), rng.pick([0, 0.02, 0.1])];
+    const movesShare = rng.pick([0, 0.05, 0.5]);
+    const awayShare = rng.pick([0, 0.02, 0.1]);
     watcher.place = rng.below(world.names.length);
     watcher.pauseMs = () => {
       if (rng.chance(movesShare)) watcher.place = rng.below(world.names.length);

@@ -26,7 +26,9 @@ export class ClientHost {
   ) {
     this.#process = new Process(network.timeline, new WallClock(network.timeline), onThrown);
     this.#endpoint = new Endpoint(network, {
-      ...{ name, address: name, process: this.#process },
+      name,
+      address: name,
+      process: this.#process,
       hello: () => ({ kind: "hello", role: "client", name, instance: 0, process: 0 }),
       clusterId: () => NO_CLUSTER,
       handler: {

@@ -167,7 +167,10 @@ export class Member {
   /** Stops cleanly, in the order of the real runtime: the node, then the network, then the storage. */
   stop(): void {
     this.#wanted = false;
-    const [process, node, endpoint, storage] = [this.#process, this.#node, this.#endpoint, this.#storage];
+    const process = this.#process;
+    const node = this.#node;
+    const endpoint = this.#endpoint;
+    const storage = this.#storage;
     if (process === undefined || node === undefined || storage === undefined) return this.#end("stop", false);
     // It is stopping already, because it has left the cluster or was told so before.
     if (this.#stopping === process) return;
@@ -365,7 +368,10 @@ export class Member {
     const storage = this.#openStorage(process);
     const seeds = this.seeds(boot === 1, this.disk.proven.metaNames("identity").length === 0);
     const starter: Starter = new Starter({
-      ...{ primitives: world.network.options.primitives, clock: process.clock, storage, name },
+      primitives: world.network.options.primitives,
+      clock: process.clock,
+      storage,
+      name,
       ...(shape.streams === true && { recorderOf: recorderOf(world.network.options.primitives) }),
       ...(shape.ordered === true && { indexesOf: this.indexes.of }),
       ...this.extension?.options,
@@ -403,7 +409,10 @@ export class Member {
       onFatal: (kind, reason) => this.#fatal(process, kind, reason),
     });
     const endpoint = new Endpoint(world.network, {
-      ...{ name: this.host, address, process, hasShortTurns: shape.isAsShipped },
+      name: this.host,
+      address,
+      process,
+      hasShortTurns: shape.isAsShipped,
       hello: (to) => starter.hello(shape.hasFullGreetings === true ? to : undefined),
       clusterId: () => starter.clusterId(),
       handler: {

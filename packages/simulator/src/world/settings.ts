@@ -16,7 +16,13 @@ export function settingsOf(shape: WorldShape, zone: string, seeds: readonly stri
   const { handoffIntervalMs, hintRedirectAfterMs, fastPath } = { ...defaultSettings, ...shape };
   return {
     ...defaultSettings,
-    ...{ zone, seeds, gossipIntervalMs, siblingsMax, requestsInFlightMax, handoffIntervalMs, hintRedirectAfterMs },
+    zone,
+    seeds,
+    gossipIntervalMs,
+    siblingsMax,
+    requestsInFlightMax,
+    handoffIntervalMs,
+    hintRedirectAfterMs,
     fastPath,
     antiEntropyIntervalMs: ANTI_ENTROPY_INTERVAL_MS,
     reapIntervalMs: shape.reapIntervalMs ?? REAP_INTERVAL_MS,

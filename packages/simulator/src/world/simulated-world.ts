@@ -91,12 +91,13 @@ export class SimulatedWorld implements World {
     });
     const { delayMinMs, delayMaxMs, queueBytesMax } = options.shape;
     this.network = new SimNetwork(this.timeline, this.rng("network"), this.digest, {
-      ...{ primitives: options.primitives, delayMinMs, delayMaxMs, queueBytesMax },
+      primitives: options.primitives,
+      delayMinMs,
+      delayMaxMs,
+      queueBytesMax,
       frameBytesMax: limits.frameBytesMax,
-      ...{
-        dialTimeoutMs: DIAL_TIMEOUT_MS,
-        stallMs: options.shape.isAsShipped === true ? limits.stallTimeoutMs : STALL_MS,
-      },
+      dialTimeoutMs: DIAL_TIMEOUT_MS,
+      stallMs: options.shape.isAsShipped === true ? limits.stallTimeoutMs : STALL_MS,
       onWeather: (kind) => this.chronicle.bit(kind),
       onFull: () => this.chronicle.bit("queue-full"),
       onMalformed: (path, reason) => {

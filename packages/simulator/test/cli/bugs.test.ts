@@ -10,7 +10,8 @@ import { History } from "../../cli/src/bugs/history.js";
 import { changesOf, diffOf, textOf } from "../../cli/src/bugs/patch.js";
 import { BugSearch } from "../../cli/src/bugs/search.js";
 
-const [SOURCE, TEST] = ["packages/a/src/quorum.ts", "packages/a/test/quorum.test.ts"];
+const SOURCE = "packages/a/src/quorum.ts";
+const TEST = "packages/a/test/quorum.test.ts";
 /** The same tests on the built module, in a file that cannot be bundled. */
 const UNBUNDLED = "packages/a/test/built.test.ts";
 const CODE = `// Whether enough owners have replied.

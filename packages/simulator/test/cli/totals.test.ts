@@ -14,8 +14,14 @@ const spent = { seconds: 2, cpuSeconds: 4, commit: "abc1234" };
 function result(seed: number, about: Partial<RunResult> = {}): RunResult {
   const counts = { steps: 1_000, virtualMs: 10_000, acknowledged: 210, unknown: 3 };
   return {
-    ...{ seed, config: { ...config, families: ["crash"] }, ...counts, faults: { kill: 1, stop: 1 } },
-    ...{ sometimes: {}, excused: {}, violations: [], digest: `${seed}` },
+    seed,
+    config: { ...config, families: ["crash"] },
+    ...counts,
+    faults: { kill: 1, stop: 1 },
+    sometimes: {},
+    excused: {},
+    violations: [],
+    digest: `${seed}`,
     ...about,
   };
 }
@@ -71,7 +77,12 @@ describe("what is reported", () => {
     totals.add(result(4, { violations }));
     const report = JSON.parse(jsonReport(totals, spent)) as Record<string, unknown>;
     expect(report).toMatchObject({
-      ...{ seeds: 4, steps: 4_000, virtualSeconds: 40, acknowledged: 840, unknown: 12, faults: { kill: 4, stop: 4 } },
+      seeds: 4,
+      steps: 4_000,
+      virtualSeconds: 40,
+      acknowledged: 840,
+      unknown: 12,
+      faults: { kill: 4, stop: 4 },
       violations: [{ seed: 4, invariant: "no-phantom", replay: "npm run sim -- --seed 4 --trace" }],
       speed: { seconds: 2, seedsPerMinute: 120, eventsPerCpuSecond: 1_000, virtualPerRealSecond: 20 },
     });

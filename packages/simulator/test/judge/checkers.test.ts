@@ -34,21 +34,23 @@ class Case {
 
   operation(kind: Operation["kind"], about: Partial<Begun & Pick<Operation, "outcome" | "returned">>): Operation {
     const begun: Begun = {
-      ...{
-        client: "c1",
-        session: false,
-        node: "n1",
-        kind,
-        bucket: "b",
-        key: "k",
-        quorum: undefined,
-        lww: false,
-        isBlindDelete: false,
-        ifAbsent: false,
-        ttlSeconds: undefined,
-      },
+      client: "c1",
+      session: false,
+      node: "n1",
+      kind,
+      bucket: "b",
+      key: "k",
+      quorum: undefined,
+      lww: false,
+      isBlindDelete: false,
+      ifAbsent: false,
+      ttlSeconds: undefined,
       sloppy: false,
-      ...{ tag: "", sawTags: [], ownTags: undefined, idempotencyKey: undefined, startMs: ++this.#now },
+      tag: "",
+      sawTags: [],
+      ownTags: undefined,
+      idempotencyKey: undefined,
+      startMs: ++this.#now,
       ...about,
     };
     const operation = this.history.begin(begun);
@@ -357,7 +359,8 @@ describe("an excuse", () => {
     ["put-with-two-dots", "no-stale-read", back, (put) => Object.assign(put, { sloppy: true })],
     ["repair-off", "no-replica-lacks-a-write", lacking, (_, run) => (run.heals = false)],
   ])("%s is counted in place of %s, and only under its condition", (excuse, invariant, judge, meetCondition) => {
-    const [without, under] = [new Case(), new Case()];
+    const without = new Case();
+    const under = new Case();
     without.put("a");
     expect([judge(without), without.excused]).toEqual([[invariant], {}]);
     meetCondition(under.put("a"), under);

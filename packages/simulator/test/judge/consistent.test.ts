@@ -14,7 +14,8 @@ type Part = readonly [Access, Told];
 
 function call(name: string, [startMs, endMs]: Span, ...parts: readonly Part[]): Call {
   const outcome = parts.some(([, { hasFailed }]) => hasFailed) ? "refused" : "done";
-  const [accesses, told] = [parts.map(([access]) => access), parts.map(([, each]) => each)];
+  const accesses = parts.map(([access]) => access);
+  const told = parts.map(([, each]) => each);
   return { name, nodes: ["n1"], startMs, endMs, outcome, accesses, told };
 }
 

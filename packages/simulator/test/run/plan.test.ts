@@ -73,8 +73,16 @@ describe("the atlas", () => {
   const write = (world: SimulatedWorld, key: string): void => {
     let isDone = false;
     const command: PutCommand = {
-      ...{ kind: "put", id: bytes(`carts/${key}`), value: bytes("v"), contentType: "", context: new Uint8Array() },
-      ...{ w: "all", sloppy: false, ifAbsent: false, operation: undefined, hops: 0 },
+      kind: "put",
+      id: bytes(`carts/${key}`),
+      value: bytes("v"),
+      contentType: "",
+      context: new Uint8Array(),
+      w: "all",
+      sloppy: false,
+      ifAbsent: false,
+      operation: undefined,
+      hops: 0,
     };
     world.request("c1", "n1", command, 1_000, (reply) => (isDone = reply?.kind === "put-done"));
     expect(world.until(() => isDone, 1_000)).toBe(true);
@@ -100,7 +108,8 @@ describe("the atlas", () => {
     const world = founded();
     const atlas = new Atlas(world, 2);
     for (const key of ["k", "other"]) write(world, key);
-    const [k, other] = [world.keyOf("carts", "k"), world.keyOf("carts", "other")];
+    const k = world.keyOf("carts", "k");
+    const other = world.keyOf("carts", "other");
     expect(world.damageRecord("n1", k)).toBe(true);
     atlas.damaged("n1", k);
     expect([atlas.mayDamage("n2", k), atlas.mayDamage("n2", other), atlas.mayWipe("n2")]).toEqual([false, true, false]);

@@ -20,7 +20,8 @@ const VALUE_BYTES = KIB;
 const WRITES_AT_ONCE = 50;
 const PAGE = 20;
 /** The reaper makes its first pass after the pages, and the scrub begins still later. */
-const [IDLE_MS, REAP_MS] = [500, 10_000];
+const IDLE_MS = 500;
+const REAP_MS = 10_000;
 const options = { via: "embedded", timeoutMs: 10_000 } as const;
 
 type Done = (page: Outcome<ItemPage | KeyPage>) => void;
@@ -173,12 +174,14 @@ describe("with ten times the data", { timeout: 120_000 }, () => {
   let small: LoadedNode;
   let large: LoadedNode;
   beforeAll(() => {
-    [small, large] = [new LoadedNode(ITEMS), new LoadedNode(10 * ITEMS)];
+    small = new LoadedNode(ITEMS);
+    large = new LoadedNode(10 * ITEMS);
   }, 300_000);
 
   it("a clean start reads no values, and still counts keys, tombstones and conflicts", () => {
     const { bytes, records } = large.restart(REAP_MS + IDLE_MS);
-    const [all, fifth] = [BUCKETS.length * large.items, large.items / 5];
+    const all = BUCKETS.length * large.items;
+    const fifth = large.items / 5;
     expect(large.node.stats()).toMatchObject({ liveKeys: all * 0.8, tombstones: 3 * fifth, conflicts: 2 * fifth });
     expect(records).toBe(0);
     // The index of keys is in memory, so a start reads its files.

@@ -23,8 +23,13 @@ class SimulatedNetworkWorld implements NetworkWorld {
 
   constructor(queueBytesMax: number, frameBytesMax: number) {
     this.network = new SimNetwork(this.timeline, new Rng(1), this.timeline.digest, {
-      ...{ primitives: testPrimitives, delayMinMs: 0.5, delayMaxMs: 3, queueBytesMax, frameBytesMax },
-      ...{ dialTimeoutMs: 100, stallMs: 200 },
+      primitives: testPrimitives,
+      delayMinMs: 0.5,
+      delayMaxMs: 3,
+      queueBytesMax,
+      frameBytesMax,
+      dialTimeoutMs: 100,
+      stallMs: 200,
       onWeather: () => {},
       onFull: () => {},
       onMalformed: () => {},
@@ -65,7 +70,9 @@ class SimulatedNetworkWorld implements NetworkWorld {
       throw error;
     });
     const endpoint = new Endpoint(this.network, {
-      ...{ name, address, process },
+      name,
+      address,
+      process,
       hello: () => test.hello,
       clusterId: () => test.clusterId,
       handler: {
@@ -79,7 +86,12 @@ class SimulatedNetworkWorld implements NetworkWorld {
       },
     });
     const test: TestEndpoint = {
-      ...{ address, network: endpoint, received: [], refusals: [], losses: [], clusterId: CLUSTER },
+      address,
+      network: endpoint,
+      received: [],
+      refusals: [],
+      losses: [],
+      clusterId: CLUSTER,
       hello: memberHello(name),
       admits: () => undefined,
       onReceive: () => {},

@@ -20,10 +20,8 @@ function worldOf(engine: "image" | "log"): SimulatedWorld {
 function timeOf(world: SimulatedWorld, kind: "get" | "put", key: string): number {
   const common = { id: world.keyOf("b", key).id, sloppy: false, hops: 0 };
   const write = { value: Uint8Array.of(1, 2, 3), contentType: "a/b", context: new Uint8Array(), ifAbsent: false };
-  const [startMs, message] = [
-    world.nowMs,
-    kind === "get" ? { kind, ...common, local: false } : { kind, ...common, ...write },
-  ];
+  const startMs = world.nowMs;
+  const message = kind === "get" ? { kind, ...common, local: false } : { kind, ...common, ...write };
   let answer: string | undefined;
   world.request("c1", "n1", message, 5_000, (reply) => (answer = reply?.kind ?? "none"));
   world.until(() => answer !== undefined, 6_000, 0);
@@ -57,7 +55,8 @@ describe.each(["image", "log"] as const)("on the %s", (engine) => {
 /** When tasks that are given at these times run, if the slowness lasts for a second. */
 function runTimes(slowness: Slowness, givenMs: readonly number[]): number[] {
   const world = worldOf("image");
-  const [startMs, ranMs] = [world.nowMs, [] as number[]];
+  const startMs = world.nowMs;
+  const ranMs = [] as number[];
   world.after(1_000, world.slow("n1", slowness));
   for (const ms of givenMs)
     world.after(ms, () => world.member("n1").process?.run(() => ranMs.push(Math.round(world.nowMs - startMs))));

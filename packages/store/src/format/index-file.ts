@@ -102,7 +102,10 @@ export function decodeIndexFile(
   }
   const flags = view.getUint16(6);
   return {
-    ...{ segment, entries, length: Number(view.getBigUint64(32)), lastSequence: Number(view.getBigUint64(40)) },
+    segment,
+    entries,
+    length: Number(view.getBigUint64(32)),
+    lastSequence: Number(view.getBigUint64(40)),
     factsWritten: view.getUint32(28),
     hasGap: (flags & FLAG_GAP) !== 0,
     lostFacts: (flags & FLAG_LOST_FACTS) !== 0,

@@ -54,7 +54,10 @@ export class BlockEncoder {
   add(bytes: Uint8Array, from: number, to: number, isRemoval: boolean, child?: BlockPlace): void {
     const body = this.#body;
     const length = to - from;
-    if (length > this.#last.length) [this.#last, this.#lastLength] = [new Uint8Array(2 * length), 0];
+    if (length > this.#last.length) {
+      this.#last = new Uint8Array(2 * length);
+      this.#lastLength = 0;
+    }
     const last = this.#last;
     const most = this.count === 0 ? 0 : Math.min(length, this.#lastLength);
     let shared = 0;
@@ -89,7 +92,9 @@ export function decodeBlock(hash64: Hash64, run: number, place: BlockPlace, stor
   if (stored.length !== place.length || u64At(stored, end) !== hash64(stored.subarray(0, end))) return undefined;
   const reader = new Reader(noText, stored);
   if (reader.uvarint() !== run || reader.uvarint() !== place.offset) return undefined;
-  const [level, count, wholeBytes] = [reader.uvarint(), reader.uvarint(), reader.uvarint()];
+  const level = reader.uvarint();
+  const count = reader.uvarint();
+  const wholeBytes = reader.uvarint();
   const block = emptyBlock(count, wholeBytes);
   const { bytes, starts, removals, children } = block;
   for (let index = 0, at = 0, before = 0; index < count; index++) {

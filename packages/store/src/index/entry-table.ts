@@ -275,7 +275,8 @@ function spareSlots(slots: number): number {
 /** Inserts in hash order, behind entries with the same hash. */
 function withEntry(entries: Uint32Array, entry: Uint32Array, from: number): Uint32Array {
   const all = new Uint32Array(entries.length + ENTRY_WORDS);
-  const [high, low] = [entry[from] as number, entry[from + 1] as number];
+  const high = entry[from] as number;
+  const low = entry[from + 1] as number;
   let at = 0;
   while (
     at < entries.length &&

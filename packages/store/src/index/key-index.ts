@@ -154,14 +154,17 @@ export class KeyIndex {
    * end early. The index may change between two copies. `filter` is called for each.
    */
   *range(partition: number, from: bigint, to: bigint, filter?: () => IsWanted): Generator<Uint32Array, undefined> {
-    const [toHigh, toLow] = [high32(to), low32(to)];
-    let [high, low] = [high32(from), low32(from)];
+    const toHigh = high32(to);
+    const toLow = low32(to);
+    let high = high32(from);
+    let low = low32(from);
     while (from <= to && high <= toHigh) {
       const entries = this.#partitions.get(partition);
       if (entries === undefined) return;
       const lastHigh = Math.min(toHigh, entries.pauseAfter(high));
       yield entries.tableOf(high).range(high, low, lastHigh, lastHigh === toHigh ? toLow : 0xffff_ffff, filter?.());
-      [high, low] = [lastHigh + 1, 0];
+      high = lastHigh + 1;
+      low = 0;
     }
   }
 

@@ -30,8 +30,10 @@ export class BlockCache {
     const bytes = BLOCK_BYTES + block.bytes.buffer.byteLength + block.children.length * CHILD_BYTES;
     if (2 * bytes > this.bytesMax) return;
     if (2 * (this.#youngBytes + bytes) > this.bytesMax) {
-      [this.#old, this.#oldBytes] = [this.#young, this.#youngBytes];
-      [this.#young, this.#youngBytes] = [new Map(), 0];
+      this.#old = this.#young;
+      this.#oldBytes = this.#youngBytes;
+      this.#young = new Map();
+      this.#youngBytes = 0;
     }
     this.#young.set(name, block);
     this.#youngBytes += bytes;

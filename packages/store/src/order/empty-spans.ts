@@ -65,7 +65,8 @@ export class EmptySpans {
   }
 
   #insert({ from, to }: Span): void {
-    const [first, last] = [this.#around(from), this.#around(to)];
+    const first = this.#around(from);
+    const last = this.#around(to);
     const at = this.#firstEndingBehind(from);
     const count = this.#firstEndingBehind(to) + (last === undefined ? 0 : 1) - at;
     this.#replace(at, count, {

@@ -261,7 +261,9 @@ export class Order {
   /** After a failure the memtables stay frozen, and the next checkpoint takes them along. */
   *#writeMemtables(): Task<void> {
     const { logEnd, barrier } = this.#options;
-    const [files, watermark, losses] = [this.#files, logEnd(), this.losses];
+    const files = this.#files;
+    const watermark = logEnd();
+    const losses = this.losses;
     const isWanted = (): boolean => losses === this.losses;
     this.#checkpointSegment = watermark.segment;
     this.#frozen = [this.#memtable, ...this.#frozen].filter(({ memoryBytes }) => memoryBytes > 0);
@@ -301,7 +303,8 @@ export class Order {
 
   *#merge(inputs: readonly Run[]): Task<boolean> {
     const { roomBytes } = this.#options;
-    const [files, losses] = [this.#files, this.losses];
+    const files = this.#files;
+    const losses = this.losses;
     const holds = inputs.map((input) => input.hold());
     const keepsRemovals = inputs.at(-1) !== files.runs.at(-1);
     const neededBytes = bytesOf(inputs) * (keepsRemovals ? 1 : 1 - 2 * removalsShareOf(inputs));

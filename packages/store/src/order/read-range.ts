@@ -18,7 +18,9 @@ export function* readRange(
   const entries: Uint8Array[] = [];
   const found: Span[] = [];
   // The removals since the last entry.
-  let [removals, first, last] = [0, span.from, span.from];
+  let removals = 0;
+  let first = span.from;
+  let last = span.from;
   const endOfRemovals = (): void => {
     if (removals >= REMOVALS.remember)
       found.push({ from: span.reverse ? last : first, to: span.reverse ? first : last, reverse: false });

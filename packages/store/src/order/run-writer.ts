@@ -78,7 +78,8 @@ export class RunWriter {
   }
 
   #finish(level: number): void {
-    const [encoder, parent] = [this.#level(level), this.#level(level + 1)];
+    const encoder = this.#level(level);
+    const parent = this.#level(level + 1);
     const { last } = encoder;
     this.#lastBlock = encoder.finish(this.hash64, this.id, this.#written + this.#output.length, this.#output);
     parent.add(last, 0, last.length, false, this.#lastBlock);

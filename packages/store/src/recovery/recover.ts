@@ -141,7 +141,12 @@ function* recoverFrom(
   const index = new KeyIndex(segments);
   index.isLoading = true;
   const report: RecoveryReport = {
-    ...{ segments: manifest.segments.length, scanned: 0, damagedIndexes: 0, tornBytes: 0, damagedRecords: 0, gaps: 0 },
+    segments: manifest.segments.length,
+    scanned: 0,
+    damagedIndexes: 0,
+    tornBytes: 0,
+    damagedRecords: 0,
+    gaps: 0,
     missingSegments: 0,
     isAdopted,
   };
@@ -197,7 +202,7 @@ function* recoverFrom(
   index.fit();
   // Without the manifest, a segment may be gone without a trace. So the node compares all its records with the other replicas (I1162).
   losses.records ||= isAdopted;
-  return { ...{ salt, index, segments, losses, read, empty, report }, ...counts, nextSegment: manifest.nextSegment };
+  return { salt, index, segments, losses, read, empty, report, ...counts, nextSegment: manifest.nextSegment };
 }
 
 function* openSegment(
@@ -294,9 +299,13 @@ function judge(
   const last = verdict.records.findLast(({ head }) => head.kind !== kinds.opened)?.head;
   const own = verdict.records.filter(({ head }) => !head.isMoved).at(-1)?.head;
   const file: IndexFile = {
-    ...{ segment: segment.id, length: verdict.end, entries },
-    ...{ hasGap: verdict.gaps > 0, lostFacts: verdict.lostFacts },
-    ...{ factsWritten: own?.facts ?? 0, lastSequence: last?.sequence ?? 0 },
+    segment: segment.id,
+    length: verdict.end,
+    entries,
+    hasGap: verdict.gaps > 0,
+    lostFacts: verdict.lostFacts,
+    factsWritten: own?.facts ?? 0,
+    lastSequence: last?.sequence ?? 0,
   };
   return { segment, verdict, file, unproven: verdict.records.filter((record) => !isProven(record)) };
 }

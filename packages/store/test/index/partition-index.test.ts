@@ -16,8 +16,11 @@ interface Key {
 
 function entryOf({ high, low, fingerprint }: Key, offset: number): Uint32Array {
   const entry = new Uint32Array(ENTRY_WORDS);
-  [entry[word.hashHigh], entry[word.hashLow], entry[word.fingerprint]] = [high, low, fingerprint];
-  [entry[word.offset], entry[word.slotAndSize]] = [offset, (1 << 16) | 5];
+  entry[word.hashHigh] = high;
+  entry[word.hashLow] = low;
+  entry[word.fingerprint] = fingerprint;
+  entry[word.offset] = offset;
+  entry[word.slotAndSize] = (1 << 16) | 5;
   return entry;
 }
 

@@ -31,7 +31,8 @@ class History {
     const { rng } = this;
     const neighbours = (first: number) =>
       Array.from({ length: rng.below(rng.chance(0.15) ? 80 : 6) }, (_, at) => entryOf(first + at));
-    const [removed, added] = [rng.chance(0.4) ? neighbours(rng.below(ENTRIES)) : [], neighbours(rng.below(ENTRIES))];
+    const removed = rng.chance(0.4) ? neighbours(rng.below(ENTRIES)) : [];
+    const added = neighbours(rng.below(ENTRIES));
     const state = new Set([...[...this.stateOf(storage)].filter((entry) => !removed.includes(entry)), ...added]);
     const note = () => this.reads.forEach((seen) => seen.add(this.stateOf(storage)));
     const batch = {
@@ -51,7 +52,8 @@ class History {
     storage.range({ from: bytes(from), to: bytes(to), reverse }, Infinity, (entries) => {
       this.reads.delete(seen);
       if (storage.orderLosses > 0) throw new Error("the order is lost without damage");
-      const [states, found] = [[...seen], entries!.map(text)];
+      const states = [...seen];
+      const found = entries!.map(text);
       const lasting = [...states[0]!].filter(
         (entry) => entry >= from && entry < to && states.every((state) => state.has(entry)),
       );

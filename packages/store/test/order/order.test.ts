@@ -70,7 +70,8 @@ test("I557: runs that are ahead of the log, or behind a damaged part of it, are 
   const { length } = disk.bytes("00000001.log")!;
   await change(storage, "added", ["e2"]);
   await change(storage, "added", ["e3"]);
-  const [intact, behind] = [disk.copy(options), disk.copy(options)];
+  const intact = disk.copy(options);
+  const behind = disk.copy(options);
   behind.bytes("00000001.log")![length + 66]! ^= 1;
   await close(storage);
   disk.remove("00000001.idx", () => {});

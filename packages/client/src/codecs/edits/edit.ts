@@ -52,7 +52,8 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
 /** The changes that `read` does not show, although `wanted` does. */
 function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
   return changes.filter(({ path, old }) => {
-    const [now, value] = [valueAt(read, path), valueAt(wanted, path)];
+    const now = valueAt(read, path);
+    const value = valueAt(wanted, path);
     if (isList(now) && isList(value) && now.length > value.length) return true;
     return same(now, old.shown) && !same(now, value);
   });

@@ -104,16 +104,15 @@ class ListEdit {
     const { places } = this;
     for (let at = 0; at < places.length; at++) {
       if (places[at] !== undefined) continue;
-      const [olds, news]: [number[], number[]] = [[], []];
+      const olds: number[] = [];
+      const news: number[] = [];
       const first = places[at - 1] === -1 ? Infinity : (places[at - 1] ?? -1) + 1;
       for (let old = first; old < this.olds.length && !this.#taken.has(old); old++) olds.push(old);
       while (at < places.length && places[at] === undefined) news.push(at++);
       // An equal flag or count is too weak a sign to move an element out of its place; an equal text is not.
       this.pairSimilar(olds, news, olds.length === news.length ? 0.25 : 0);
-      const [left, open] = [
-        olds.filter((old) => !this.#taken.has(old)),
-        news.filter((each) => places[each] === undefined),
-      ];
+      const left = olds.filter((old) => !this.#taken.has(old));
+      const open = news.filter((each) => places[each] === undefined);
       if (left.length === open.length) open.forEach((each, place) => this.#pair(left[place], each));
     }
   }

@@ -29,7 +29,8 @@ export function withInput(input: unknown, output: unknown, latest: unknown): unk
 function textWithInput(input: string, output: string, latest: string): string {
   const start = input.indexOf(output);
   if (output === latest || start < 0) return output === latest ? input : latest;
-  const [before, after] = [output.split("\n"), latest.split("\n")];
+  const before = output.split("\n");
+  const after = latest.split("\n");
   const head = before[0] === after[0] ? input.slice(0, start) : "";
   const tail = before.at(-1) === after.at(-1) ? input.slice(start + output.length) : "";
   return head + latest + tail;

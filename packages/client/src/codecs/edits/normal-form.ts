@@ -60,7 +60,8 @@ function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown
     );
   if (hasFields(next) && hasFields(input) && hasFields(output)) {
     return fieldsFrom(namesIn(input, output), (name) => {
-      const [stored, set] = [hidden?.get(input)?.get(name), member(next, name)];
+      const stored = hidden?.get(input)?.get(name);
+      const set = member(next, name);
       if (stored === undefined || set === undefined || member(output, name) !== undefined) return below(name, name);
       // A program may choose among siblings. But a schema that strips the body of a request must keep it from setting such a field.
       return stored.find((each) => printOf(each) === printOf(set)) ?? stored[0];

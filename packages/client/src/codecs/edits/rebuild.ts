@@ -106,7 +106,8 @@ export class Rebuilt {
     if (first !== undefined && read.length > 0) {
       if (rename === undefined) for (const name of read) fields.delete(name);
       for (const name of namesIn(first.shown)) {
-        const [{ stored, shown }, value] = [first.below(name), member(next, name)];
+        const { stored, shown } = first.below(name);
+        const value = member(next, name);
         if (stored !== undefined) continue;
         if (rename === undefined) fields.set(name, value);
         else if (!same(shown, value)) {

@@ -91,7 +91,8 @@ let made = 0;
 describe.each(models)("%s", (modelName, modelOf) => {
   describe.each(Object.entries(lists))("%s", (listName, list) => {
     const { old, hasTags, ...model } = modelOf(list);
-    const [bucket, initial] = [`boards-${made++}`, boardOf(list)];
+    const bucket = `boards-${made++}`;
+    const initial = boardOf(list);
     const merge = { "/credits": "sum", ...list.merge };
     const boards: any = Object.assign(kv.documents(bucket, { ...model, merge, initial } as any), { initial, hasTags });
     const raw = kv.documents(bucket, { merge } as any);
@@ -126,7 +127,8 @@ describe.each(models)("%s", (modelName, modelOf) => {
           const otherWay = names[rng.below(names.length)]!;
           const story = `${first.name} by ${way}, and ${second.name} by ${otherWay}`;
           const { key, expectChanges } = await boardIn(state);
-          const [ada, bob] = [await ways[way]!(boards, key), await ways[otherWay]!(boards, key)];
+          const ada = await ways[way]!(boards, key);
+          const bob = await ways[otherWay]!(boards, key);
 
           const isAtOnce = [way, otherWay].every((each) => each !== "patch") && rng.chance(0.5);
           if (isAtOnce) {

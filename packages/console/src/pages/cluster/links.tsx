@@ -51,7 +51,8 @@ function shapeOf({ state, failedCount }: LinkStatus): Shape | undefined {
 
 function Rows({ link }: { readonly link: LinkStatus }) {
   const { name, state, syncedAt, lagSeconds, buckets, to, via, reason, failedCount } = link;
-  const [shape, narrowing] = [shapeOf(link), narrowingText(link)];
+  const shape = shapeOf(link);
+  const narrowing = narrowingText(link);
   return (
     <tbody>
       <tr>

@@ -38,7 +38,8 @@ export function Ring({ cluster, ring }: { readonly cluster: LiveCluster; readonl
           </g>
         ))}
         {groups.map((group) => {
-          const [from, to] = [angle(group.from), angle(group.from + group.size) - GROUP_GAP_DEGREES];
+          const from = angle(group.from);
+          const to = angle(group.from + group.size) - GROUP_GAP_DEGREES;
           return (
             <g
               key={`${group.from}`}

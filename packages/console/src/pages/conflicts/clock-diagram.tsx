@@ -8,7 +8,9 @@ import { clockTime } from "../../parts/time.js";
 import type { Conflict } from "./types.js";
 
 const ROW = 24;
-const [READ_X, FORK_X, WIDTH] = [104, 132, 160] as const;
+const READ_X = 104;
+const FORK_X = 132;
+const WIDTH = 160;
 /** With more versions it would push the values off the screen. */
 const VERSIONS_MAX = 6;
 

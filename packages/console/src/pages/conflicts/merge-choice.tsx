@@ -105,7 +105,10 @@ interface VerdictProps {
 /** Says what the merge has done, and what it could not do. */
 function Verdict({ parts, versions, isText }: VerdictProps) {
   const some = (state: Part["state"]): readonly Part[] => parts.filter((part) => part.state === state);
-  const [merged, ruled, conflicts, unknown] = [some("merged"), some("ruled"), some("conflict"), some("unknown")];
+  const merged = some("merged");
+  const ruled = some("ruled");
+  const conflicts = some("conflict");
+  const unknown = some("unknown");
   const counted = ({ length }: readonly Part[], one: string, many: string): string =>
     `${count(length, isText ? "passage" : "field")} ${length === 1 ? one : many}`;
   const writers = [...new Set(merged.flatMap(({ changedBy }) => changedBy))]

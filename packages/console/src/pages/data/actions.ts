@@ -151,7 +151,8 @@ export async function deleteBucket(name: string): Promise<void> {
 /** Deletes all keys, a page at a time, and returns how many. `told`: how many are gone so far. */
 export async function emptyBucket(name: string, told: (deleted: number) => void): Promise<number> {
   let cursor: string | null = null;
-  let [deleted, failed] = [0, 0];
+  let deleted = 0;
+  let failed = 0;
   do {
     const page: { deleted: number; failed: number; cursor: string | null } = await ask(
       "POST",

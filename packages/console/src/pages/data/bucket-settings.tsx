@@ -39,7 +39,10 @@ export function BucketSettings({ bucket, close, changed }: Props) {
     const entered: BucketChange = isConsistent
       ? { ...withDefaults({}), consistency: "consistent", ttl }
       : {
-          ...{ r: quorumOf(typed(form, "r")), w: quorumOf(typed(form, "w")), conflicts, ttl },
+          r: quorumOf(typed(form, "r")),
+          w: quorumOf(typed(form, "w")),
+          conflicts,
+          ttl,
           ...(conflicts === "siblings" && mergeSettingsIn(form)),
         };
     const edited = Object.entries(entered).filter(

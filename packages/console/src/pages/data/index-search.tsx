@@ -90,8 +90,13 @@ function Results({ bucket, index, setting: { paths, local = false }, isBuilding 
 
   const [from, to] = bounds.map((text) => text && jsonOfTyped(text));
   const query = {
-    ...{ key, prefix, reverse: entered("reverse"), limit: PAGE_ROWS },
-    ...{ equal: `[${equalTexts(paths).map(jsonOfTyped).join()}]`, start: from, end: to },
+    key,
+    prefix,
+    reverse: entered("reverse"),
+    limit: PAGE_ROWS,
+    equal: `[${equalTexts(paths).map(jsonOfTyped).join()}]`,
+    start: from,
+    end: to,
   };
   return (
     <Pages

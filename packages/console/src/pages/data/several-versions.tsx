@@ -94,7 +94,9 @@ function Candidates({ of: part }: { readonly of: Part }) {
   const originOf = (value: PartValue): string => {
     const of = <Fact,>(facts?: readonly (Fact | null)[]) =>
       facts?.find((fact, at) => fact !== null && values[at] === value);
-    const [writer, site, time] = [of(writers), of(sites), of(setAt)];
+    const writer = of(writers);
+    const site = of(sites);
+    const time = of(setAt);
     return `${writer ? ` by ${writer}` : ""}${site ? ` from ${site}` : ""}${time ? `, ${clockTime(time)}` : ""}`;
   };
   return [...candidates].map((value, at) => (

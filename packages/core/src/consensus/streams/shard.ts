@@ -50,7 +50,8 @@ export function nameOf({ hash, version: { epoch, round, n } }: Pick<StreamChange
 
 /** How many of the entries, from the first, make one page: at least one. */
 export function countFitting(entries: Iterable<Pick<StreamChange, "record">>): number {
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for (const { record } of entries) {
     bytes += record.length;
     if (count === limits.streamPageChangesMax || (count > 0 && bytes > limits.streamPageBytesMax)) break;

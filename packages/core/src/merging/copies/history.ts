@@ -57,7 +57,9 @@ export function withHistories(given: readonly Exported[], hashing: Hashing): Mer
       return undefined;
     try {
       const reader = new Reader(hashing.text, body, 1);
-      const [own, past, changes] = [reader.raw(HASH_BYTES), decodeVector(reader), reader.blob()];
+      const own = reader.raw(HASH_BYTES);
+      const past = decodeVector(reader);
+      const changes = reader.blob();
       reader.finish();
       if (!equalBytes(own, (family ??= own)) || vectorBytes(past) > sharedLimits.vectorBytesMax) return undefined;
       // Any dot and stamp will do, because a renamed record has no placeholders that refer to them.

@@ -220,7 +220,8 @@ function movedBack(keys: string[], moves: Move[]): string[] {
 
 /** Sorts the keys that `order` has, and leaves the others in their places. */
 function inOrderOf(keys: readonly string[], order: readonly string[]): string[] {
-  const [present, sorted] = [new Set(keys), new Set(order)];
+  const present = new Set(keys);
+  const sorted = new Set(order);
   const next = [...sorted].filter((key) => present.has(key)).reverse();
   return keys.map((key) => (sorted.has(key) ? (next.pop() as string) : key));
 }

@@ -85,7 +85,8 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
   const isOfRelease02 = sides.every(({ version }) => version.release02 === "certainly");
   const isCounted = sides.every(({ at }) => at.node?.entry?.tally !== undefined);
   const byTotals = (a: Counter, b: Counter): Decimal | undefined => {
-    const [one, other] = [addUnseen(a, b), addUnseen(b, a)];
+    const one = addUnseen(a, b);
+    const other = addUnseen(b, a);
     // These differ only if the sides have counted from different numbers, such as two defaults. Neither is more right.
     if (one !== undefined && other !== undefined && compareDecimals(one, other) !== 0) return undefined;
     return one ?? other ?? byStart(a, b);
@@ -108,7 +109,8 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
   };
   const sum = mergedPairwise(counters, (one, other) => {
     if (mayCountTwice(one.clock, other.clock)) return undefined;
-    const [a, b] = [aligned(one, other), aligned(other, one)];
+    const a = aligned(one, other);
+    const b = aligned(other, one);
     const value = hasUnseenPut(a, b) || hasUnseenPut(b, a) ? besideAssignment(a, b) : byTotals(a, b);
     return value === undefined ? undefined : { value, tally: joinTallies(a, b), clock: a.clock.union(b.clock) };
   });

@@ -17,7 +17,8 @@ export function isBeforeAllWrites({ isEmpty, lifetimes }: VersionVector): boolea
 
 /** Whether two versions may contain the same increments under different dots, because a copy has renamed them. */
 export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
-  const [one, other] = [hasUnseenCopy(a.lifetimes, b), hasUnseenCopy(b.lifetimes, a)];
+  const one = hasUnseenCopy(a.lifetimes, b);
+  const other = hasUnseenCopy(b.lifetimes, a);
   return one === other ? one : a.intersection(b).isEmpty;
 }
 

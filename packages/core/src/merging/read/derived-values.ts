@@ -30,7 +30,8 @@ export function haveOtherIds(path: MergePath, sides: readonly Side[], shape: Sha
   const deriving = isKeyed(shape) ? sides.filter(({ at }) => isDerivation(at.node?.entry)) : [];
   const hasOwnIds = (side: Side, other: Side): boolean => {
     if (coversAll(other.version.clock, side.at.entry.marks)) return false;
-    const [here, there] = [path.sides.indexOf(side), path.sides.indexOf(other)];
+    const here = path.sides.indexOf(side);
+    const there = path.sides.indexOf(other);
     const levels = path.levels(shape);
     return [...(levels[here]?.parts?.keys() ?? [])].some((key) => {
       if (levels[there]?.parts?.has(key) === true) return false;

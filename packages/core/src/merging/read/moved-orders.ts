@@ -160,7 +160,8 @@ function resultsOf(elements: readonly (readonly Place[])[], { sides, order, sinc
       }),
     );
     const items = order.flatMap((label) => chosen.get(label) ?? []);
-    const [ids, runs] = [items.map(({ id }) => id), items.flatMap((item) => item.runs)];
+    const ids = items.map(({ id }) => id);
+    const runs = items.flatMap((item) => item.runs);
     const at = new Cursor(
       ids,
       leafOf({ ...holder.at.entry, provenance: movesFrom(since, runs) }),

@@ -81,7 +81,8 @@ function moversFirst(sides: readonly Side[]): Side[] {
  */
 function withoutRepeatedOrders(sides: readonly Side[]): readonly Side[] {
   const haveSameChanges = (a: Side, b: Side): boolean => {
-    const [x, y] = [carriedBy(a.at.node?.entry), carriedBy(b.at.node?.entry)];
+    const x = carriedBy(a.at.node?.entry);
+    const y = carriedBy(b.at.node?.entry);
     return x && y ? sameMarks(x.since, y.since) : hasSeen(a, b) && hasSeen(b, a);
   };
   return sides.filter((side) => {

@@ -316,7 +316,8 @@ export class Walk {
       nodes.set(ORDER, node);
     }
     const maySum = path.trail.rules.maySum;
-    const [values, drafts]: [[string, Json][], [string, Json][]] = [[], []];
+    const values: [string, Json][] = [];
+    const drafts: [string, Json][] = [];
     for (const key of interleaved(orders)) {
       const last = parts.at(-1)?.get(key);
       let outcome = plain(last, undefined);

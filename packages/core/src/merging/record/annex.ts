@@ -218,14 +218,20 @@ function writeProvenance(writer: Writer, encoder: Encoder, tokens: readonly stri
 }
 
 function readProvenance(reader: Reader, decoder: Decoder): Provenance {
-  const [isExact, since, lineEnds] = [reader.u8() === 1, decoder.marks(), decoder.marks()];
+  const isExact = reader.u8() === 1;
+  const since = decoder.marks();
+  const lineEnds = decoder.marks();
   const gone = Array.from({ length: reader.count(4, GONE_MAX) }, () => reader.u32());
   const runs: Run[] = [];
   for (let left = reader.count(); left > 0; left--) {
     const flags = reader.u8();
     const marks = (bit: number): Run["born"] => (flags & (1 << bit) ? decoder.marks() : NO_MARKS);
-    const [born, changed, gap, disputed] = [marks(0), marks(1), marks(2), marks(3)];
-    const [index, count] = [flags & INDEX ? reader.uvarint() : 0, flags & COUNT ? reader.uvarint() : 1];
+    const born = marks(0);
+    const changed = marks(1);
+    const gap = marks(2);
+    const disputed = marks(3);
+    const index = flags & INDEX ? reader.uvarint() : 0;
+    const count = flags & COUNT ? reader.uvarint() : 1;
     check(count > 0);
     runs.push({
       born,

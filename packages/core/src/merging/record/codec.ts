@@ -95,7 +95,8 @@ export function annexIn(changes: Uint8Array | undefined): Uint8Array {
 /** The version as a release before 0.4 reads it: its lists and texts have no identities, so they can only be compared as wholes. */
 export function withoutAnnex<V extends MergeVersion>(version: V): V {
   const { changes } = version;
-  const [receipts, { length }] = [receiptsIn(changes), annexIn(changes)];
+  const receipts = receiptsIn(changes);
+  const { length } = annexIn(changes);
   if (changes === undefined || length === 0) return version;
   return { ...version, changes: inFrontOf(changes.subarray(RECEIPTS_AT + receipts.length + length), [receipts]) };
 }

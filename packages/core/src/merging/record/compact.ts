@@ -62,7 +62,8 @@ export function writeCompact(writer: Writer, root: ChangeNode, newest: number, t
 function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
   const scratch = new Writer(text);
   const encoder = new Encoder(scratch, newest);
-  const [entries, nodes] = [new Map<string, number>(), new Map<string, Grouped>()];
+  const entries = new Map<string, number>();
+  const nodes = new Map<string, Grouped>();
   const idOf = (entry: PathEntry): number => {
     const { tally } = entry;
     scratch.reset();
@@ -78,7 +79,8 @@ function grouped(root: ChangeNode, newest: number, text: TextCodec): Grouped {
     const groups = node.children && new Map<number, Group>();
     let key = `${entryId}${groups === undefined ? "" : JSON.stringify(node.shape)}`;
     node.children?.forEach((below, token) => {
-      const [child, areDigests] = [visit(below), DIGEST_TOKEN.test(token)];
+      const child = visit(below);
+      const areDigests = DIGEST_TOKEN.test(token);
       const id = 2 * child.id + Number(areDigests);
       if (groups?.get(id)?.tokens.push(token) === undefined) groups?.set(id, { child, areDigests, tokens: [token] });
       key += `${id} ${token.length} ${token}`;

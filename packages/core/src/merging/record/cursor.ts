@@ -102,7 +102,8 @@ export class Cursor {
     if (own?.tally !== undefined) return own.tally;
     const assigned = entry.tally?.assigned;
     if (assigned !== undefined && isCountable(value)) return { base: this.marks, totals: [], assigned };
-    const [[dot], [earlier]] = [entry.marks, entry.earlier];
+    const [dot] = entry.marks;
+    const [earlier] = entry.earlier;
     const parsed = own !== undefined && earlier?.kept.kind === "plain" ? parseJson(earlier.kept.json) : undefined;
     const before = earlier?.kept.kind === "absent" ? 0 : parsed?.ok === true ? parsed.value : undefined;
     if (dot === undefined || earlier === undefined || !isCountable(value) || !isCountable(before)) {

@@ -203,7 +203,8 @@ export class Decoder {
   #value(kind: string | undefined): KeptValue {
     if (kind === "plain") return { kind, json: this.reader.string() };
     check(kind === "sealed");
-    const [digest, share] = [this.reader.raw(DIGEST_BYTES), this.reader.blob()];
+    const digest = this.reader.raw(DIGEST_BYTES);
+    const share = this.reader.blob();
     check(share.length % 4 === 0);
     return { kind, digest, share: share.length === 0 ? undefined : share };
   }

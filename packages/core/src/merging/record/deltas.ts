@@ -79,7 +79,8 @@ export class DeltaSealer {
     const known = this.#sealed.get(value);
     if (known !== undefined) return known;
     const { hashing } = this.trail;
-    const [salt, x] = [this.trail.salt(since), point()];
+    const salt = this.trail.salt(since);
+    const x = point();
     const digest = digestOfCanonical(canonical, salt, hashing);
     const { ranges, own } = this.#next.differenceOf(value === this.old ? this.#old.json : printJson(value));
     let share: Uint8Array | undefined;
@@ -174,7 +175,8 @@ function keyFrom(deltas: readonly Delta[]): Uint8Array | undefined {
   const other = deltas.find(({ x }) => x !== one.x);
   if (other === undefined) return undefined;
   const factor = multiply(one.x, inverse(one.x ^ other.x));
-  const [a, b] = [one.keyShare, other.keyShare];
+  const a = one.keyShare;
+  const b = other.keyShare;
   return byWords((at) => u32At(a, at) ^ multiply(factor, u32At(a, at) ^ u32At(b, at)));
 }
 
@@ -232,7 +234,9 @@ function decoded(sealed: Sealed, { text }: Hashing): Delta | undefined {
   const rangeOf = (): Range => ({ gap: reader.uvarint(), from: reader.uvarint(), count: reader.uvarint() });
   const layerOf = (): Layer => ({ ranges: Array.from({ length: reader.count(3) }, rangeOf), secret: reader.blob() });
   try {
-    const [x, keyShare, layers] = [reader.u32(), reader.raw(KEY_BYTES), reader.u8()];
+    const x = reader.u32();
+    const keyShare = reader.raw(KEY_BYTES);
+    const layers = reader.u8();
     return { x, keyShare, layer: layerOf(), bridge: layers === 2 ? layerOf() : undefined };
   } catch (error) {
     if (error instanceof MalformedError) return undefined;

@@ -55,12 +55,14 @@ export function withoutRepeats(totals: readonly Total[]): { readonly totals: Tot
     const { receipts } = total;
     const view = new DataView(receipts.buffer, receipts.byteOffset, receipts.length);
     const kept: Uint8Array[] = [];
-    let [{ sum }, from] = [total, 0];
+    let { sum } = total;
+    let from = 0;
     for (const at of startsIn(receipts)) {
       const known = names.size;
       const amount = names.add(view.getBigUint64(at + NAME_AT)).size === known ? amountAt(receipts, at) : undefined;
       if (amount === undefined) continue;
-      [sum, excess] = [addDecimals(sum, amount, -1), addDecimals(excess, amount)];
+      sum = addDecimals(sum, amount, -1);
+      excess = addDecimals(excess, amount);
       kept.push(receipts.subarray(from, at));
       from = endOf(receipts, at);
     }
@@ -142,7 +144,9 @@ function nameAt({ buffer, byteOffset }: Uint8Array, start: number): bigint {
 }
 
 function numberAt(receipts: Uint8Array, start: number): { readonly n: number; readonly end: number } {
-  let [n, at, weight] = [0, start + NUMBER_AT, 1];
+  let n = 0;
+  let at = start + NUMBER_AT;
+  let weight = 1;
   for (const end = endOf(receipts, start); at < end; weight *= 128) {
     const byte = receipts[at++] as number;
     n += (byte & 0x7f) * weight;

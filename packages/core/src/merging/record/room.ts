@@ -59,7 +59,9 @@ export function limitOf(
     entriesByStamp.set(stamp, before + 1);
     return before < SMALL_WRITE_ENTRIES;
   };
-  let [at, counted, needed] = [0, 0, 0];
+  let at = 0;
+  let counted = 0;
+  let needed = 0;
   const visit = ({ entry, shape, children }: ChangeNode, isInSet: boolean): void => {
     let size = sizes[at++] as number;
     if (entry !== undefined && !isOutline) size -= earlierBytes(entry) - (!isInSet && birthOf(entry) ? BIRTH_BYTES : 0);

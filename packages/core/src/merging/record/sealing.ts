@@ -64,7 +64,8 @@ export function seal(value: Json, salt: string, hashing: Hashing, x: () => numbe
 
 /** Recovers the value that both have sealed. Undefined unless they have different shares of the same value. */
 export function unseal(a: Sealed, b: Sealed, salt: string, hashing: Hashing): Json | undefined {
-  const [one, other] = [a.share, b.share];
+  const one = a.share;
+  const other = b.share;
   if (one === undefined || other?.length !== one.length || !equalBytes(a.digest, b.digest)) return undefined;
   const distance = u32At(one, 0) ^ u32At(other, 0);
   if (distance === 0) return undefined;

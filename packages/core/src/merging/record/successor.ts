@@ -46,7 +46,8 @@ export class Successor {
     const { json } = this;
     const ranges: Range[] = [];
     const last = text.length - PROBE_CHARS;
-    let [own, done] = ["", 0];
+    let own = "";
+    let done = 0;
     // A line begins with a quote that its text lacks, so the search starts behind that.
     for (let at = 1, step = PROBE_CHARS; at <= last;) {
       const found = this.#find(text.slice(at, at + PROBE_CHARS));
@@ -56,7 +57,8 @@ export class Successor {
         continue;
       }
       const shift = found - at;
-      let [start, end] = [at, at + PROBE_CHARS];
+      let start = at;
+      let end = at + PROBE_CHARS;
       while (start > done && text.charCodeAt(start - 1) === json.charCodeAt(start - 1 + shift)) start--;
       while (
         end < text.length &&
@@ -71,7 +73,9 @@ export class Successor {
       ranges.push({ gap: start - done, from: start + shift, count: end - start });
       own += text.slice(done, start);
       this.#cursor = end + shift;
-      [at, done, step] = [end, end, PROBE_CHARS];
+      at = end;
+      done = end;
+      step = PROBE_CHARS;
     }
     return { ranges, own: own + text.slice(done) };
   }
@@ -95,7 +99,9 @@ export class Successor {
 
 /** The text of a difference. `copied`: see {@link Successor.copied}. */
 export function textFrom({ ranges, own }: Difference, copied: string): string {
-  let [text, inOwn, inCopied] = ["", 0, 0];
+  let text = "";
+  let inOwn = 0;
+  let inCopied = 0;
   for (const { gap, count } of ranges)
     text += own.slice(inOwn, (inOwn += gap)) + copied.slice(inCopied, (inCopied += count));
   return text + own.slice(inOwn);

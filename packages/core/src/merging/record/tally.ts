@@ -158,9 +158,11 @@ export function hasDiscarded(counter: Counter, other: Counter): boolean {
 
 /** The tally of a merge: each chain's total comes from the side that has seen more of the chain. */
 export function joinTallies(a: Counter, b: Counter): Tally {
-  const [ofA, ofB] = [byActor(a.tally), byActor(b.tally)];
+  const ofA = byActor(a.tally);
+  const ofB = byActor(b.tally);
   const totals = [...new Map([...ofA, ...ofB])].flatMap(([actor, { dot }]) => {
-    const [x, y] = [ofA.get(actor), ofB.get(actor)];
+    const x = ofA.get(actor);
+    const y = ofB.get(actor);
     const lead = seenOf(a, dot, x) - seenOf(b, dot, y);
     return (lead > 0 ? x : lead < 0 ? y : (x ?? y)) ?? [];
   });

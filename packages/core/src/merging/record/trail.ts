@@ -80,7 +80,8 @@ export class Trail {
   /** What a record calls the last step. A name or an identity may be a secret too, and is then replaced by its digest. */
   get token(): string {
     if (this.#token !== undefined) return this.#token;
-    const [step, parent] = [this.step as PathStep, this.parent as Trail];
+    const step = this.step as PathStep;
+    const parent = this.parent as Trail;
     const key = typeof step === "string" ? step : canonicalJson(step.id);
     const isOrdinary =
       typeof step === "string"

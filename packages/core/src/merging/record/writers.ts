@@ -30,7 +30,8 @@ export function writerSpans(root: ChangeNode, read: readonly MergeVersion[], tex
   const named = read.filter(({ origin, changes }) => origin?.writer !== undefined || annexIn(changes).length > 0);
   if (named.length === 0) return [];
   const writerAt = read.length === 1 ? writersOf(read[0] as MergeVersion, text) : writersOfAll(named, text);
-  const [stamps, carried] = [[] as number[], new Set<number>()];
+  const stamps = [] as number[];
+  const carried = new Set<number>();
   const note = (stamp: number): unknown => stamp !== OWN_STAMP && stamp !== stamps.at(-1) && stamps.push(stamp);
   eachDecodedEntry(
     root,

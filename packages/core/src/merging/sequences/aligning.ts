@@ -49,7 +49,8 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
     const id = shapes.map((shape) => identityIn(value, shape)).find((each) => each !== undefined);
     return id === undefined ? key : canonicalJson(id);
   };
-  const [byTag, byLabel] = [new Map<number, Element>(), new Map<string, Element[]>()];
+  const byTag = new Map<number, Element>();
+  const byLabel = new Map<string, Element[]>();
   let count = 0;
   const lists = versions.map((version) => {
     const items = version.items.slice(0, -1);

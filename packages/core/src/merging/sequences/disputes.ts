@@ -150,13 +150,15 @@ class DisputedEdit {
     if (!this.write.mayClose || wanted.length === 0) return false;
     const missing = wanted.filter(({ key }) => !this.#writtenKeys.has(key));
     if (missing.length === 0) return true;
-    const [shown = [], left] = [this.shown.disputes.get(place), this.#leftAt(place)];
+    const shown = this.shown.disputes.get(place) ?? [];
+    const left = this.#leftAt(place);
     if (this.#written.length === 0 || (left.length > 0 && haveSameKeys(shown, left))) return false;
     if (missing.length * this.shown.sequence.items.length > PAIRS_MAX) return false;
 
     if (this.write.kind === "text") {
       const ancestors = left.length === 0 ? [] : [...new Set(missing.map((item) => this.#ancestorOf(item, shown)))];
-      const [rivalText, written] = [textOf(missing), textOf([...new Set([...left, ...this.#written])])];
+      const rivalText = textOf(missing);
+      const written = textOf([...new Set([...left, ...this.#written])]);
       // The shown lines may have had the rival's changes all along. One with fewer lines has removed some, which words do not show.
       const known = ancestors.filter((line) => !shown.includes(line as Item));
       const hasAll =

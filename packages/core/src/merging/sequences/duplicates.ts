@@ -45,7 +45,9 @@ function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => 
   for (let at = slots.length - 2; at >= 0; at--)
     if (names[at] === names[at + 1]) runEnds[at] = runEnds[at + 1] as number;
   return (earlier, later) => {
-    const [start, end, found] = [places.get(earlier) as number, places.get(later) as number, [] as Slot[]];
+    const start = places.get(earlier) as number;
+    const end = places.get(later) as number;
+    const found = [] as Slot[];
     for (let at = start; at < end;)
       if (names[at] === names[start]) at = runEnds[at] as number;
       else found.push(slots[at++] as Slot);
@@ -87,7 +89,8 @@ export function dropEqualRuns(near: readonly Slot[], versions: Versions): void {
   const runOf = (one: number, other: number): Slot[] => near.filter(({ items }) => items[one] && !items[other]);
   for (const [place, one] of writers.entries()) {
     for (const other of writers.slice(0, place)) {
-      const [a, b] = [runOf(other, one), runOf(one, other)];
+      const a = runOf(other, one);
+      const b = runOf(one, other);
       const isPair = (slot: Slot, at: number): boolean =>
         slot.item?.key === b[at]?.item?.key && areConcurrent(slot, b[at] as Slot, versions);
       if (a.length !== b.length || a.length === 0 || !a.every(isPair)) continue;

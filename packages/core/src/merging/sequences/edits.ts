@@ -44,7 +44,8 @@ export function provenanceAfter(
   const known = isJsonList(old.value) ? provenanceAt(trail, old, old.value) : undefined;
   const spliced = known && afterSplice(known, old.value as Json[], next as Json[]);
   if (spliced !== undefined) return spliced;
-  const [before, contents] = [sequenceAt(trail, old), contentsOf(next)];
+  const before = sequenceAt(trail, old);
+  const contents = contentsOf(next);
   if (isTupleChange(before.items, contents)) return undefined;
   const after = afterEdit(before, contents, kind);
   return provenanceOf({ ...after, items: after.items.map(undisputed) });
@@ -85,7 +86,8 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
   const places = staying.slice();
   const items: Item[] = [];
   const gone = [...old.gone];
-  let [placed, from] = [0, 0];
+  let placed = 0;
+  let from = 0;
   for (const [end, to] of staying.entries()) {
     if (to < 0) continue;
     const left = placesBetween(from, to).filter((place) => !sources.has(place));
@@ -94,7 +96,8 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
     const added = placesBetween(items.length, end).filter((at) => !moved.has(at));
     const replacing = paired(added, replaceable, (at, place) => likeness(next[at], old.items[place]));
     while (items.length < end) {
-      const [at, content] = [items.length, next[items.length] as Content];
+      const at = items.length;
+      const content = next[items.length] as Content;
       const before = old.items[(places[at] = moved.get(at) ?? replacing.get(at) ?? -1)];
       if (before === undefined) items.push(itemOf(content, originOf(OWN, placed++)));
       else if (!moved.has(at)) items.push(withContent(before, content));
@@ -125,7 +128,8 @@ function compared(
 ): { readonly staying: Int32Array; readonly moved?: Map<number, number> } {
   const shift = shiftOf(old, next);
   if (shift !== 0) return { staying: shifted(next.length, shift) };
-  const [before, after] = [keysOfItems(old), kind === "list" ? keysByNames(old, next) : keysOfItems(next)];
+  const before = keysOfItems(old);
+  const after = kind === "list" ? keysByNames(old, next) : keysOfItems(next);
   const staying = matched(before, after);
   const slots = matchedByPlaces(before, after, staying);
   return slots ? { staying: slots } : { staying, moved: movesIn(old, after, staying) };
@@ -185,16 +189,19 @@ function paired(
     const scores = spare === 0 ? [0] : removed.slice(from, from + spare + 1).map((place) => score(at, place));
     const skipped = scores.indexOf(Math.max(...scores));
     pairs.set(at, removed[from + skipped] as number);
-    [from, spare] = [from + skipped + 1, spare - skipped];
+    from = from + skipped + 1;
+    spare = spare - skipped;
   }
   return pairs;
 }
 
 /** The length of their common start and end. */
 export function likeness(one: Content | undefined, other: Content | undefined): number {
-  const [a = "", b = ""] = [one?.key, other?.key];
+  const a = one?.key ?? "";
+  const b = other?.key ?? "";
   const most = Math.min(a.length, b.length);
-  let [start, end] = [0, 0];
+  let start = 0;
+  let end = 0;
   while (start < most && a[start] === b[start]) start++;
   while (start + end < most && a.at(-1 - end) === b.at(-1 - end)) end++;
   return start + end;

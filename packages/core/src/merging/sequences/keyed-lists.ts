@@ -52,7 +52,8 @@ export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cu
   const changedBy = (marks: Marks): PathEntry => ({ ...boundOf(marks, marks, entry.stamp), isExact: true });
   for (const [index, [key, element]] of [...(partsIn(value, shape) ?? [])].entries()) {
     const item = sequence.items[index] as Item;
-    const [marks, birth] = [marksOf(item, sequence), insertionOf(item)];
+    const marks = marksOf(item, sequence);
+    const birth = insertionOf(item);
     const earlier = bornAt(birth.length > 0 ? birth : undefined);
     children.set(trail.below(stepTo(shape, key, element)).token, leafOf({ ...changedBy(marks), earlier }));
   }

@@ -25,7 +25,8 @@ export function matched(old: readonly string[], next: readonly string[]): Int32A
     while (from < to && at < end && old[from] === next[at]) places[at++] = from++;
     while (from < to && at < end && old[to - 1] === next[end - 1]) places[--end] = --to;
     if (from === to || at === end || (stepsLeft -= to - from + end - at) < 0) continue;
-    const [inOld, inNext] = [singlesIn(old, from, to), singlesIn(next, at, end)];
+    const inOld = singlesIn(old, from, to);
+    const inNext = singlesIn(next, at, end);
     const anchors = unmoved([...inOld.keys()], [...inNext.keys()]);
     const pairs = (to - from) * (end - at);
     if (anchors.length === 0 && pairs <= stepsLeft) {
@@ -33,10 +34,12 @@ export function matched(old: readonly string[], next: readonly string[]): Int32A
       matchLongest(old, next, [from, to, at, end], places);
     }
     for (const key of anchors) {
-      const [before, after] = [inOld.get(key) as number, inNext.get(key) as number];
+      const before = inOld.get(key) as number;
+      const after = inNext.get(key) as number;
       places[after] = before;
       ranges.push([from, before, at, after]);
-      [from, at] = [before + 1, after + 1];
+      from = before + 1;
+      at = after + 1;
     }
     if (anchors.length > 0) ranges.push([from, to, at, end]);
   }
@@ -100,8 +103,10 @@ function matchLongest(
   }
   for (let i = from, j = at; i < to && j < end;) {
     if (old[i] === next[j]) places[j++] = i++;
-    else if (lengthFrom(i + 1, j + 1) === lengthFrom(i, j)) [i, j] = [i + 1, j + 1];
-    else if (lengthFrom(i + 1, j) >= lengthFrom(i, j + 1)) i++;
+    else if (lengthFrom(i + 1, j + 1) === lengthFrom(i, j)) {
+      i = i + 1;
+      j = j + 1;
+    } else if (lengthFrom(i + 1, j) >= lengthFrom(i, j + 1)) i++;
     else j++;
   }
 }

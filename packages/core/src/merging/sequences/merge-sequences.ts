@@ -146,7 +146,9 @@ function widenDisputes(slots: readonly Slot[], versions: readonly VersionSequenc
     slot.item !== undefined &&
     slot.standing.length < versions.length &&
     slot.standing.some((at) => {
-      const [version, item, rival] = [versions[at] as VersionSequence, slot.items[at], disputed.items[at]];
+      const version = versions[at] as VersionSequence;
+      const item = slot.items[at];
+      const rival = disputed.items[at];
       if (version.isCarried || item === undefined || rival === undefined || !disputed.standing.includes(at))
         return false;
       return sameMarks(marksOf(item, version), marksOf(rival, version));

@@ -49,12 +49,14 @@ export function nameOfId(order: Trail, id: Json): number {
 
 /** The moves after a write that changes the ids from `before` to `after`. It finds them as it would in a list without ids. */
 export function movesAfter(order: Trail, old: Provenance, before: readonly Json[], after: readonly Json[]): Provenance {
-  const [keys, nextKeys] = [before.map(canonicalJson), after.map(canonicalJson)];
+  const keys = before.map(canonicalJson);
+  const nextKeys = after.map(canonicalJson);
   const places = new Map(keys.map((key, at) => [key, at]));
   const staying = matched(keys, nextKeys);
   const earlier = new Map(old.runs.map((run) => [run.name, run]));
   const runs = after.flatMap((id, at): Run | never[] => {
-    const [name, place] = [nameOfId(order, id), places.get(nextKeys[at] as string)];
+    const name = nameOfId(order, id);
+    const place = places.get(nextKeys[at] as string);
     const last = earlier.get(name);
     if (place === undefined || staying[at] === place) return last ?? [];
     const changed = isExchange(staying, at, place) ? (last?.changed ?? NO_MARKS) : OWN;
@@ -74,7 +76,8 @@ export function withDisputesSettled({ since, runs }: Provenance): Provenance {
 
 /** One run for these moves of one element, which have all led to the same place. */
 export function joinedMove(runs: readonly Run[]): Run {
-  const [born, changed] = [unionOf(runs.map((run) => run.born)), unionOf(runs.map((run) => run.changed))];
+  const born = unionOf(runs.map((run) => run.born));
+  const changed = unionOf(runs.map((run) => run.changed));
   return { ...(runs[0] as Run), born, changed, disputed: NO_MARKS };
 }
 

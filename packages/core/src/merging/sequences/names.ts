@@ -13,7 +13,8 @@ import { keysOfItems, type Content } from "./sequence.js";
 /** The keys of `next`, in which a recognised element has the key that it had in `old`. Both have the item for the end. */
 export function keysByNames(old: readonly Content[], next: readonly Content[]): string[] {
   const keys = keysOfItems(next);
-  const [before, after] = [new Set(keysOfItems(old)), new Set(keys)];
+  const before = new Set(keysOfItems(old));
+  const after = new Set(keys);
   const lacking = new Set([...old.keys()].filter((place) => !after.has(old[place]?.key as string)));
   if (lacking.size === 0 || keys.every((key) => before.has(key))) return keys;
   // A queue drops one end and grows at the other.

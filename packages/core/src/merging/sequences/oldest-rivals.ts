@@ -23,7 +23,8 @@ export function withOldestJoined(
   kind: SequenceKind,
 ): readonly Disputing[] {
   if (rivals.length <= RIVALS_MAX) return rivals;
-  const [oldest, others] = [rivals.slice(0, 1 - RIVALS_MAX), rivals.slice(1 - RIVALS_MAX)];
+  const oldest = rivals.slice(0, 1 - RIVALS_MAX);
+  const others = rivals.slice(1 - RIVALS_MAX);
   // Each rival has numbered the items that this write gives it from 0, so those of two rivals may collide.
   let index = 0;
   const renumbered = (item: Item): Item => (sameMarks(item.born, OWN) ? { ...item, index: index++ } : item);

@@ -13,7 +13,8 @@ import { idOf, type Item, type Sequence, type VersionSequence } from "./sequence
 export function orderOf(versions: readonly VersionSequence[]): readonly string[] {
   // The first order prevails. Versions disagree about it if one has reordered the list while its elements had ids.
   const isAhead = ({ reordered }: Sequence): boolean => versions.some(({ clock }) => !coversAll(clock, reordered));
-  const [ahead, others] = [versions.filter(isAhead), versions.filter((each) => !isAhead(each))];
+  const ahead = versions.filter(isAhead);
+  const others = versions.filter((each) => !isAhead(each));
   const orders = [...ahead, ...others].map(({ items }) => items.map(idOf));
   const order = versions.some(({ isCarried }) => isCarried)
     ? orderWithRivals([...others, ...ahead].map(({ items }) => new Map(items.map((item) => [idOf(item), item]))))
@@ -37,10 +38,13 @@ function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly s
   // Each version's insertions are placed as if it had the rivals of its own disputed items.
   const withRivals = (ids: readonly string[], place: number): string[] => {
     const around = new Map<string, string[]>();
-    let [before, last]: [string[], string[] | undefined] = [[], undefined];
+    let before: string[] = [];
+    let last: string[] | undefined = undefined;
     for (const id of old) {
-      if (!isDisputed(id)) [before, last] = [[], undefined];
-      else if (byId[place]?.has(id) !== true) (last ?? before).push(id);
+      if (!isDisputed(id)) {
+        before = [];
+        last = undefined;
+      } else if (byId[place]?.has(id) !== true) (last ?? before).push(id);
       else around.set(id, (last = [...before.splice(0), id]));
     }
     return ids.flatMap((id) => around.get(id) ?? id);
@@ -56,7 +60,8 @@ function agreeingWith(orders: readonly (readonly string[])[], proposed: readonly
   const predecessors = new Map(proposed.map((id) => [id, new Set<string>()]));
   for (const ids of orders)
     for (let at = 1; at < ids.length; at++) predecessors.get(ids[at] as string)?.add(ids[at - 1] as string);
-  const [placed, waiting] = [new Set<string>(), new Set<string>()];
+  const placed = new Set<string>();
+  const waiting = new Set<string>();
   for (const first of proposed) {
     for (const stack = [first]; stack.length > 0;) {
       const id = stack.at(-1) as string;

@@ -77,7 +77,8 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
 
   const replaces = (other: (typeof all)[number], { version, item }: Held): boolean => {
     const { clock, isCarried } = other.version;
-    const [marks, since] = [marksOf(item, version), sinceOf(item, version)];
+    const marks = marksOf(item, version);
+    const since = sinceOf(item, version);
     if (other.item === undefined) return coversAll(clock, marks) || (!isCarried && coversAll(clock, since));
     if (coversAll(clock, marks) && !coversAll(version.clock, marksOf(other.item, other.version))) return true;
     const news = sinceOf(other.item, other.version);

@@ -14,7 +14,8 @@ export function afterSplice(
 ): Provenance | undefined {
   const shorter = Math.min(old.length, next.length);
   if (old.length === next.length) return undefined;
-  let [start, end] = [0, 0];
+  let start = 0;
+  let end = 0;
   while (start < shorter && sameJson(old[start], next[start])) start++;
   while (start + end < shorter && sameJson(old[old.length - 1 - end], next[next.length - 1 - end])) end++;
   if (start + end < shorter) return undefined;

@@ -60,7 +60,8 @@ function hasElements([ancestor = [], rival, written]: Values): boolean {
 
 /** False if the rival has only changed the order, which counts cannot show. */
 function hasDifferences(old: Counts, theirs: Counts, ours: Counts): boolean {
-  const [added, removed] = [moreIn(theirs, old), moreIn(old, theirs)];
+  const added = moreIn(theirs, old);
+  const removed = moreIn(old, theirs);
   const lead = (token: string): number => (ours.get(token) ?? 0) - (theirs.get(token) ?? 0);
   return (
     added.length + removed.length > 0 &&

@@ -67,7 +67,8 @@ function withoutExponent({ sign, digits, point }: Parts): string {
 
 export function compareDecimals(a: Decimal, b: Decimal): number {
   if (typeof a === "number" && typeof b === "number") return Math.sign(a - b);
-  const [x, y] = [partsOf(a), partsOf(b)];
+  const x = partsOf(a);
+  const y = partsOf(b);
   const signOf = ({ sign, digits }: Parts): number => (digits === "" ? 0 : sign === "-" ? -1 : 1);
   if (signOf(x) !== signOf(y)) return Math.sign(signOf(x) - signOf(y));
   if (x.point === y.point && x.digits === y.digits) return 0;
@@ -93,7 +94,8 @@ export function addDecimals(a: Decimal, b: Decimal, sign: 1 | -1 = 1): Decimal {
     const sum = (a as number) + sign * (b as number);
     if (Number.isSafeInteger(sum)) return sum;
   }
-  const [x, y] = [partsOf(a), partsOf(b)];
+  const x = partsOf(a);
+  const y = partsOf(b);
   const placesOf = ({ digits, point }: Parts): number => digits.length - Number(point);
   const places = Math.max(0, placesOf(x), placesOf(y));
   const scaled = (parts: Parts): bigint =>

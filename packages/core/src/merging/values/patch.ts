@@ -152,7 +152,8 @@ export function assignmentsOf(patch: Patch, value: Json): (steps: readonly PathS
     return parent[INDEX.test(name) ? Number(name) : (indexes.get(parent) as ListIndex).find(name)];
   };
   for (const { names } of patch.operations.filter(({ verb }) => verb === "set")) {
-    const [parent, name] = [names.slice(0, -1).reduce(partAt, value), names.at(-1)];
+    const parent = names.slice(0, -1).reduce(partAt, value);
+    const name = names.at(-1);
     if (name === undefined) return () => true;
     assigned.set(parent, (assigned.get(parent) ?? new Set()).add(isJsonList(parent) ? partAt(parent, name) : name));
   }

@@ -98,7 +98,8 @@ function isStartOf(start: readonly string[], list: readonly string[]): boolean {
 }
 
 function withNewKeys(known: readonly string[], list: readonly string[]): string[] {
-  const [isKnown, isAnchor] = [new Set(known), new Set(unmoved(known, list))];
+  const isKnown = new Set(known);
+  const isAnchor = new Set(unmoved(known, list));
   /** The new keys behind each known one, and at the start. */
   const followers = new Map<string | undefined, string[]>();
   let last: string | undefined;
@@ -134,7 +135,8 @@ export function unmoved(known: readonly string[], list: readonly string[]): read
   for (const key of list) {
     const place = places.get(key);
     if (place === undefined) continue;
-    let [low, high] = [0, runs.length];
+    let low = 0;
+    let high = runs.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((runs[middle] as Run).place < place) low = middle + 1;

@@ -55,7 +55,8 @@ export function unappliedRules(value: Json, rules: MergeRules): Map<string, stri
     const obstacle = blocked === undefined ? obstacleIn(part, at.rule) : undefined;
     const inside = { depth: depth + 1, blocked: obstacle === undefined ? blocked : ([obstacle, depth] as const) };
     if (isJsonList(part)) {
-      const [each, place] = [matching("*"), { ...inside, rules: at.below(ANY_ELEMENT) }];
+      const each = matching("*");
+      const place = { ...inside, rules: at.below(ANY_ELEMENT) };
       for (const element of part) visit(element, each, place);
       return;
     }

@@ -109,7 +109,8 @@ class Derivation {
     if (at.node?.open !== undefined && at.node.shape !== shape) return at;
     const [now, before, after] = apart.parts as [Parts, Parts, Parts];
     const { node, forParts } = withElementEntries(trail, at, shape);
-    const [values, children] = [new Map(now), new Map(node?.children)];
+    const values = new Map(now);
+    const children = new Map(node?.children);
     for (const [key, part] of new Map([...before, ...after])) {
       const below = trail.below(stepTo(shape, key, part));
       const old = new Cursor(now.get(key), children.get(below.token), forParts, shape === "[]");
@@ -146,7 +147,8 @@ class Derivation {
     const isConverted = (was: Json, place: number): boolean =>
       !isExtensionOf(shown[place], was) && hasAllFields(was, shown[place] as Json);
     if (stored.length !== shown.length || stored.some(isConverted)) return at;
-    const [sequence, contents] = [sequenceAt(trail, at), contentsOf(shown)];
+    const sequence = sequenceAt(trail, at);
+    const contents = contentsOf(shown);
     const items = sequence.items.map((item, place) =>
       item.key === contents[place]?.key ? item : { ...item, changed: marksOf(item, sequence) },
     );

@@ -40,8 +40,12 @@ export function decodeDiscards(bytes: Uint8Array, text: TextCodec): Discard[] {
   try {
     const arounds = Array.from({ length: reader.count() }, () => reader.blob());
     return Array.from({ length: reader.count(6) }, () => {
-      const [path, place, value] = [reader.string(), reader.string(), reader.blob()];
-      const [around, stamp, writer] = [arounds[reader.uvarint() - 1], reader.uvarint() as Stamp, reader.string()];
+      const path = reader.string();
+      const place = reader.string();
+      const value = reader.blob();
+      const around = arounds[reader.uvarint() - 1];
+      const stamp = reader.uvarint() as Stamp;
+      const writer = reader.string();
       return { path, place, value: value.length === 0 ? undefined : value, around, stamp, writer: writer || undefined };
     });
   } catch (error) {

@@ -88,7 +88,8 @@ export function recordOfForgottenRead(
 /** The version's list at these steps, if its record has identities for it. */
 function sequenceAt(version: MergeVersion, from: Trail, steps: Place["steps"]): Sequence | undefined {
   const { text } = from.hashing;
-  let [node, trail]: [ChangeNode | undefined, Trail] = [recordOf(version, text), from];
+  let node: ChangeNode | undefined = recordOf(version, text);
+  let trail: Trail = from;
   for (const step of steps) node = node?.children?.get((trail = trail.below(step)).token);
   const content = contentOf(version, text);
   const list = content.kind === "json" ? valueAt(content.value, steps) : undefined;
@@ -98,7 +99,8 @@ function sequenceAt(version: MergeVersion, from: Trail, steps: Place["steps"]): 
 
 /** Adds the nodes that are missing on the way. */
 function nodeAt(root: ChangeNode, from: Trail, { steps, order }: Omit<Place, "path">): ChangeNode {
-  let [node, trail] = [root, from];
+  let node = root;
+  let trail = from;
   const enter = (shape: Shape, token: string): void => {
     const child = node.children?.get(token) ?? { entry: undefined, shape: undefined, children: undefined };
     Object.assign(node, { shape, children: (node.children ?? new Map<string, ChangeNode>()).set(token, child) });

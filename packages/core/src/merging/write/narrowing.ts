@@ -112,7 +112,10 @@ class Scan {
   #differing(rules: RulesAt, depth: number, known?: Json): Pair | undefined {
     const { old, next } = this;
     while (isSpace(old[this.#at]) && this.#at < this.#sameEnd) this.#at++;
-    const [from, shift, sameEnd, innerPart] = [this.#at, this.#shift, this.#sameEnd, this.#innerPart];
+    const from = this.#at;
+    const shift = this.#shift;
+    const sameEnd = this.#sameEnd;
+    const innerPart = this.#innerPart;
     const first = old[from];
     const hasParts = first === OPEN_OBJECT || (first === OPEN_LIST && firstAfterSpace(old, from + 1) === OPEN_OBJECT);
     if (depth < DEPTH_MAX && hasParts && from < this.#sameEnd && !isWholeRule(rules.rule)) {
@@ -121,8 +124,10 @@ class Scan {
     }
     if (depth < DEPTH_MAX && first === OPEN_LIST && from < sameEnd)
       return this.#lists(from, Math.max(from + 1, innerPart), shift, known);
-    const [end, nextEnd] = [this.#endOfPart(old, from, old.length), this.#endOfPart(next, from + shift, next.length)];
-    const [was, is] = [this.#parsed(old, from, end), known ?? this.#parsed(next, from + shift, nextEnd)];
+    const end = this.#endOfPart(old, from, old.length);
+    const nextEnd = this.#endOfPart(next, from + shift, next.length);
+    const was = this.#parsed(old, from, end);
+    const is = known ?? this.#parsed(next, from + shift, nextEnd);
     this.#resumeAt(end, nextEnd - end);
     return was === undefined || is === undefined ? undefined : [was, is];
   }
@@ -133,8 +138,10 @@ class Scan {
    */
   #lists(from: number, rest: number, shift: number, known: Json | undefined): Pair | undefined {
     const { old, next } = this;
-    const [olds, nexts] = [this.#elementStarts(old, rest), this.#elementStarts(next, rest + shift)];
-    const [end, nextEnd] = [olds.at(-1) as number, nexts.at(-1) as number];
+    const olds = this.#elementStarts(old, rest);
+    const nexts = this.#elementStarts(next, rest + shift);
+    const end = olds.at(-1) as number;
+    const nextEnd = nexts.at(-1) as number;
     const is = known ?? this.#parsed(next, from + shift, nextEnd);
     this.#resumeAt(end, nextEnd - end);
     if (!isJsonList(is) || old[end - 1] !== CLOSE_LIST) return undefined;

@@ -69,7 +69,8 @@ export function translated(
   options: Omit<MergeOptions, "decide"> & Meaning,
 ): Translated {
   const asRead = asReadBy(release, versions, options);
-  const [then, now] = [shownFor(asRead, rules, options), shownFor(versions, rules, options)];
+  const then = shownFor(asRead, rules, options);
+  const now = shownFor(versions, rules, options);
   const root = Trail.root(RulesAt.root(rules), options);
   const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
   // If undoing the edit leaves more than the merge has, it has doubled an item that the two merges show differently.

@@ -108,7 +108,8 @@ export function afterWrite(
 
 /** A conflict about the places of some elements stays open while a write moves only others (I1472). */
 function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Json[], intent: Intent): AfterWrite {
-  const [shown, rivals] = [candidates.at(-1) as MarkedCandidate, candidates.slice(0, -1)];
+  const shown = candidates.at(-1) as MarkedCandidate;
+  const rivals = candidates.slice(0, -1);
   if (!intent.decides && sameJson(shown.value, next)) return { carried: candidates };
   const old = shown.provenance;
   if (!hasDisputedMove(old) || !rivals.every(({ provenance }) => hasDisputedMove(provenance))) return { carried: [] };
@@ -137,7 +138,8 @@ function afterSequences(
 ): MarkedCandidate[] | undefined {
   const shown = question.candidates.at(-1) as MarkedCandidate;
   const sequences = sequencesAmong(candidates, rule);
-  const [own, last] = [candidates.at(-1), sequences.at(-1)];
+  const own = candidates.at(-1);
+  const last = sequences.at(-1);
   const kind = sequenceKind(last?.value, rule);
   if (last?.value === undefined || kind === undefined || (last !== own && (decides || own !== shown))) return undefined;
   const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
@@ -179,7 +181,8 @@ function replaces(
 
 /** Not in case of doubt: a candidate with further numbers, or a possible shift, suggests a series. */
 function assignsTuple(candidates: readonly MarkedCandidate[], next: Json): boolean {
-  const [shown, contents] = [candidates.at(-1) as MarkedCandidate, contentsOf(next)];
+  const shown = candidates.at(-1) as MarkedCandidate;
+  const contents = contentsOf(next);
   if (!isNewTuple(shown, next) || mayBeShift(contentsOf(shown.value), contents)) return false;
   return candidates.every(({ value }) => !isJsonList(value) || areEquallyManyNumbers(contentsOf(value), contents));
 }

@@ -41,7 +41,9 @@ export function rebased(
 
   const { shape } = apart;
   const [was, is, other] = apart.parts as [Parts, Parts, Parts];
-  const [oldKeys, ownKeys, otherKeys] = [[...was.keys()], [...is.keys()], [...other.keys()]];
+  const oldKeys = [...was.keys()];
+  const ownKeys = [...is.keys()];
+  const otherKeys = [...other.keys()];
   // The parts that the edit has moved are placed like new ones, so the others keep the order of `onto`.
   const staying = new Set(unmoved(oldKeys, ownKeys));
   const keys = interleaved([otherKeys.filter((key) => staying.has(key) || !was.has(key) || !is.has(key)), ownKeys]);
@@ -67,7 +69,8 @@ function rebasedSequence(before: Json, after: Json, onto: Json): Json {
   const old = keysOfItems(contentsOf(before));
   const [theirs, mine] = [onto, after].map((value) => editOf(old, contentsOf(value))) as [ListEdit, ListEdit];
   const items = old.flatMap((_, place) => {
-    const [their = [], my = []] = [theirs.runs.get(place), mine.runs.get(place)];
+    const their = theirs.runs.get(place) ?? [];
+    const my = mine.runs.get(place) ?? [];
     const isSame = sameJson(keysOfItems(their), keysOfItems(my));
     const kept = theirs.kept.has(place) ? (mine.kept.get(place) ?? []) : [];
     return [...their, ...(isSame ? [] : my)].concat(kept);

@@ -176,7 +176,8 @@ export class Recorder {
       kept,
     );
     const from = edited === undefined ? next : edited.from;
-    const [before, after] = [from === undefined ? 0 : amountIn(from, rule), amountIn(next, rule)];
+    const before = from === undefined ? 0 : amountIn(from, rule);
+    const after = amountIn(next, rule);
     if (before !== undefined && after !== undefined) {
       const own = sameJson(from, next) ? undefined : addDecimals(after, before, -1);
       const tally =

@@ -54,7 +54,8 @@ export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
 
 function compare(values: SavedValues, rules: RulesAt, found: Set<Finding>, unequal: Map<Json, Json>): void {
   const [read, earlier, later] = values;
-  const [isEarlierSame, isLaterSame] = [sameJson(read, earlier, unequal), sameJson(read, later, unequal)];
+  const isEarlierSame = sameJson(read, earlier, unequal);
+  const isLaterSame = sameJson(read, later, unequal);
   if (isEarlierSame && isLaterSame) return;
   if (isEarlierSame || isLaterSame) return void found.add(isEarlierSame ? "added" : "undone");
   const { rule } = rules;
@@ -78,7 +79,9 @@ function findingIfBothChanged([read, earlier, later]: SavedValues, rule: PathRul
   if (sameJson(earlier, later)) return "repeated";
   const kind = sequenceKind(later, rule);
   if (kind !== undefined && kind === sequenceKind(earlier, rule)) {
-    const [old, first, second] = [contentsOf(read), contentsOf(earlier), contentsOf(later)];
+    const old = contentsOf(read);
+    const first = contentsOf(earlier);
+    const second = contentsOf(later);
     return !isTupleChange(first, second) && continuesSequence(old, first, second, kind === "text")
       ? "continued"
       : "rivals";

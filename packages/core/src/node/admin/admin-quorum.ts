@@ -214,7 +214,8 @@ export class AdminQuorum {
   /** Gossips with the member until each has all facts of the other on disk. If that fails, the next tick tries again. */
   *#exchange(name: string, partner: Partner): Task {
     const { facts } = this.#options;
-    const [number, own] = [this.#last, facts.gossip.self];
+    const number = this.#last;
+    const own = facts.gossip.self;
     for (let attempt = 1; ; attempt++) {
       const acks = yield* this.#gossipOnce(name, partner);
       partner.failed = acks === undefined ? this.#last : 0;

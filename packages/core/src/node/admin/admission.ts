@@ -116,7 +116,13 @@ export class Admission {
     const owners = encodeAssignments(environment.primitives.text, assignments.all());
     const { memberKey } = environment.access;
     return {
-      ...{ kind: "welcome", clusterId, secret, partitions, replicas, gossip: membership.encodeKnown(), owners },
+      kind: "welcome",
+      clusterId,
+      secret,
+      partitions,
+      replicas,
+      gossip: membership.encodeKnown(),
+      owners,
       ...(memberKey !== undefined && { memberKey }),
     };
   }

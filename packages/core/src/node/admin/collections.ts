@@ -96,7 +96,8 @@ export class Collections {
       if (entries === undefined) return undefined;
       const positions = entries.map((entry) => space.positionOf(entry));
       for (const position of positions) count(tallies, idAt(position));
-      const [last, tally] = [positions[ENTRIES_AT_ONCE - 1], tallies.at(-1)];
+      const last = positions[ENTRIES_AT_ONCE - 1];
+      const tally = tallies.at(-1);
       if (last === undefined || tally === undefined) continue;
       tally.isCut = tally.items >= COUNTED_MAX;
       unread.push([space, restOf(span, tally.isCut ? behindKey(last) : cutBehind(span, last))]);

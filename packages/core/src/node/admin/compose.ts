@@ -88,7 +88,8 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
   const hasDead = (bucket: string): boolean | undefined =>
     replicaService.isCounting() ? undefined : stats.bucketsWithDead(placements.owned).includes(bucket);
   const apiReports = new ApiReports({ ...node, linkedWithDead, hasDead });
-  const [strays, collections] = [new Strays(node), new Collections(node)];
+  const strays = new Strays(node);
+  const collections = new Collections(node);
   const riskReport = new RiskReport({ ...node, apiReports, overview, strays, collections });
   const fallbacksOf = (partition: number): readonly string[] =>
     healthyFallbacks({ ...environment, membership, placements }, partition);

@@ -71,7 +71,8 @@ function* samplesOf(
   timeoutMs: number,
 ): Task<IndexSample[]> {
   if (named[0] === undefined) return [];
-  const [{ definition }, { primitives }] = [named[0], states];
+  const { definition } = named[0];
+  const { primitives } = states;
   const page = yield* waitFor<Outcome<ItemPage>>(`documents of ${bucket}`, (done) =>
     ranges.scan({ bucket, limit: limits.indexSampleMax, orFewer: true }, { via: "node", timeoutMs }, done),
   );

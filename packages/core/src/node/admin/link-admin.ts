@@ -55,7 +55,8 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   invite(name: string, invitation: Invitation, reply: Reply<LinkView>, requester?: Requester): void {
-    const [leastMs, { keepDeletesMs }] = [this.options.environment.settings.keepDeletesMinMs, invitation];
+    const leastMs = this.options.environment.settings.keepDeletesMinMs;
+    const { keepDeletesMs } = invitation;
     if (keepDeletesMs !== undefined && !(Number.isSafeInteger(keepDeletesMs) && keepDeletesMs >= leastMs))
       return reply(fail("bad-parameter", `a link keeps deletes for at least ${durationText(leastMs)}`));
     this.#take(name, (id, known) => this.#invite(id, known, name, invitation, requester), reply, requester);
@@ -106,7 +107,8 @@ export class LinkAdmin implements LinkAdminApi {
 
   /** Asks the other site's addresses in turn which buckets it offers. If none answers, this gives the first failure of the last round. */
   *#probe(name: string, target: Parameters<Links["probe"]>[0]): Task<Outcome<Greeting>> {
-    const [{ clock, identity }, { links }] = [this.options.environment, this.options];
+    const { clock, identity } = this.options.environment;
+    const { links } = this.options;
     const lastRoundMs = clock.monotonicMs() + PROBE.withinMs;
     for (let round = 1; ; round++) {
       const halts: Halt[] = [];
@@ -143,7 +145,14 @@ export class LinkAdmin implements LinkAdminApi {
     const tokenAt = this.#stamp(known);
     const terms = {
       ...(known?.terms ?? NEW_TERMS),
-      ...{ name, buckets, prefix, readOnly, to, insecure, secret: links.secretOf(token, true), tokenAt },
+      name,
+      buckets,
+      prefix,
+      readOnly,
+      to,
+      insecure,
+      secret: links.secretOf(token, true),
+      tokenAt,
       ...(merge === true && { mergeAt: tokenAt }),
       ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
     };
@@ -240,7 +249,8 @@ export class LinkAdmin implements LinkAdminApi {
     for (let attempt = 1; ; attempt++) {
       const newId = this.#newId();
       const outcome = yield* quorum.change(this.#inTurn(name, newId, make, requester), { requester });
-      const [made, [link]] = [linkFacts.get(newId), this.#named(name)];
+      const made = linkFacts.get(newId);
+      const [link] = this.#named(name);
       if (made && linkFacts.all().some((other) => areRivals(made, other))) {
         const ended = yield* quorum.change(this.#end(made), { isUrgent: true });
         if (!ended.ok) return ended;

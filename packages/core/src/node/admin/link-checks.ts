@@ -71,7 +71,8 @@ export class LinkChecks {
   }
 
   *#bucketRefusal(bucket: string, wanted: WantedLink): Task<Outcome<never> | undefined> {
-    const [{ buckets, linkFacts, lister }, { calls, merge }] = [this.options, wanted];
+    const { buckets, linkFacts, lister } = this.options;
+    const { calls, merge } = wanted;
     if (buckets.config(bucket).consistency === "consistent")
       return refused(
         `the bucket ${bucket} is consistent, and can't be linked: each site would evaluate conditions and ` +
@@ -90,7 +91,8 @@ export class LinkChecks {
     });
     if (wider !== undefined) return refused(wider);
     // A bucket with keys, or with other links, may have values whose tombstones the other site has reaped (I649).
-    const [mustBeUnused, mayBeTable] = [calls && !merge, links.length === 0 && this.#namesTable(bucket)];
+    const mustBeUnused = calls && !merge;
+    const mayBeTable = links.length === 0 && this.#namesTable(bucket);
     if (mustBeUnused && links.length > 0) return used(bucket, "is linked", wanted);
     if (!mustBeUnused && !mayBeTable) return undefined;
     const has = yield* hasKeys(lister, bucket, limits.requestTimeoutMs);
@@ -129,7 +131,8 @@ function namesRefusal({ name, buckets, prefix }: WantedLink): Outcome<never> | u
 }
 
 function renewalRefusal(wanted: WantedLink, known: SiteLink): Outcome<never> | undefined {
-  const [{ name, buckets, calls }, { terms }] = [wanted, known];
+  const { name, buckets, calls } = wanted;
+  const { terms } = known;
   if (isCalling(known) === calls && terms.buckets.join() === buckets.join() && isSameNarrowing(terms, wanted))
     return undefined;
   const role = isCalling(known) ? "calls another site" : "invites another site";

@@ -272,7 +272,8 @@ export class MembershipAdmin {
     const options = this.#options;
     // A member that is being removed is not asked, because its copies cannot be moved.
     const stays = (name: string): boolean => change.change !== "remove" || name !== change.name;
-    const [names, message] = [allNames(options).filter(stays), { kind: "weigh" } as const];
+    const names = allNames(options).filter(stays);
+    const message = { kind: "weigh" } as const;
     const replies = yield* askMembers(options, reachable(options).filter(stays), message, WEIGH_MS, (answer) =>
       options.rebalancing.transferService.handle(message, answer),
     );

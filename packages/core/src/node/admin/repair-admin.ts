@@ -48,14 +48,28 @@ export class RepairAdmin {
 function memberView(node: string, said: RepairStatus | undefined): RepairMemberView {
   if (said === undefined) {
     return {
-      ...{ node, reached: false, running: false, exchanges: 0, keysRepaired: 0, bytesSent: 0 },
-      ...{ finishedAt: null, done: 0, total: 0 },
+      node,
+      reached: false,
+      running: false,
+      exchanges: 0,
+      keysRepaired: 0,
+      bytesSent: 0,
+      finishedAt: null,
+      done: 0,
+      total: 0,
     };
   }
   const { running, exchanges, keysRepaired, bytesSent, finishedAt, done, total } = said;
   return {
-    ...{ node, reached: true, running, exchanges, keysRepaired, bytesSent },
-    ...{ finishedAt: finishedAt === 0 ? null : finishedAt, done, total },
+    node,
+    reached: true,
+    running,
+    exchanges,
+    keysRepaired,
+    bytesSent,
+    finishedAt: finishedAt === 0 ? null : finishedAt,
+    done,
+    total,
   };
 }
 

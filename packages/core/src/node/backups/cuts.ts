@@ -67,7 +67,8 @@ export class Cuts implements CutApi {
     if (ended.size === 0) return fail("overloaded", "too many backups are beginning; try again");
 
     // A message from a member that sent no markers may be from after that member's snapshot.
-    const [members, replies] = [[...ended.keys()], [...ended.values()]];
+    const members = [...ended.keys()];
+    const replies = [...ended.values()];
     const marking = new Set(members.map((name) => instances.get(name)));
     const consistent = replies.every(({ heard }) => heard.every((instance) => marking.has(instance)));
     const missing = [...new Set(replies.flatMap((each) => each.members))].filter((name) => !ended.has(name));

@@ -257,7 +257,13 @@ export class NodeParts {
     );
     this.configuredIndexes = new ConfiguredIndexes(primitives, buckets, this.releases, options.indexesOf);
     const order = (this.order = composeOrder({
-      ...{ environment, deadlines, storage, buckets, states, stats, tags },
+      environment,
+      deadlines,
+      storage,
+      buckets,
+      states,
+      stats,
+      tags,
       jobs: this.jobs,
       indexesOf: this.configuredIndexes.definitionsOf,
       found: options.marks,
@@ -305,8 +311,19 @@ export class NodeParts {
       isFolderConfirmed: () => this.boot.isConfirmed,
     });
     this.receipts = composeReceipts({
-      ...{ environment, deadlines, budget, peers, membership, memberTable, releases, placements },
-      ...{ buckets, replica, states, journal, votingRights: this.votingRights },
+      environment,
+      deadlines,
+      budget,
+      peers,
+      membership,
+      memberTable,
+      releases,
+      placements,
+      buckets,
+      replica,
+      states,
+      journal,
+      votingRights: this.votingRights,
       slowMembers,
       scope: this.jobs.scope("journal"),
     });
@@ -343,7 +360,14 @@ export class NodeParts {
     const flush = new SharedFlush(clock, storage);
     this.witness = new Witness({ environment, scope, storage, flush, memberTable, marks: options.witnessed });
     this.ticks = new Ticks({
-      ...{ environment, scope, storage, flush, peers, membership, releases, boot },
+      environment,
+      scope,
+      storage,
+      flush,
+      peers,
+      membership,
+      releases,
+      boot,
       proof: facts.options.proof,
       earlier: options.ticks,
       isInQuestion: () => this.boot.isInQuestion,
@@ -370,12 +394,25 @@ export class NodeParts {
       onDisowned: (reason) => this.end("copy", reason),
     });
     this.copyGate = new CopyGate({
-      ...{ environment, membership, releases, boot: this.boot, ticks: this.ticks, witness: this.witness },
+      environment,
+      membership,
+      releases,
+      boot: this.boot,
+      ticks: this.ticks,
+      witness: this.witness,
       proof: facts.options.proof,
       onRefused: (reason) => void (this.ended || this.end("copy", reason)),
     });
     this.handoff = composeHandoff({
-      ...{ environment, peers, membership, memberTable, placements, replica, budget, epochs, journalCopies },
+      environment,
+      peers,
+      membership,
+      memberTable,
+      placements,
+      replica,
+      budget,
+      epochs,
+      journalCopies,
       jobs: this.jobs,
       found: options.hints,
       onEnded: (key, { digest, body }) => this.rebalancing.sweeper.add({ key, digest, bytes: body.length }),
@@ -384,9 +421,29 @@ export class NodeParts {
     this.linkLosses = new LinkLosses(environment, storage, this.linkFacts, memberTable);
     this.tombstones = composeTombstones({
       onExpired: (id) => this.upkeep.visit(id),
-      ...{ environment, storage, peers, membership, placements, replica, states, stats, budget, epochs },
-      ...{ boot, modeOf, entryCheck, order, tags, deleted, hints: hints.queue, found: options.notes },
-      ...{ jobs: this.jobs, linkFacts: this.linkFacts, overwritten: this.overwritten, releases, ticks: this.ticks },
+      environment,
+      storage,
+      peers,
+      membership,
+      placements,
+      replica,
+      states,
+      stats,
+      budget,
+      epochs,
+      boot,
+      modeOf,
+      entryCheck,
+      order,
+      tags,
+      deleted,
+      hints: hints.queue,
+      found: options.notes,
+      jobs: this.jobs,
+      linkFacts: this.linkFacts,
+      overwritten: this.overwritten,
+      releases,
+      ticks: this.ticks,
       sweep: (partition) => this.rebalancing.sweeper.sweep(partition),
     });
     const { notes } = this.tombstones;
@@ -409,8 +466,20 @@ export class NodeParts {
 
     // anti-entropy
     this.repair = composeRepair(this.jobs, {
-      ...{ environment, storage, peers, membership, placements, replica, states, trees, budget, epochs },
-      ...{ outbidding: this.outbidding, modeOf, entryCheck, onUnreadable },
+      environment,
+      storage,
+      peers,
+      membership,
+      placements,
+      replica,
+      states,
+      trees,
+      budget,
+      epochs,
+      outbidding: this.outbidding,
+      modeOf,
+      entryCheck,
+      onUnreadable,
       onLost: (key) => reactions.lostRecord(this, key),
       onTooMany: (partition) => this.rebalancing.transfers.resync(partition),
     });

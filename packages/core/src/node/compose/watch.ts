@@ -42,8 +42,20 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
   };
   const isStray = (id: Uint8Array): boolean => buckets.isStray(id);
   const watches = new Watches({
-    ...{ environment, membership, buckets, catchUp, moments, memory, reads, stats },
-    ...{ releases, ask, tell, copiesOf, isStray, boot: changes.boot },
+    environment,
+    membership,
+    buckets,
+    catchUp,
+    moments,
+    memory,
+    reads,
+    stats,
+    releases,
+    ask,
+    tell,
+    copiesOf,
+    isStray,
+    boot: changes.boot,
     refusal: () => requests.intake.refusal(),
   });
   return {

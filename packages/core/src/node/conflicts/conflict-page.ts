@@ -56,9 +56,12 @@ function* select(node: ConflictParts, verdicts: ConflictVerdicts, request: Reque
   const isDirect = request.order === "key" && !isFiltered && stats.ofEntries.isWhole();
   const compare = placesInOrder(request.order);
   const after = afterId.length === 0 ? undefined : { id: afterId, sinceMs: afterMs };
-  const [isWanted, judge, nowMs] = [filterOf(node, request), verdicts.forList(), clock.wallMs()];
+  const isWanted = filterOf(node, request);
+  const judge = verdicts.forList();
+  const nowMs = clock.wallMs();
   const counts = new Map<number, number>();
-  const [others, unchecked] = [new Map<number, number>(), new Map<number, number>()];
+  const others = new Map<number, number>();
+  const unchecked = new Map<number, number>();
   // One more than the page, which tells that there are more.
   let page: Candidate[] = [];
   const whole = openSpan(openKinds.conflict, bucket === "" ? undefined : idOf(primitives, bucket, "", "plain"));
@@ -100,7 +103,8 @@ function listOf(counts: ReadonlyMap<number, number>): ListedConflicts["counts"] 
 
 function filterOf({ primitives, placements, stats }: ConflictParts, request: Request): (key: Disputed) => boolean {
   const { scope, deletes } = request;
-  const [names, hashes] = [new BucketNames(primitives), new Set(request.hashes)];
+  const names = new BucketNames(primitives);
+  const hashes = new Set(request.hashes);
   return ({ open: { id, partition }, conflict }) => {
     if (!isConflict(conflict, deletes)) return false;
     if (!placements.isOwner(partition) || !stats.showsConflicts(names.of(id))) return false;

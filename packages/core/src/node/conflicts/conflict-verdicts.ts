@@ -93,13 +93,16 @@ export class ConflictVerdicts {
       const verdicts = keys.map((each) => this.#recall(each));
       yield* this.#fill(keys, verdicts, REST_FACTOR, () => this.#known.size < limits.conflictVerdictsMax);
     }
-    [this.#known, this.#kept, this.#sweptSize] = [kept, undefined, kept.size];
+    this.#known = kept;
+    this.#kept = undefined;
+    this.#sweptSize = kept.size;
   }
 
   /** Merges the keys that have no verdict, one after the other. */
   *#fill(keys: readonly Disputed[], verdicts: Verdict[], restFactor: number, mayMerge: () => boolean): Task {
     const { clock } = this.node;
-    let [merges, begunMs] = [0, clock.monotonicMs()];
+    let merges = 0;
+    let begunMs = clock.monotonicMs();
     for (const [at, key] of keys.entries()) {
       if (verdicts[at] !== undefined) continue;
       if (!mayMerge()) return;
@@ -107,7 +110,8 @@ export class ConflictVerdicts {
       const tookMs = clock.monotonicMs() - begunMs;
       if (++merges < TURN.merges && tookMs < TURN.ms) continue;
       yield* this.#pacing.rest(Math.ceil(restFactor * Math.max(1, tookMs)), "the end of a pause between merges");
-      [merges, begunMs] = [0, clock.monotonicMs()];
+      merges = 0;
+      begunMs = clock.monotonicMs();
     }
   }
 

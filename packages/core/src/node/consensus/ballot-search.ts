@@ -138,7 +138,8 @@ export class BallotSearch {
     const { environment, peers, owners, journal, receiptService } = this.#options;
     const { self } = environment;
     const asked = electorate.readers;
-    const [open, needed] = [new Set(asked), majorityOf(asked)];
+    const open = new Set(asked);
+    const needed = majorityOf(asked);
     const receipts: Receipt[] = [];
     const horizons: MadeBy[] = [];
     const refusals: [string, Heard["kind"]][] = [];

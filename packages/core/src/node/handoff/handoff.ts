@@ -138,7 +138,8 @@ export class Handoff {
   *#deliverAll(instance: number, destinationOf: (hint: QueuedHint) => string | undefined): Task<HandedOver> {
     const { environment, hints, scope } = this.#options;
     const ended = new Signal();
-    let [running, skipped] = [0, 0];
+    let running = 0;
+    let skipped = 0;
     let outcome = "kept" as HandedOver;
     const onEnd = (delivered: HandedOver): void => {
       running--;

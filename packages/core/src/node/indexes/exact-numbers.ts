@@ -38,7 +38,8 @@ export function meetsExactly(
 ): boolean {
   const parsed = parseJson(text.decode(value, 0, value.length));
   const meets = ({ kind, number }: ExactBound, stored: Decimal): boolean => {
-    const [double, wanted] = [Number(String(stored)), Number(String(number))];
+    const double = Number(String(stored));
+    const wanted = Number(String(number));
     if (double === wanted && stored instanceof JsonNumber) onRounded(stored);
     const order = double === wanted ? compareDecimals(stored, number) : double - wanted;
     return kind === "equal" ? order === 0 : kind === "start" ? order >= 0 : order < 0;

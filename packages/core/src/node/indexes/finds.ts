@@ -85,7 +85,8 @@ export class Finds {
     if (problem !== undefined) return fail("bad-parameter", `the index ${index.name} ${problem}`);
     // `IndexQuery.key` only chooses the owners, which also have the items of other keys.
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
-    const [bounds, exact] = [boundsOfFilter(asked), exactBoundsOf(asked, index)];
+    const bounds = boundsOfFilter(asked);
+    const exact = exactBoundsOf(asked, index);
     // A number that is less than the end may round to the same double, so the span includes that place.
     if (exact.some((bound) => bound.kind === "end")) bounds.end += "+";
     const query = { bucket, index: peerIdOf(index.definition), key, equal, ...bounds, reverse, limit };

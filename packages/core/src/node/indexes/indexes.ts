@@ -269,7 +269,8 @@ export class Indexes implements IndexReads {
           read.answer(NOT_BUILT);
           return false;
         }
-        const [name, { key }] = [nameAt(position), item];
+        const name = nameAt(position);
+        const { key } = item;
         const isHere = (indexKey: readonly string[]): boolean =>
           equalBytes(indexPosition(primitives.text, indexKey, name), position);
         item.position = position;

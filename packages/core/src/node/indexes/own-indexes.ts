@@ -85,11 +85,9 @@ export class OwnIndexes implements OwnIndexEntries {
   #witness(ask: AskCandidates, group: number, answer: (said: CandidatesSaid) => void): void {
     const { environment, placements, storage, replica, votingRights } = this.#options;
     const partition = partitionOfGroup(group, environment.identity.partitions);
-    const [{ epoch }, { retryReasons }, before] = [
-      placements.of(partition),
-      replica.writer,
-      this.#sumOf(partition, group),
-    ];
+    const { epoch } = placements.of(partition);
+    const { retryReasons } = replica.writer;
+    const before = this.#sumOf(partition, group);
     this.#candidates(ask, (said) => {
       if (covers(said, partition) === 0 || !votingRights.mayPromise(partition)) return answer(said);
       const sum = this.#sumOf(partition, group) === before ? before : undefined;
@@ -108,14 +106,16 @@ export class OwnIndexes implements OwnIndexEntries {
   #sumOf(partition: number, group: number): bigint | undefined {
     const { forest } = this.#options.trees;
     if (!forest.has(partition)) return undefined;
-    const [tree, sum] = [forest.treeOf(partition), new Sum()];
+    const tree = forest.treeOf(partition);
+    const sum = new Sum();
     const level = Math.min(GROUP_LEVEL, tree.levelAt({ level: GROUP_LEVEL, path: group }));
     tree.addTo(sum, { level, path: group >>> ((GROUP_LEVEL - level) * BITS_PER_LEVEL) });
     return sum.value;
   }
 
   #liveCandidates(ask: AskCandidates, done: (said: CandidatesSaid) => void): void {
-    const [{ configuredIndexes }, { expired }] = [this.#options, this];
+    const { configuredIndexes } = this.#options;
+    const { expired } = this;
     // A table's items have no expiry in their records: DynamoDB's API deletes them.
     if (configuredIndexes.named(ask.bucket).length === 0) return this.#candidates(ask, done);
     expired.check((isListed) => {

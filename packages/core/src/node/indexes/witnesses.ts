@@ -30,7 +30,8 @@ export function askWitnesses(
   if (phase !== STABLE || asked.length < needed) return done(undefined);
   const answers: CandidatesSaid[] = [];
   const requestIds: number[] = [];
-  let [waiting, isOver] = [asked.length, false];
+  let waiting = asked.length;
+  let isOver = false;
   const end = (found?: readonly CandidatesSaid[]): void => {
     isOver = true;
     timer.cancel();

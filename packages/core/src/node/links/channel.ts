@@ -149,7 +149,8 @@ export class Channel implements LinkListener {
    * time, because a response may wait behind anything that a slow line carries. `onSlow` is called after each minute.
    */
   expect(what: string, bytes = 0, onSlow?: () => void): () => void {
-    const [{ clock }, { batchMs, slowestBytesPerMs }] = [this.environment, linkLimits];
+    const { clock } = this.environment;
+    const { batchMs, slowestBytesPerMs } = linkLimits;
     const endMs = clock.monotonicMs() + 10 * batchMs + bytes / slowestBytesPerMs;
     const look = (): void => {
       const nowMs = clock.monotonicMs() - this.unseenBytes / slowestBytesPerMs;

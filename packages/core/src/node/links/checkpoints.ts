@@ -19,7 +19,8 @@ export interface CheckpointsOptions {
 const RESAVE_MS = 60_000;
 const SAVE_ATTEMPTS = 5;
 /** For so long after a change, checkpoints follow each other quickly, since an operator may wait for them. */
-const [EAGER_MS, EAGER_PAUSE_MS] = [2_000, 500];
+const EAGER_MS = 2_000;
+const EAGER_PAUSE_MS = 500;
 
 export class Checkpoints {
   #isSending = false;
@@ -53,13 +54,15 @@ export class Checkpoints {
     if (this.#isSending || nowMs - this.#sentAtMs < EAGER_PAUSE_MS) return;
     if (this.feeds.hasUnsavedKeys) this.#changedAtMs = nowMs;
     if (nowMs - this.#changedAtMs > EAGER_MS && nowMs - this.#sentAtMs < linkLimits.heartbeatMs) return;
-    const [{ completeMs, keysLeft }, { channel }] = [this.feeds, this.agreement];
+    const { completeMs, keysLeft } = this.feeds;
+    const { channel } = this.agreement;
     this.#sentAtMs = nowMs;
     channel.scope.start(this.#send({ kind: "checkpoint", ...this.feeds.unsaved(), completeMs, keysLeft }));
   }
 
   *#send(message: LinkMessage<"checkpoint">): Task {
-    const [{ clock }, { channel }] = [this.options.environment, this.agreement];
+    const { clock } = this.options.environment;
+    const { channel } = this.agreement;
     this.#isSending = true;
     const arrived = channel.expect("saving the position", 2 * linkLimits.windowBytesMax);
     channel.send(message);
@@ -87,7 +90,8 @@ export class Checkpoints {
       ...kept,
       cursors: furthest([...kept.cursors.filter((cursor) => feeds.has(feedName(cursor))), ...position]),
     });
-    [this.#copy, this.#copiedAtMs] = ["writing", this.#sentAtMs];
+    this.#copy = "writing";
+    this.#copiedAtMs = this.#sentAtMs;
     run(this.options.positions.update(this.agreement.link, change, "sent"), () => {
       const isOutdated = this.#copy === "outdated";
       this.#copy = "kept";
@@ -116,7 +120,8 @@ export class Checkpoints {
   }
 
   *#save(message: LinkMessage<"checkpoint">): Task {
-    const [{ environment, positions }, { channel, link }] = [this.options, this.agreement];
+    const { environment, positions } = this.options;
+    const { channel, link } = this.agreement;
     const gone = new Set(message.gone);
     const change = (saved: SavedPosition): SavedPosition => ({
       cursors: furthest([...saved.cursors, ...message.cursors])

@@ -40,7 +40,8 @@ export interface LinkingParts extends Pick<LinksOptions, "memberCalls" | "linked
 
 export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): LinkingParts {
   const { environment, jobs, linkLosses } = parts;
-  const [scope, feedScope] = [jobs.scope("links"), jobs.scope("feeds for links")];
+  const scope = jobs.scope("links");
+  const feedScope = jobs.scope("feeds for links");
   let hasStarted = false;
   const canServe = (): boolean => hasStarted && !parts.storage.isStartUnrecorded && node.canCoordinate();
   const linked = new LinkedBuckets(environment, parts.buckets, parts.linkFacts);
@@ -58,7 +59,8 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
   const majorities = new Majorities({ ...shared, memberCalls });
   const positions = new SavedPositions(environment, feedScope, parts.states, node, parts.placements);
   const half = environment.settings.linkBytesMax / 2;
-  const [sendingRoom, receivingRoom] = [new Room(half, environment.clock), new Room(half, environment.clock)];
+  const sendingRoom = new Room(half, environment.clock);
+  const receivingRoom = new Room(half, environment.clock);
   const links = new Links({
     ...shared,
     scope,
@@ -71,7 +73,11 @@ export function composeLinks(parts: Parts, { node, ...ofNode }: OfNode): Linking
     receivingRoom,
   });
   return {
-    ...{ links, memberCalls, linked, reports, positions },
+    links,
+    memberCalls,
+    linked,
+    reports,
+    positions,
     memoryBytes: () => sendingRoom.bytes + receivingRoom.bytes,
     start: () => {
       hasStarted = true;

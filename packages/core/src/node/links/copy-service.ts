@@ -82,7 +82,8 @@ export class CopyService {
    */
   *#merge(sent: StoreCopies["states"][number], from: string, isReadOnly: boolean): Task<string> {
     const { placements, fence, replica, states, arrivalRules } = this.options;
-    const [key, received] = [placements.keyOf(sent.id), states.receive(sent.body)];
+    const key = placements.keyOf(sent.id);
+    const received = states.receive(sent.body);
     if (received === undefined) return PROBLEMS.refused;
     const arrived = isReadOnly ? yield* this.#pastReaped(key, received) : received;
     if (!fence.admits(key.partition, sent, from)) return MOVED;

@@ -93,15 +93,19 @@ export class Exchange {
   }
 
   report(): Partial<LinkReport> {
-    const [{ clock }, { syncedAtMs, otherKeysLeft }] = [this.options.environment, this.#checkpoints];
+    const { clock } = this.options.environment;
+    const { syncedAtMs, otherKeysLeft } = this.#checkpoints;
     const failures = this.#failures();
     const isLive = failures.failedCount === 0 && clock.wallMs() - syncedAtMs < LIVE_LAG_MS;
     return {
       state: isLive ? "live" : "syncing",
       reason: isLive ? "" : (failures.failedKeys[0]?.reason ?? this.#feeds.problem ?? this.#delay()),
       lastContactAtMs: Math.max(0, Math.floor(clock.wallMs() - clock.monotonicMs() + this.agreement.channel.heardAtMs)),
-      ...{ ...failures, keysLeft: this.#feeds.keysLeft + otherKeysLeft },
-      ...{ syncedAtMs, keysSent: this.#sender.keysSent, keysReceived: this.#receiver.keysReceived },
+      ...failures,
+      keysLeft: this.#feeds.keysLeft + otherKeysLeft,
+      syncedAtMs,
+      keysSent: this.#sender.keysSent,
+      keysReceived: this.#receiver.keysReceived,
     };
   }
 
@@ -128,7 +132,8 @@ export class Exchange {
   #tellHeld(): void {
     const held = this.cuts.hasLimit ? this.#keysThat(({ bytes }) => this.cuts.isTooLarge(bytes)) : [];
     const shown = held.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, linkLimits.failedKeysShown);
-    const [{ channel }, names] = [this.agreement, shown.map(({ name }) => name).join()];
+    const { channel } = this.agreement;
+    const names = shown.map(({ name }) => name).join();
     if (names === this.#toldHeld || !channel.isCurrent) return;
     this.#toldHeld = names;
     channel.send({ kind: "held", keys: shown.map(({ id, bytes }) => ({ id, bytes, digest: 0n })) });
@@ -136,7 +141,8 @@ export class Exchange {
 
   /** Why the link is behind although nothing fails. Empty while keys cross briskly. */
   #delay(): string {
-    const [{ channel }, { large, pace }] = [this.agreement, this.#sender];
+    const { channel } = this.agreement;
+    const { large, pace } = this.#sender;
     const nowMs = this.options.environment.clock.monotonicMs();
     if (nowMs - channel.heardAtMs > NOTICED_MS)
       return `the other site has been silent for ${durationText(nowMs - channel.heardAtMs)}; the connection may be lost`;

@@ -84,7 +84,8 @@ export class FeedService {
   *#serve(ask: AskFeed): Task<Message> {
     const { environment, linked, linkHolds, boot, feedNumbers, reports, siteNames } = this.#options;
     const { clock } = environment;
-    const [link, history] = [linked.agreedOn(ask), this.#history];
+    const link = linked.agreedOn(ask);
+    const history = this.#history;
     if (link === undefined) return NOT_AGREED;
     if (history === undefined || boot.isInQuestion) return refusal("is starting");
     const saved = ask.feeds.map((feed) => feed.saved);
@@ -96,7 +97,8 @@ export class FeedService {
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
     // A link's time of sync says nothing about sites beyond its other end. The site between them empties their edits.
     linkHolds.noteEdits(link, siteNames.hasSitesBehind(link) ? 0 : reports.syncedAtMs(link));
-    const [askedMs, { end }] = [clock.monotonicMs(), feedNumbers];
+    const askedMs = clock.monotonicMs();
+    const { end } = feedNumbers;
     const said = yield* this.#read(ask, askedMs);
     if (said.kind !== "link-feed-said" || said.pages.some(({ entries }) => entries.length > 0)) return said;
     if (feedNumbers.end === end) yield* first(sleep(clock, FEED_WAIT_MS, IDLE), this.#changeOf(ask));
@@ -120,7 +122,8 @@ export class FeedService {
 
   *#read({ feeds, limit }: AskFeed, askedMs: number): Task<Message> {
     const { environment, replica } = this.#options;
-    const [{ retryReasons }, waitedMs] = [replica.writer, Math.floor(environment.clock.monotonicMs() - askedMs)];
+    const { retryReasons } = replica.writer;
+    const waitedMs = Math.floor(environment.clock.monotonicMs() - askedMs);
     const pages: FeedPage[] = [];
     let left = limit;
     for (const { saved, after } of feeds) {
@@ -147,7 +150,8 @@ export class FeedService {
   /** A key that changes during the read moves behind its end, so such changes are added. */
   *page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
     const { environment, order, stats, buckets, feedNumbers, numbering } = this.#options;
-    const [kind, isNumbered] = [buckets.kindOf(bucket), numbering.isDone(bucket)];
+    const kind = buckets.kindOf(bucket);
+    const isNumbered = numbering.isDone(bucket);
     const span = feedSpan(idPrefixOf(environment.primitives, bucket, "", kind), after, feedNumbers.end);
     const meanwhile: FeedEntry[] = [];
     const hear = (changed: string, entry: FeedEntry): void => {

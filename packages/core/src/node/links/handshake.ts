@@ -80,7 +80,9 @@ export class Handshake {
 
   /** The caller keeps the pairing first. So the inviting site pairs only with a site that has taken its settings. */
   *run(): Task<Agreement> {
-    const [{ environment, linked }, { channel }, calls] = [this.options, this, isCalling(this.link)];
+    const { environment, linked } = this.options;
+    const { channel } = this;
+    const calls = isCalling(this.link);
     if (calls) this.#greet();
     const { greeting: other, wallMs: otherMs } = yield* channel.next("hello");
     if (isNarrow(this.link.terms) && !other.knowsNarrowing) yield* this.#refuseEarlier(other);
@@ -99,23 +101,28 @@ export class Handshake {
 
     const { link } = this;
     return {
-      ...{ channel, link, other, otherMs, cursors, of: { link: link.id, shape: linked.shapeOf(link) } },
+      channel,
+      link,
+      other,
+      otherMs,
+      cursors,
+      of: { link: link.id, shape: linked.shapeOf(link) },
       pass: link.terms.resyncs + other.resyncs,
       keepDeletesMs: Math.max((calls ? other : link.terms).keepDeletesMs, environment.settings.keepDeletesMinMs),
     };
   }
 
   #greet(): void {
-    const [{ environment, linked }, { terms, pairing }] = [this.options, this.link];
+    const { environment, linked } = this.options;
+    const { terms, pairing } = this.link;
     const greeting: Greeting = {
       side: sideOf(this.link, clusterIdText(environment.identity.clusterId)),
-      ...{
-        name: terms.name,
-        isPaired: pairing !== undefined,
-        resyncs: this.resyncs,
-        keepDeletesMs: terms.keepDeletesMs,
-      },
-      ...{ ...narrowingOf(terms), knowsNarrowing: true },
+      name: terms.name,
+      isPaired: pairing !== undefined,
+      resyncs: this.resyncs,
+      keepDeletesMs: terms.keepDeletesMs,
+      ...narrowingOf(terms),
+      knowsNarrowing: true,
       buckets: terms.buckets.map((name) => ({ name, settings: linked.settingsOf(name) })),
     };
     this.channel.send({ kind: "hello", greeting, wallMs: wallOf(environment.clock) });
@@ -136,7 +143,8 @@ export class Handshake {
 
   /** Ends the connection unless the two sites may exchange states. */
   *#judge(other: Greeting, otherMs: number): Task<Pairing> {
-    const [{ identity, clock }, { channel }] = [this.options.environment, this];
+    const { identity, clock } = this.options.environment;
+    const { channel } = this;
     if (!isValidGreeting(other)) yield* channel.quit(INVALID_GREETING);
     this.isGreeted = true;
     const pairing = pair(this.link, clusterIdText(identity.clusterId), other);
@@ -146,8 +154,10 @@ export class Handshake {
   }
 
   #bucketsHalt(greeting: Greeting): Halt | undefined {
-    const [{ link }, buckets] = [this, greeting.buckets.map(({ name }) => name)];
-    const [own, other] = [coverageText(link.terms), coverageText({ ...greeting, buckets })];
+    const { link } = this;
+    const buckets = greeting.buckets.map(({ name }) => name);
+    const own = coverageText(link.terms);
+    const other = coverageText({ ...greeting, buckets });
     if (link.terms.buckets.join() !== buckets.join() || !isSameNarrowing(link.terms, greeting))
       return this.#blocked(`the link is for ${own}, but at ${siteText(link, false)} for ${other}`);
     const obstacle = this.options.linked.obstacle(link);
@@ -155,7 +165,8 @@ export class Handshake {
   }
 
   *#adopt(greeting: Greeting): Task {
-    const [{ linked, linkFacts, onQuorum, adopt }, { link }] = [this.options, this];
+    const { linked, linkFacts, onQuorum, adopt } = this.options;
+    const { link } = this;
     if (linked.hasAdopted(link, greeting)) return;
     const make = (made: Reply<true>): void =>
       linkFacts.get(link.id) === link ? adopt(link, greeting, made) : made(ok(true));
@@ -169,7 +180,8 @@ export class Handshake {
   }
 
   *#keep(pairing: Pairing): Task {
-    const [{ linkFacts, onQuorum, positions }, { link }] = [this.options, this];
+    const { linkFacts, onQuorum, positions } = this.options;
+    const { link } = this;
     if (pairing === link.pairing) return;
     // This member may have judged by a pairing that is out of date.
     const make = (made: Reply<true>): void =>

@@ -122,7 +122,8 @@ export class Links implements LinkApi {
 
   /** Asks a site what a token is for. */
   probe(target: LinkTarget, isPaired: boolean, reply: (result: Greeting | Halt) => void): void {
-    const [{ environment, scope }, { dialer }] = [this.#options, this];
+    const { environment, scope } = this.#options;
+    const { dialer } = this;
     if (dialer === undefined) return reply({ state: "blocked", reason: "this node can't call other sites" });
     const channel = new Channel(environment, scope.child(), (listener) => dialer(target, listener));
     let greeting: Greeting | undefined;
@@ -167,7 +168,8 @@ export class Links implements LinkApi {
 
   /** Returns what the link waits for while it has no connection. */
   #serve(running: Running): string {
-    const [{ environment, linkFacts }, { link }] = [this.#options, running];
+    const { environment, linkFacts } = this.#options;
+    const { link } = running;
     if (link.pairing !== undefined && running.loadAtMs <= environment.clock.monotonicMs())
       running.scope.start(this.#loadTimes(running));
     const successor = linkFacts.successorOf(link);
@@ -187,7 +189,13 @@ export class Links implements LinkApi {
   #runningOf(link: SiteLink): Running {
     const unheldSinceMs = this.#options.environment.clock.monotonicMs();
     const running = this.#running.get(link.id) ?? {
-      ...{ link, connections: new Set(), unheldSinceMs, dialAtMs: 0, address: 0, failures: 0, loadAtMs: 0 },
+      link,
+      connections: new Set(),
+      unheldSinceMs,
+      dialAtMs: 0,
+      address: 0,
+      failures: 0,
+      loadAtMs: 0,
       refusals: 0,
       scope: this.#options.jobs.scope(jobOf(link)).child(),
       calls: new Allowance(linkLimits.callRate),
@@ -231,7 +239,8 @@ export class Links implements LinkApi {
 
   /** After all members have restarted, only the saved position tells when the sites were last in sync. */
   *#loadTimes(running: Running): Task {
-    const [{ environment, positions, reports }, { link }] = [this.#options, running];
+    const { environment, positions, reports } = this.#options;
+    const { link } = running;
     running.loadAtMs = Infinity;
     const read = yield* positions.read(link);
     if (read.ok)
@@ -242,9 +251,12 @@ export class Links implements LinkApi {
 
   /** Calls the other site if it is this member's turn. Returns what the link waits for while it has no connection. */
   #call(running: Running): string {
-    const [{ environment, reports }, { link }, { dialer }] = [this.#options, running, this];
+    const { environment, reports } = this.#options;
+    const { link } = running;
+    const { dialer } = this;
     const nowMs = environment.clock.monotonicMs();
-    const [order, holders] = [this.#callersOf(link), reports.connected(link)];
+    const order = this.#callersOf(link);
+    const holders = reports.connected(link);
     const place = order.indexOf(environment.self);
     if (holders.length > 0) running.unheldSinceMs = nowMs;
     if (holders.some((name) => order.indexOf(name) < place))
@@ -256,7 +268,8 @@ export class Links implements LinkApi {
     if (restoredHalt(link, clusterIdText(environment.identity.clusterId)) !== undefined)
       return "an operator, because this site was restored from a backup";
 
-    const [token, addresses] = [this.tokenOf(link), link.terms.to.split(",")];
+    const token = this.tokenOf(link);
+    const addresses = link.terms.to.split(",");
     const to = addresses[running.address % addresses.length] as string;
     if (token === undefined) this.#ended(running, link, NO_TOKEN);
     else {
@@ -275,13 +288,15 @@ export class Links implements LinkApi {
   }
 
   #connect(link: SiteLink, connect: (listener: LinkListener) => LinkSocket): Channel {
-    const [options, running] = [this.#options, this.#runningOf(link)];
+    const options = this.#options;
+    const running = this.#runningOf(link);
     const channel = new Channel(options.environment, running.scope.child(), connect);
     if (!isCalling(link) && !running.calls.take(options.environment.clock.monotonicMs())) {
       channel.halt(FLOOD);
       return channel;
     }
-    const [handshake, calledMs] = [new Handshake(options, channel, link), options.environment.clock.monotonicMs()];
+    const handshake = new Handshake(options, channel, link);
+    const calledMs = options.environment.clock.monotonicMs();
     const connection: Connection = { handshake, settings: isCalling(link) ? undefined : this.#settingsOf(link) };
     channel.onEnd = (halt) => {
       running.connections.delete(connection);

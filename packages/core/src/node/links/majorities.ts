@@ -80,7 +80,8 @@ export class Majorities {
     const round: Round<(typeof states)[number], string> = {
       whom: ({ placement }) => placement.all,
       request: (polls) => ({
-        ...{ kind: "link-store", ...of },
+        kind: "link-store",
+        ...of,
         states: polls.map(({ item: { id, body }, placement: { epoch } }) => ({ id, epoch, body })),
       }),
       answersIn: (reply) => (reply.kind === "link-stored" ? reply.problems : []),
@@ -100,7 +101,9 @@ export class Majorities {
     const round: Round<KeyToRead, ShownCopy> = {
       whom: ({ item, placement: { reads } }) => [...new Set([...reads, ...item.named.map(({ member }) => member)])],
       request: (polls, member) => ({
-        ...{ kind: "link-copies", ...of, bytesMax },
+        kind: "link-copies",
+        ...of,
+        bytesMax,
         keys: polls.map((poll) => asked(poll, member === sourceOf(poll) ? 0n : poll.item.expected)),
       }),
       answersIn: copiesIn,
@@ -119,7 +122,8 @@ export class Majorities {
         ? { id: (keys[at] as KeyToRead).id, body: read.body, at }
         : [],
     );
-    const [settled, problems] = [[...reads], yield* this.store(of, unsettled)];
+    const settled = [...reads];
+    const problems = yield* this.store(of, unsettled);
     for (const [place, { at }] of unsettled.entries()) if (problems[place]) settled[at] = { problem: problems[place] };
     return settled;
   }

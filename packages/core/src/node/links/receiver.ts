@@ -37,7 +37,8 @@ export class Receiver {
 
   offer(message: LinkMessage<"offer">): void {
     const { linked } = this.options;
-    const [{ link, channel }, { batch, keys }] = [this.agreement, message];
+    const { link, channel } = this.agreement;
+    const { batch, keys } = message;
     if (this.#batches.has(batch) || this.#batches.size >= linkLimits.batchesMax) throw unexpected(message);
     if (keys.length === 0 || (keys.length > 1 && roomFor(keys) > 2 * linkLimits.batchBytesMax))
       throw new MalformedError("a batch that is empty or too large");
@@ -50,13 +51,15 @@ export class Receiver {
   }
 
   *#receive(batch: number, offered: readonly Offered[]): Task {
-    const [{ majorities, receivingRoom }, { channel, of }] = [this.options, this.agreement];
+    const { majorities, receivingRoom } = this.options;
+    const { channel, of } = this.agreement;
     const have = yield* majorities.have(of, offered);
     const places = have.flatMap((has, at) => (has ? [] : at));
     if (places.length === 0) return channel.send({ kind: "wanted", batch, places });
 
     const keys = offered.filter((_, at) => !have[at]);
-    const [room, held]: [number, (() => void)[]] = [roomFor(keys), []];
+    const room: number = roomFor(keys);
+    const held: (() => void)[] = [];
     try {
       yield* channel.claim(receivingRoom, of.link, room, held);
       // From here on the states count as in flight, so that no tombstone is reaped before an older state has arrived (I648).

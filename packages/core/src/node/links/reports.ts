@@ -33,8 +33,17 @@ export interface ReportsOptions {
 const PREFIX = "state/link/";
 const UNSENT_PREFIX = "state/unsent/";
 const NOTHING: LinkReport = {
-  ...{ serial: 0, terms: "", state: "waiting", reason: "", lastContactAtMs: 0, syncedAtMs: 0 },
-  ...{ failedKeys: [], failedCount: 0, keysSent: 0, keysReceived: 0, keysLeft: 0 },
+  serial: 0,
+  terms: "",
+  state: "waiting",
+  reason: "",
+  lastContactAtMs: 0,
+  syncedAtMs: 0,
+  failedKeys: [],
+  failedCount: 0,
+  keysSent: 0,
+  keysReceived: 0,
+  keysLeft: 0,
 };
 const EXAMPLE: LinkReport = { ...NOTHING, failedKeys: [{ bucket: "", key: "", sort: "", reason: "" }] };
 
@@ -86,7 +95,8 @@ export class LinkReports {
 
   view(link: SiteLink): LinkView {
     const { identity, clock } = this.options.environment;
-    const [{ name, to, buckets, prefix, readOnly, tokenAt }, all] = [link.terms, this.#heard(link)];
+    const { name, to, buckets, prefix, readOnly, tokenAt } = link.terms;
+    const all = this.#heard(link);
     const current = all.filter(({ terms }) => terms === termsText(link));
     const holder = current.find((report) => this.#holds(report));
     const { serial: _serial, terms: _terms, ...shown } = holder ?? this.#unconnected(link, current[0]);
@@ -174,7 +184,8 @@ function haltOf(link: SiteLink, last: Heard | undefined): Pick<LinkView, "state"
 
 function adviceFor(link: SiteLink, restored: Halt | undefined): string {
   if (link.terms.readOnly) return `To resume, ${COPY_ANEW}`;
-  const [name, { to, insecure }] = [operands(link.terms.name), link.terms];
+  const name = operands(link.terms.name);
+  const { to, insecure } = link.terms;
   const flags = `${link.ca ? " --ca FILE" : ""}${insecure ? " --insecure" : ""}`;
   // A backup has no key for the token.
   const needsToken = restored !== undefined && isCalling(link);

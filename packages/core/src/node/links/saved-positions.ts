@@ -93,8 +93,16 @@ export class SavedPositions {
 
   #write(id: Uint8Array, changed: SavedPosition | undefined, context: Uint8Array): Task<Outcome<unknown>> {
     const command: PutCommand = {
-      ...{ kind: "put", id, value: changed && this.#encode(changed), contentType: "application/octet-stream" },
-      ...{ context, w: "quorum", sloppy: false, ifAbsent: false, operation: undefined, hops: 0 },
+      kind: "put",
+      id,
+      value: changed && this.#encode(changed),
+      contentType: "application/octet-stream",
+      context,
+      w: "quorum",
+      sloppy: false,
+      ifAbsent: false,
+      operation: undefined,
+      hops: 0,
       ...(changed && { ttlSeconds: 0, changes: NO_CHANGES }),
     };
     return waitFor("the write of a position", (done) => this.node.put(this.node.request(id, BY_NODE), command, done));

@@ -68,7 +68,8 @@ export class Sender {
    * when the other keys no longer fill a batch.
    */
   offer(): void {
-    const [{ scope }, { pace, backlog }] = [this.agreement.channel, this];
+    const { scope } = this.agreement.channel;
+    const { pace, backlog } = this;
     while (!this.#isSpacing && this.#open < linkLimits.batchesMax) {
       const { batchBytes, windowBytes } = pace;
       if (this.#bytes >= Math.min(2 * windowBytes, linkLimits.windowBytesMax)) return;
@@ -105,7 +106,9 @@ export class Sender {
     if (key === undefined) return;
     this.#hasLargeBatch = true;
     this.agreement.channel.scope.start(this.#send([key], 0, key), () => {
-      [this.#hasLargeBatch, this.large, this.agreement.channel.unseenBytes] = [false, undefined, 0];
+      this.#hasLargeBatch = false;
+      this.large = undefined;
+      this.agreement.channel.unseenBytes = 0;
       this.onProgress();
     });
   }
@@ -117,7 +120,9 @@ export class Sender {
 
   /** `bytes`: what the batch takes of the window. A large state takes it piece by piece. */
   *#send(offered: readonly WaitingKey[], bytes: number, large?: WaitingKey): Task {
-    const [{ channel, of }, { pace }, batch] = [this.agreement, this, ++this.#count];
+    const { channel, of } = this.agreement;
+    const { pace } = this;
+    const batch = ++this.#count;
     const held: (() => void)[] = [];
     this.#open++;
     this.#bytes += bytes;
@@ -229,12 +234,15 @@ export class Sender {
 
   /** Other keys go first, and only a window is in the buffers of the line. So a large state holds nothing up (I1062). */
   *#sendInPieces(message: LinkMessage<"states">): Task<undefined> {
-    const [{ channel }, { pace }, large] = [this.agreement, this, this.large as LargeState];
+    const { channel } = this.agreement;
+    const { pace } = this;
+    const large = this.large as LargeState;
     const all = encodeMessage(this.options.environment.primitives.text, message);
     const isTurn = (): boolean => this.#queued === 0 && this.#sentBytes < pace.windowBytes;
     for (let at = 0; at < all.length;) {
       yield* this.#confirmed.until("the line to carry a large state", isTurn);
-      const [batch, bytes] = [++this.#pieces, all.subarray(at, (at += pace.batchBytes))];
+      const batch = ++this.#pieces;
+      const bytes = all.subarray(at, (at += pace.batchBytes));
       const confirm = this.#transmit({ kind: "piece", batch, bytes }, bytes.length);
       channel.scope.start(channel.next("got", batch), () => {
         large.confirmedBytes += bytes.length;

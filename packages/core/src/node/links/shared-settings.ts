@@ -25,7 +25,8 @@ export function sharedOf({ conflicts, ordered = false, ttl, merge, changes }: Bu
 export function parseSettings(json: string): ToldSettings | undefined {
   try {
     const told = JSON.parse(json) as BucketConfig & { sources: unknown };
-    const [settings, { sources }] = [sharedOf(told), told];
+    const settings = sharedOf(told);
+    const { sources } = told;
     const isValid = settings.conflicts !== undefined && bucketChangeProblem(settings) === undefined;
     return isValid && areSources(sources) ? { settings, sources } : undefined;
   } catch {

@@ -197,13 +197,15 @@ export class SiteFeeds {
 
   /** The cursor passes the keys that a narrow link leaves out, and counts only the others (I1071). */
   #take(source: Source, said: FeedSaid, askedMs: number): void {
-    const [{ environment, linked }, { link }] = [this.options, this.agreement];
+    const { environment, linked } = this.options;
+    const { link } = this.agreement;
     const { pages, end, mark, waitedMs, steadyMs } = said;
     this.#gaveUpAtMs = Math.max(this.#gaveUpAtMs, environment.clock.monotonicMs() - steadyMs);
     source.entriesLeft = 0;
     for (const [at, { entries: all, hasMore, keys }] of pages.slice(0, source.feeds.length).entries()) {
       const entries = all.filter(({ id }) => linked.mayOffer(link, id));
-      const [feed, last] = [source.feeds[at] as FeedReading, all.at(-1)];
+      const feed = source.feeds[at] as FeedReading;
+      const last = all.at(-1);
       const { read } = feed;
       const cursor = last ? { ...read, reached: last.number, end, mark, count: read.count + entries.length } : read;
       this.backlog.add(feed, entries, cursor, hasMore ? 0 : askedMs + waitedMs);

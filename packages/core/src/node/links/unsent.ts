@@ -70,7 +70,8 @@ export class UnsentKeys {
     }
     const up = membership.memberTable.members().filter(({ name }) => reports.isUp(name));
     const basis = `${feedNumbers.end} ${lastContactAtMs} ${up.map(({ name }) => name).join()}`;
-    const [known, beganMs] = [this.#counted.get(link), environment.clock.monotonicMs()];
+    const known = this.#counted.get(link);
+    const beganMs = environment.clock.monotonicMs();
     if (known !== undefined && beganMs < (known.basis === basis ? known.repeatAtMs : known.restUntilMs)) return;
     const keys = yield* this.#count(link);
     const nowMs = environment.clock.monotonicMs();

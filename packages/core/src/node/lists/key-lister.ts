@@ -91,7 +91,8 @@ export class KeyLister {
     const untilMs = clock.monotonicMs() + timeoutMs;
     this.list({ bucket, prefix: "", limit: 1, ...(cursor !== undefined && { cursor }) }, timeoutMs, (page) => {
       if (!page.ok) return reply(page);
-      const [{ keys, cursor: next }, leftMs] = [page.value, untilMs - clock.monotonicMs()];
+      const { keys, cursor: next } = page.value;
+      const leftMs = untilMs - clock.monotonicMs();
       if (keys.length > 0 || next === null) reply(ok(keys.length > 0));
       else if (leftMs > timeoutMs / 4) clock.after(0, () => this.hasKeys(bucket, leftMs, reply, next));
       else reply(fail("overloaded", `the replicas did not report in time whether ${bucket} has keys; try again`));

@@ -93,7 +93,8 @@ export class LinkFacts {
   }
 
   #learn(key: string, value: Uint8Array): void {
-    const [fact, known] = [readLinkFact(this.primitives, key, value), this.#newest.get(key)];
+    const fact = readLinkFact(this.primitives, key, value);
+    const known = this.#newest.get(key);
     if (fact === undefined) return;
     const { id, stamp, part } = fact;
     if (known !== undefined && (stamp - known.stamp || compareBytes(value, known.value)) <= 0) return;
@@ -131,7 +132,8 @@ export function readLinkFact(
   if (!isKnownVersion(key, value) || !Object.hasOwn(EXAMPLE_PARTS, name)) return undefined;
   const reader = new Reader(text, value, 1);
   const stamp = readStamp(reader);
-  const [example, defaults] = [EXAMPLE_PARTS[name as keyof LinkParts], name === "terms" ? WIDE : undefined];
+  const example = EXAMPLE_PARTS[name as keyof LinkParts];
+  const defaults = name === "terms" ? WIDE : undefined;
   const content = unlessMalformed(() => parseLike(example, reader.string(), defaults));
   const part: Partial<LinkParts> = { [name]: content };
   const problem = part.terms && (linkNameProblem(part.terms.name) ?? linkBucketsProblem(part.terms.buckets));

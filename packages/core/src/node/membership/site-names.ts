@@ -57,7 +57,8 @@ export class SiteNames {
 
   /** For one connection. Each call of the result sends what is new since the last. */
   teller(link: SiteLink, send: (instances: readonly ToldInstance[]) => void): () => void {
-    let [toldOwn, toldChanges] = [0, 0];
+    let toldOwn = 0;
+    let toldChanges = 0;
     return () => {
       const own = this.#ownInstances;
       if (own.size === toldOwn && this.#changes === toldChanges) return;
@@ -67,7 +68,8 @@ export class SiteNames {
         if (isNews && this.#concerns(link, fact))
           news.push({ instance: Number(key), hops: fact.hops, site: fact.site });
       }
-      [toldOwn, toldChanges] = [own.size, this.#changes];
+      toldOwn = own.size;
+      toldChanges = this.#changes;
       if (news.length > 0) send(news.slice(0, directoryLimits.ofLinkMax));
     };
   }
@@ -130,7 +132,8 @@ export class SiteNames {
 
   /** Of two links to one site, such as `hq` and `hq-prices`, the one that is not read-only gives it its name. */
   #stands(known: Naming, heard: Naming): boolean {
-    const [old, other] = [this.links.get(known.link)?.terms, this.links.get(heard.link)?.terms];
+    const old = this.links.get(known.link)?.terms;
+    const other = this.links.get(heard.link)?.terms;
     return old !== undefined && !(old.readOnly && other?.readOnly === false && heard.hops === known.hops);
   }
 

@@ -45,7 +45,8 @@ export function encodeMark(text: TextCodec, { counted, index, kind, hash, tag }:
 
 export function decodeMark(text: TextCodec, entry: Uint8Array): BuildMark {
   const reader = new Reader(text, entry.subarray(1));
-  const [counted, index] = [reader.string(), reader.string()];
+  const counted = reader.string();
+  const index = reader.string();
   return { counted, index, kind: markKinds[reader.u8()] ?? "retired", hash: reader.u64(), tag: reader.u16() };
 }
 

@@ -171,7 +171,8 @@ export class Builder {
       for (const last = partitionOf(to, partitions); window.last < last;) {
         const partition = ++window.last;
         if (only !== undefined && !stats.mayHave(partition, only)) continue;
-        const [begin, filter] = [partition === start ? from : 0n, only && tags.filterOf(only)];
+        const begin = partition === start ? from : 0n;
+        const filter = only && tags.filterOf(only);
         const damage = yield* wait<Scanned>((done) =>
           storage.scan(partition, begin, to, each, replica().reporting(partition, done), filter),
         );

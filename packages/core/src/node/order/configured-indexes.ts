@@ -43,7 +43,8 @@ export class ConfiguredIndexes {
     const { indexed } = this.buckets;
     const config = indexed.size === 0 ? undefined : indexed.get(bucket);
     if (config === undefined) return undefined;
-    const [known, release02] = [this.#derived.get(config), this.releases.timeOfRelease02];
+    const known = this.#derived.get(config);
+    const release02 = this.releases.timeOfRelease02;
     if (known !== undefined && known.release02 === release02) return known;
     const byName = documentIndexes(this.primitives, config, release02);
     const named = Object.entries(config.indexes ?? {}).map(([name, { paths, local }]) => ({

@@ -60,8 +60,10 @@ export function documentIndexes(
       const terms = JSON.stringify([version, release02?.certainFrom, release02?.until]) + termsOfIndex(index, bucket);
       return primitives.hash64(bytesOfText(terms, primitives.text)).toString(16);
     };
-    const [id, peerId] = [idAt(MERGE_VERSION), idAt(PEER_VERSION)];
-    const [paths, isLocal] = [namesOfPaths(index), index.local === true];
+    const id = idAt(MERGE_VERSION);
+    const peerId = idAt(PEER_VERSION);
+    const paths = namesOfPaths(index);
+    const isLocal = index.local === true;
     const keysOf: IndexDefinition["keysOf"] = (value, key, onCut) => {
       const json = documentIn(value, primitives.text);
       if (json === undefined) return NO_KEYS;
@@ -100,7 +102,8 @@ function keysIn(json: Json, paths: readonly Names[], onCut: (() => void) | undef
 export function valuesAt(json: Json, names: Names): (Json | undefined)[] {
   const at = names.indexOf(EACH);
   if (at < 0) return [valueAt(json, names)];
-  const [parent, below] = [valueAt(json, names.slice(0, at)), names.slice(at + 1)];
+  const parent = valueAt(json, names.slice(0, at));
+  const below = names.slice(at + 1);
   const children = isJsonList(parent) ? parent : isJsonObject(parent) ? Object.values(parent) : NO_KEYS;
   return children.map((child) => valueAt(child, below));
 }

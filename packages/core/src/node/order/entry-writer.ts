@@ -53,7 +53,8 @@ export class EntryWriter implements EntriesToKeep {
     let now = after === undefined ? [] : isSame ? feedEntries(key, after) : entriesOf(states, key, after);
     if (indexes.builds.length > 0) {
       const kept = this.#keptFor(key, indexes);
-      const [oldValues, values] = [valuesToIndex(states, kept, before), valuesToIndex(states, kept, after)];
+      const oldValues = valuesToIndex(states, kept, before);
+      const values = valuesToIndex(states, kept, after);
       // A register is also written to empty its outbox, and finding the keys in a large value takes long.
       if (isWhole || !areEqual(oldValues, values)) {
         old = old.concat(indexEntries(states, kept, key.id, oldValues));
@@ -64,7 +65,8 @@ export class EntryWriter implements EntriesToKeep {
       for (const build of indexes.builds)
         if (build.retired === "unsaved") now.push(encodeMark(states.primitives.text, build.mark("retired")));
     }
-    const [removed, added] = [without(old, now), isWhole ? now : without(now, old)];
+    const removed = without(old, now);
+    const added = isWhole ? now : without(now, old);
     this.#tell(removed, false);
     this.#tell(isWhole ? without(now, old) : added, true);
     return removed.length + added.length === 0 ? undefined : { removed, added };

@@ -45,7 +45,8 @@ export function indexEntries(
 ): Uint8Array[] {
   const entries: Uint8Array[] = [];
   if (values.length === 0) return entries;
-  const [name, { key }] = [id.slice(id.indexOf(SLASH) + 1), namesOf(primitives, id)];
+  const name = id.slice(id.indexOf(SLASH) + 1);
+  const { key } = namesOf(primitives, id);
   for (const value of values)
     for (const { head, definition } of indexes)
       for (const indexKey of definition.keysOf(value, key, onCut))

@@ -111,7 +111,9 @@ export class Forwarding {
     const problem = contentTypeProblem(command.contentType);
     if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
     this.pass({
-      ...{ request, wanted: "put-done", isRepeatable: operation !== undefined && !isTraceless },
+      request,
+      wanted: "put-done",
+      isRepeatable: operation !== undefined && !isTraceless,
       message: (again, owner) => this.#packed({ ...named(again), hops: 1 }, owner),
       reply,
       here: (again, answer) => here(named(again), answer),

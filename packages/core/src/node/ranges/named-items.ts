@@ -55,7 +55,8 @@ export function readNamed(
   };
   // Reading alone asks all owners at once, and needs the rest of the time.
   const timer = deadlines.at(clock.monotonicMs() + read.patienceMs, end);
-  let [index, next] = [0, 0];
+  let index = 0;
+  let next = 0;
   calls.start();
   repeat((again) =>
     calls.take(index, (outcome) => {

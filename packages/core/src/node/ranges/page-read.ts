@@ -324,7 +324,8 @@ export class PageRead {
     const items: (Item | null)[] = [];
     let failure: Outcome<never> | undefined;
     let open = 1;
-    let [arrivedBytes, useful] = [0, Infinity];
+    let arrivedBytes = 0;
+    let useful = Infinity;
     // Confirming a large item takes long, and is in vain if earlier ones fill the page.
     const isBeyondPage = (place: number): boolean =>
       place > 0 &&

@@ -127,14 +127,16 @@ export class PageWriter {
 
   /** Ends the pages of the partitions before the position, and returns the next one. */
   #turnTo(position: Uint8Array): Part {
-    const [pages, partition] = [this.#pages, this.#partitionAt(position)];
+    const pages = this.#pages;
+    const partition = this.#partitionAt(position);
     while (pages.length < this.served.length - 1 && (this.served[pages.length] as Part).partition < partition)
       pages.push(this.#packer.take(undefined));
     return this.served[pages.length] as Part;
   }
 
   #finish(rest: Span): PackedPage[] {
-    const [pages, packer] = [this.#pages, this.#packer];
+    const pages = this.#pages;
+    const packer = this.#packer;
     if (isEmpty(rest)) while (pages.length < this.served.length) pages.push(packer.take(undefined));
     else if (rest.reverse) pages.push(packer.take(rest.to));
     else if (compareIn(rest, this.#spanOf(this.#turnTo(rest.from)).from, rest.from) < 0)
@@ -229,7 +231,8 @@ export class PageWriter {
   /** A read of the item knows what to do while clocks disagree, or this node has heard no other. */
   #lifeOf(body: Uint8Array): "live" | "dead" | "unclear" {
     const { environment, membership, states } = this.parts;
-    const [nowMs, doubt] = [environment.clock.wallMs(), membership.clockDoubt];
+    const nowMs = environment.clock.wallMs();
+    const doubt = membership.clockDoubt;
     if (states.liveCount(body, Math.max(nowMs, doubt?.latestMs ?? 0)) > 0) return "live";
     if (doubt === undefined) return "dead";
     return doubt.isAlone || states.liveCount(body, Math.min(nowMs, doubt.earliestMs)) > 0 ? "unclear" : "dead";

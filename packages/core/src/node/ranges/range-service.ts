@@ -41,7 +41,8 @@ export class RangeService {
 
   #read(ask: AskPage, hasOrder: boolean, say: (parts: readonly PartSaid[]) => void): void {
     const counted = this.#names.countedAs(ask.prefix);
-    const [bucket, doubted] = [new Set([counted]), this.#doubted(ask, counted)];
+    const bucket = new Set([counted]);
+    const doubted = this.#doubted(ask, counted);
     const known = ask.parts.map((part) => {
       const refusal = this.#refusal(ask, part) ?? (doubted.has(part.partition) ? UNKNOWN : undefined);
       return refusal ?? (this.parts.stats.mayHave(part.partition, bucket) ? undefined : NO_ITEMS);

@@ -99,7 +99,8 @@ export class Walk implements Source<PageEntry> {
     const { read } = this;
     const { partitions } = this.parts.environment.identity;
     const groups = groupsOf(read.span);
-    const [first, last] = [partitionOfGroup(groups.first, partitions), partitionOfGroup(groups.last, partitions)];
+    const first = partitionOfGroup(groups.first, partitions);
+    const last = partitionOfGroup(groups.last, partitions);
     const needed = Math.ceil((2 * read.wanted * this.#partitionsDone) / Math.max(0.125, read.count));
     const length = Math.min(last - first + 1, this.partitionsMax, Math.max(PARTITIONS_AT_ONCE.first, needed));
     return Array.from({ length }, (_, at) => first + at);

@@ -104,7 +104,8 @@ export class TransferSource {
       return true;
     };
     yield* wait((done) => storage.scanIndex(this.partition, this.fromHash, toHash, note, done));
-    const [wanted, seen] = [new Set<bigint>(), new Set<bigint>()];
+    const wanted = new Set<bigint>();
+    const seen = new Set<bigint>();
     for (const { hash, digest } of page.entries) {
       if (isOnlyOwner || seen.has(hash) || held.get(hash) !== digest || digest === 0n) wanted.add(hash);
       seen.add(hash);
@@ -137,7 +138,8 @@ export class TransferSource {
   /** `done` is told whether all states are on disk. A reply has up to a thousand, so they share one wait. */
   #merge(arrived: MessageOf<"pulled">["states"], done: (isStored: boolean) => void): void {
     const { placements, replica, states } = this.parts;
-    let [waiting, isStored] = [1, true];
+    let waiting = 1;
+    let isStored = true;
     const end = (): void => void (--waiting === 0 && done(isStored));
     for (const { id, body } of arrived) {
       const key = placements.keyOf(id);

@@ -26,7 +26,9 @@ export function* weighPartitions({ environment, storage, placements, replica }: 
   const pacing = new Pacing(environment.clock, INDEX_PACE);
   const weights: Weights[number][] = [];
   for (const partition of placements.owned) {
-    let [keys, samples, sampled] = [0, 0, 0];
+    let keys = 0;
+    let samples = 0;
+    let sampled = 0;
     const walk = pacing.byHash<IndexEntry>(
       (from, visit, done) => storage.scanIndex(partition, from, HASH_MAX, visit, done),
       () => keys++,

@@ -116,7 +116,10 @@ export class DotSearch {
     const waitMs = (deadlineAtMs - clock.monotonicMs()) / 2;
     const open = new Set([self, ...placement.all]);
     const receipts: PastOperation[] = [];
-    let [answered, whole, isPatient, isOver] = [0, 0, true, false];
+    let answered = 0;
+    let whole = 0;
+    let isPatient = true;
+    let isOver = false;
     const endIfDue = (): void => {
       if (isOver || open.has(self) || (answered < reached && open.size > 0)) return;
       const isComplete = whole > placement.reads.length / 2;

@@ -66,7 +66,8 @@ export class NoEffect {
     const excerpt = { pages: [page], horizons: [], last: 0, more: false };
     const waitMs = Math.max(1, (deadlineAtMs - clock.monotonicMs()) / 2);
     const open = new Set([self, ...placement.all]);
-    let [kept, isOver] = [0, false];
+    let kept = 0;
+    let isOver = false;
     const end = (): void => {
       if (isOver) return;
       isOver = true;

@@ -80,7 +80,8 @@ export function decodeBoot(primitives: Primitives, outcome: ReadOutcome): BootRe
     })),
   };
   if (reader.remaining === 0) return record;
-  const [key, witnesses] = [reader.raw(FOLDER_KEY_BYTES).slice(), [] as number[]];
+  const key = reader.raw(FOLDER_KEY_BYTES).slice();
+  const witnesses = [] as number[];
   while (reader.remaining > 0) witnesses.push(reader.u48());
   return { ...record, key, witnesses };
 }

@@ -20,8 +20,11 @@ const STRETCHES_UNCHECKED = 16;
  * (varints). Takes linear time. False if the writer would get more than `bytesMax`.
  */
 export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array, bytesMax: number): boolean {
-  const [words, finder] = [wordsOf(target), new Finder(base)];
-  let [done, shift, stretches] = [0, 0, 0];
+  const words = wordsOf(target);
+  const finder = new Finder(base);
+  let done = 0;
+  let shift = 0;
+  let stretches = 0;
   for (let at = 0; at + BLOCK <= target.length;) {
     const found = finder.find(words, at, at + shift, at - done);
     if (found < 0) {
@@ -164,7 +167,8 @@ function through(first: Pieces, second: Pieces): Pieces {
     if (start < 0) return add(pieces, length, start);
     const end = Math.min(start + length, first.ends.at(-1) ?? 0);
     for (let from = start, piece = pieceAt(first.ends, start); from < end; piece++) {
-      const [source, skipped] = [first.starts[piece] as number, from - (first.ends[piece - 1] ?? 0)];
+      const source = first.starts[piece] as number;
+      const skipped = from - (first.ends[piece - 1] ?? 0);
       const to = Math.min(end, first.ends[piece] as number);
       add(pieces, to - from, source < 0 ? source - skipped : source + skipped);
       from = to;
@@ -174,7 +178,8 @@ function through(first: Pieces, second: Pieces): Pieces {
 }
 
 function pieceAt(ends: readonly number[], place: number): number {
-  let [low, high] = [0, ends.length];
+  let low = 0;
+  let high = ends.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((ends[middle] as number) <= place) low = middle + 1;

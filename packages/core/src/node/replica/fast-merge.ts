@@ -17,7 +17,8 @@ export class FastMerge {
 
   /** `record`: what `Replica.glance` has just shown. Returns undefined if the general path must decide. */
   merge(record: Uint8Array | "absent", body: Uint8Array): Replacement | undefined {
-    const [before, after] = [this.#held, this.#arrived];
+    const before = this.#held;
+    const after = this.#arrived;
     if (!after.read(body)) return undefined;
     if (record === "absent") return { record, body, lifetime: undefined, receipts: NO_RECEIPTS };
     if (!before.readToReplace(bodyIn(record)) || !after.replaces(before)) return undefined;

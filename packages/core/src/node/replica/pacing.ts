@@ -80,7 +80,8 @@ export class Pacing {
     skip?: (last: Uint8Array) => Uint8Array | undefined,
   ): Steps<EntryStep> & { readonly isRead: boolean } {
     const { pace } = this;
-    let [span, limit] = [whole, FIRST_ENTRIES];
+    let span = whole;
+    let limit = FIRST_ENTRIES;
     const state = { isRead: true };
     const steps = this.#stepsOf(function* (count) {
       if (isEmpty(span)) return undefined;

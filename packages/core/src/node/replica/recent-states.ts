@@ -81,15 +81,20 @@ export class RecentStates {
     for (const kept of this.#entriesOf(hash)) {
       if (left-- === 0) return;
       if (kept[0] !== AS_DELTA) {
-        [base, deltas] = [kept, []];
+        base = kept;
+        deltas = [];
         yield { outline: this.#decode(kept), restore: () => this.#decode(kept.slice()) };
         continue;
       }
       const reader = new Reader(text, kept, 1);
-      const [check, outline] = [reader.u64(), decodeState(reader)];
+      const check = reader.u64();
+      const outline = decodeState(reader);
       deltas.push(reader.raw(reader.remaining));
       const restore = (): KeyState | undefined => {
-        if (deltas.length > 0) [base, deltas] = [applyDeltas(base ?? stored() ?? NO_VALUE, deltas, this.#ring), []];
+        if (deltas.length > 0) {
+          base = applyDeltas(base ?? stored() ?? NO_VALUE, deltas, this.#ring);
+          deltas = [];
+        }
         return base !== undefined && this.primitives.hash64(base, hash) === check ? this.#decode(base) : undefined;
       };
       yield { outline, restore };
@@ -141,7 +146,8 @@ export class RecentStates {
     if (this.#ring.length < Math.min(size, this.#end)) {
       const ring = new Uint8Array(Math.min(size, this.#end * 4));
       ring.set(this.#ring);
-      [this.#ring, this.#view] = [ring, new DataView(ring.buffer)];
+      this.#ring = ring;
+      this.#view = new DataView(ring.buffer);
       if (this.#newest.length === 0) this.#newest = new Float64Array(SLOTS);
     }
     return place;

@@ -18,8 +18,10 @@ export function scanStep<T extends Visited>(
   done: (next: bigint | undefined, damage: Scanned) => void,
   most = STEP,
 ): void {
-  let [records, bytes] = [0, 0];
-  let [last, next]: (bigint | undefined)[] = [];
+  let records = 0;
+  let bytes = 0;
+  let last: bigint | undefined;
+  let next: bigint | undefined;
   const take = (each: T): boolean => {
     // Keys with one hash stay in one step.
     if ((++records > most.records || bytes > most.bytes) && each.hash !== last) next = each.hash;

@@ -112,7 +112,10 @@ export class States {
     const reader = new Reader(this.primitives.text, body);
     const state = decodeState(reader);
     reader.finish();
-    if (body.length <= REMEMBERED_BYTES_MAX) [this.#beforeLast, this.#last] = [this.#last, { body, state }];
+    if (body.length <= REMEMBERED_BYTES_MAX) {
+      this.#beforeLast = this.#last;
+      this.#last = { body, state };
+    }
     return state;
   }
 

@@ -145,7 +145,8 @@ export class WatchedStorage implements Storage {
     this.#changed();
     this.#isGathering = false;
     if (this.#riders.length === 0) return this.#apply(batch, done);
-    const [riders, rank] = [this.#riders.splice(0), rankOf(batch)];
+    const riders = this.#riders.splice(0);
+    const rank = rankOf(batch);
     const meta = [...(batch.meta ?? []), ...riders.map(({ record }) => record)];
     this.#apply({ ...batch, meta, reserve: rank === "value" ? undefined : rank }, (error) => {
       done(error);

@@ -61,7 +61,10 @@ export class RequestLog {
       return { ...passedOn, passedOnBy, replicas: [...replicas, ...passedOn.replicas] };
     }
     return {
-      ...{ coordinator: self, partition, preferenceList: placement.reads, replicas },
+      coordinator: self,
+      partition,
+      preferenceList: placement.reads,
+      replicas,
       answeredMs: request.answeredAtMs - startedAtMs,
       repaired: request.repaired ?? [],
       hints: request.hints ?? [],
@@ -75,7 +78,9 @@ export class RequestLog {
     const endedMs = endedAtMs - startedAtMs;
     const owner = request.hints?.find((hint) => hint.on === member)?.for;
     return {
-      ...{ node: member, role: placement.all.includes(member) ? "primary" : "fallback", asked },
+      node: member,
+      role: placement.all.includes(member) ? "primary" : "fallback",
+      asked,
       ...(asked === "hint" && owner !== undefined && { for: owner }),
       askedMs: askedAtMs - startedAtMs,
       answeredMs: hasAnswered ? endedMs : null,
@@ -100,7 +105,10 @@ export class RequestLog {
     this.#slowOmitted = 0;
     const { operation, via, failure, requestId, caller = "" } = request;
     this.node.log("warn", SLOW_REQUEST, {
-      ...{ operation, ...namesOf(this.node.primitives, request.key.id), door: via, result: failure ?? "ok" },
+      operation,
+      ...namesOf(this.node.primitives, request.key.id),
+      door: via,
+      result: failure ?? "ok",
       ...(requestId !== undefined && { requestId }),
       ...(caller !== "" && { caller }),
       ...(omitted > 0 && { omittedBefore: omitted }),

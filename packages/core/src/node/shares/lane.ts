@@ -111,7 +111,8 @@ export class Lane {
     this.#isAdmitting = true;
     try {
       for (const turn of this.#waiting) {
-        const [atMs, nowMs] = [this.#beginsAtMs(turn), this.clock.monotonicMs()];
+        const atMs = this.#beginsAtMs(turn);
+        const nowMs = this.clock.monotonicMs();
         if (atMs > nowMs) return this.#wakeAt(atMs);
         this.#waiting.delete(turn);
         this.#enter(turn, nowMs);

@@ -50,7 +50,8 @@ export function asFounder(
   const stamp = stampAt(wallMsOf(clock));
   const { zone, weight = WEIGHT_DEFAULT } = settings;
   const event: MembershipEvent = { kind: "joined", stamp, by: instance, name, instance, zone, weight };
-  const [key, value] = [memberPrefix + membershipEventId(event), encodeMemberFact(primitives, event)];
+  const key = memberPrefix + membershipEventId(event);
+  const value = encodeMemberFact(primitives, event);
   const problem = factProblem(primitives, key, value);
   if (problem !== undefined) return new StartFailure("config", problem);
   const facts = [

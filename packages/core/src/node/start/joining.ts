@@ -105,7 +105,9 @@ export class Joining {
     const { clock, log } = this.#options;
     if (message.kind === "welcome") {
       // The message's bytes are borrowed from the connection.
-      const [secret, gossip, owners] = [message.secret.slice(), message.gossip.slice(), message.owners.slice()];
+      const secret = message.secret.slice();
+      const gossip = message.gossip.slice();
+      const owners = message.owners.slice();
       this.#decide({
         ...message,
         secret,

@@ -214,7 +214,8 @@ export class Starter implements NetworkHandler {
       return new StartFailure("config", reason);
     }
     for (const setting of ["partitions", "replicas"] as const) {
-      const [founded, given = founded] = [identity[setting], options[setting]];
+      const founded = identity[setting];
+      const given = options[setting] ?? founded;
       const reason = `the cluster was created with ${founded} ${setting}, which can't be changed to ${given}`;
       if (given !== founded) return new StartFailure("config", reason);
     }
@@ -249,7 +250,11 @@ export class Starter implements NetworkHandler {
     const { primitives, clock, rng, entropy, storage, network, log, faults, settings } = this.#options;
     this.#identity = identity;
     const access = new Access({
-      ...{ primitives, entropy, log, facts: known.facts, isWanted: this.#options.access?.isWanted === true },
+      primitives,
+      entropy,
+      log,
+      facts: known.facts,
+      isWanted: this.#options.access?.isWanted === true,
       monotonicMs: () => clock.monotonicMs(),
       memberKey: this.#credentials.keyOf(identity),
       hmac: this.#options.access?.hmac,

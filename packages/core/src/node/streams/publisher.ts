@@ -107,7 +107,8 @@ export class Publisher {
     const { pages, appenderOf, ask } = this.#options;
     const failed: string[] = [];
     for (let member; (member = appenderOf(failed)) !== undefined; failed.push(member)) {
-      const [appender, batch] = [member, this.#nextBatch()];
+      const appender = member;
+      const batch = this.#nextBatch();
       const floor = batch.reduce((least, each) => Math.min(least, each.floor), Number.MAX_SAFE_INTEGER);
       const writer = new Writer(pages.parts.environment.primitives.text);
       writeEntries(writer, batch);

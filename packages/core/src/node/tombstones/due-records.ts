@@ -102,7 +102,8 @@ export class DueRecords {
   /** A lane is sorted by time, so after an entry that is not due, the rest of its lane is skipped. So is that of a resting bucket. */
   #skipAfter(entry: Uint8Array): Uint8Array | undefined {
     const { lane, atMs } = dueIn(entry);
-    const [id, dueMs] = [idInDue(entry), atMs + reapDelayMs(lane)];
+    const id = idInDue(entry);
+    const dueMs = atMs + reapDelayMs(lane);
     const isHeld = (): boolean =>
       isEmptyingLane(lane)
         ? dueMs > this.#options.linkHolds.mostConfirmedMs(id, lane === lanes.edit)

@@ -87,7 +87,8 @@ export class HeldRecords {
     const bucket = this.#names.of(id);
     const horizon = this.#visits.has(bucket) ? undefined : this.holds.horizonOf(bucket);
     if (horizon !== undefined) {
-      const [links, atMs] = [this.holds.links.of(bucket), this.environment.clock.monotonicMs()];
+      const links = this.holds.links.of(bucket);
+      const atMs = this.environment.clock.monotonicMs();
       const hasPrefixes = links.some(({ terms }) => terms.prefix !== "");
       this.#visits.set(bucket, { links, horizon, hasPrefixes, atMs, restMs: 0, isResting: false, oldest: undefined });
     }

@@ -134,11 +134,13 @@ export class LinkHolds {
   /** The other site has saved this cursor. */
   confirm(link: SiteLink, saved: Cursor, otherMs: number, keepMs: number): void {
     const { primitives, clock } = this.environment;
-    const [name, before] = [`${PREFIX}${link.id}/${saved.bucket}`, this.releaseOf(link, saved.bucket)];
+    const name = `${PREFIX}${link.id}/${saved.bucket}`;
+    const before = this.releaseOf(link, saved.bucket);
     this.#times.set(link.id, { otherMs, keepMs });
     const release = afterConfirming(before, saved, Math.floor(Math.max(0, Math.min(clock.wallMs(), otherMs))), keepMs);
     if (release === before || link.pairing === undefined || this.#saving.has(name)) return;
-    const [pairing, writer] = [pairingText(link.pairing), new Writer(primitives.text)];
+    const pairing = pairingText(link.pairing);
+    const writer = new Writer(primitives.text);
     writer.string(pairing);
     writeRelease(writer, release);
     this.#saving.add(name);

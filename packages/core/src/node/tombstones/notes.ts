@@ -129,7 +129,8 @@ export class Notes {
   #write(): void {
     const { environment, storage, boot } = this.#options;
     const { primitives, identity } = environment;
-    const [blocks, waiting] = [[...this.#unstored], this.#waiting];
+    const blocks = [...this.#unstored];
+    const waiting = this.#waiting;
     this.#waiting = [];
     this.#isDue = false;
     const meta = blocks.map(([block]) => {

@@ -71,7 +71,8 @@ export class ReapService {
   }
 
   #takeOne(step: ReapStep, named: NamedRecord, done: (answer: ReapAnswer) => void): void {
-    const [{ placements, replica }, { id, expiredByMs }] = [this.#options, named];
+    const { placements, replica } = this.#options;
+    const { id, expiredByMs } = named;
     const key = placements.keyOf(id);
     if (step === "ask") return replica.readRaw(key, (held) => done(this.#judge(named, held).answer));
     const decide = (held: Held): Decided => {

@@ -95,7 +95,8 @@ export class ReapTime {
 
   #begin(): void {
     const { clock, wasTold } = this.#options;
-    const [wallMs, monotonicMs] = [clock.wallMs(), clock.monotonicMs()];
+    const wallMs = clock.wallMs();
+    const monotonicMs = clock.monotonicMs();
     this.#last = { wallMs, monotonicMs };
     if (this.#saved === undefined) return;
     const downMs = wallMs - this.#saved.wallMs;
@@ -108,7 +109,8 @@ export class ReapTime {
 
   #follow(): void {
     const { clock } = this.#options;
-    const [wallMs, monotonicMs] = [clock.wallMs(), clock.monotonicMs()];
+    const wallMs = clock.wallMs();
+    const monotonicMs = clock.monotonicMs();
     const last = this.#last ?? { wallMs, monotonicMs };
     this.#last = { wallMs, monotonicMs };
     const elapsedMs = monotonicMs - last.monotonicMs;

@@ -127,7 +127,8 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
   }
 
   #indexAbove(number: number): number {
-    let [low, high] = [0, this.#entries.length];
+    let low = 0;
+    let high = this.#entries.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#entries[middle] as T).notice.number <= number) low = middle + 1;

@@ -180,8 +180,13 @@ export class OwnChanges {
     const tellDue = (node: string): void => void peers.tell(node, { kind: "changes-due", bucket });
     const subscriptions = new Subscriptions({ environment, boot, room: this.room, tellDue }, log);
     const watched: Watched = {
-      ...{ log, expiries, subscriptions, waiting: new Set() },
-      ...{ isGathering: false, askedAtMs: 0, deletedAt: 0 },
+      log,
+      expiries,
+      subscriptions,
+      waiting: new Set(),
+      isGathering: false,
+      askedAtMs: 0,
+      deletedAt: 0,
     };
     this.#watched.set(bucket, watched);
     expiries.restart();

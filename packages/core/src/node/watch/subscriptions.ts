@@ -174,7 +174,8 @@ export class Subscriptions {
     const start = this.#startOf(subscriber, question);
     subscriber.cancelCall();
     if (start < log.floor) return LOST;
-    const [earlier, later] = [new NoticePage(), new NoticePage()];
+    const earlier = new NoticePage();
+    const later = new NoticePage();
     const reached = this.#reachBack(question.added, start, earlier);
     const isSubscribed = (topic: number): boolean => subscriber.topics.has(topic);
     const upTo = log.visitAfter(
@@ -195,14 +196,16 @@ export class Subscriptions {
   /** Fills the page with the wanted notices up to `start`, the newest first. The node asks again for those that do not fit. */
   #reachBack(wishes: readonly TopicWish[], start: number, page: NoticePage): TopicReach[] {
     const spans = new Map<number, { readonly after: number; readonly upTo: number }>();
-    let [lowest, highest] = [Infinity, 0];
+    let lowest = Infinity;
+    let highest = 0;
     for (const { topic, earlier } of wishes) {
       const { floor, newest } = this.#topics.get(topic) as Topic;
       if (earlier === undefined) continue;
       const span = { after: Math.max(earlier.after, floor), upTo: Math.min(earlier.upTo, start, newest) };
       if (span.after >= span.upTo) continue;
       spans.set(topic, span);
-      [lowest, highest] = [Math.min(lowest, span.after), Math.max(highest, span.upTo)];
+      lowest = Math.min(lowest, span.after);
+      highest = Math.max(highest, span.upTo);
     }
     const stoppedAt = this.log.visitBack(highest, lowest, ({ notice }) => {
       const isWanted = (topic: number): boolean => {

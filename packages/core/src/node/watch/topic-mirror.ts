@@ -95,9 +95,16 @@ export class TopicMirror extends Mirror {
     }
     const hasAllTopics = added.length === this.#wanted.size;
     const question: Subscribe = {
-      ...{ kind: "subscribe", bucket: this.listener.bucket, step: this.#isSubscribed ? "continue" : "begin" },
-      ...{ ownBoot: this.options.boot, turn: askedAt, boot: this.boot, after: this.log.head },
-      ...{ waitMs: this.#isSubscribed && added.length === 0 ? waitMs : 0, removed: [...this.#removed.keys()], added },
+      kind: "subscribe",
+      bucket: this.listener.bucket,
+      step: this.#isSubscribed ? "continue" : "begin",
+      ownBoot: this.options.boot,
+      turn: askedAt,
+      boot: this.boot,
+      after: this.log.head,
+      waitMs: this.#isSubscribed && added.length === 0 ? waitMs : 0,
+      removed: [...this.#removed.keys()],
+      added,
     };
     const take: Exchange["take"] = (reply) => {
       if (reply.kind === "unsubscribed") {

@@ -80,7 +80,8 @@ export class Watcher {
       const cursor = this.#cursorIn(mirror);
       if (cursor === undefined) continue;
       const most = found.length + PAGE.noticesMax;
-      let [looks, rank] = [0, 0];
+      let looks = 0;
+      let rank = 0;
       const number = mirror.log.visitAfter(cursor.number, (heard) => {
         if (found.length === most || ++looks > LOOKS_MAX) return false;
         if (!isIn(this.scope, heard.names)) return true;

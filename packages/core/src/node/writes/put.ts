@@ -142,7 +142,8 @@ export class Writes {
     const values = this.node.states.live(state, this.node.clock.wallMs());
     if (order.plan.isOversize) {
       const heldBytes = values.reduce((sum, { value }) => sum + value.length, 0);
-      const [value, most] = [order.plan.value as Uint8Array, editBytesMax(this.node.settings.valueBytesMax, heldBytes)];
+      const value = order.plan.value as Uint8Array;
+      const most = editBytesMax(this.node.settings.valueBytesMax, heldBytes);
       if (value.length > most) return reply(tooLarge(value, most));
     }
     const isLive = values.length > 0;

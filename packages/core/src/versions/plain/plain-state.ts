@@ -139,7 +139,8 @@ export class PlainState {
   /** Whether the version is an earlier write of the client that sends `operation`. */
   isOwnOf({ id }: Operation): boolean {
     if (this.#operationAt === 0) return false;
-    const [bytes, from] = [this.#cursor.bytes, this.#operationAt];
+    const bytes = this.#cursor.bytes;
+    const from = this.#operationAt;
     let at = 0;
     while (at < OPERATION_ID_BYTES && bytes[from + at] === id[at]) at++;
     return at >= OPERATION_CLIENT_BYTES && (bytes[from + at] as number) < (id[at] ?? 0);

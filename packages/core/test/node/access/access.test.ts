@@ -12,7 +12,12 @@ const mayRead = (cluster: TestCluster, name: string, token: string, bucket = "b"
 };
 
 const get = (cluster: TestCluster, bucket: string): Message => ({
-  ...{ kind: "get", id: cluster.id(bucket, "k"), r: undefined, sloppy: true, local: false, hops: 0 },
+  kind: "get",
+  id: cluster.id(bucket, "k"),
+  r: undefined,
+  sloppy: true,
+  local: false,
+  hops: 0,
 });
 
 describe("a token", () => {

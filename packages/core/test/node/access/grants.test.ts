@@ -28,12 +28,19 @@ function signerOf(cluster: TestCluster, about: Parameters<typeof tokenOf>[1] = {
 
 const secondsOf = (cluster: TestCluster): number => Math.floor(accessOf(cluster).nowMs() / 1_000);
 const get = (cluster: TestCluster, key: string): Message => ({
-  ...{ kind: "get", id: cluster.id("b", key), r: undefined, sloppy: true, local: false, hops: 0 },
+  kind: "get",
+  id: cluster.id("b", key),
+  r: undefined,
+  sloppy: true,
+  local: false,
+  hops: 0,
 });
 
 it("I1020: a grant is refused with the cause, unless all of it is valid", async () => {
   const cluster = guarded(1);
-  const [access, sign, now] = [accessOf(cluster), signerOf(cluster), secondsOf(cluster)];
+  const access = accessOf(cluster);
+  const sign = signerOf(cluster);
+  const now = secondsOf(cluster);
   const entry = (fields: object) => sign({ allow: [ADA, { ...ADA, ...fields }] });
   const [head, , signature] = (await sign()).split(".");
   const [, wider] = (await entry({ key: "bob" })).split(".");
@@ -134,7 +141,8 @@ it("I1281: the caller has the grant's limits, and an application's own claim of 
 
 it("I1283: the writer of a put, a batch and a transaction is the grant's user, in at most 64 characters", async () => {
   const cluster = guarded(1);
-  const [access, sign] = [accessOf(cluster), signerOf(cluster)];
+  const access = accessOf(cluster);
+  const sign = signerOf(cluster);
   const same = (_token: string, write: unknown) => write;
   const names = { put: same, puts: same, transaction: same };
   const gate = new ClientGate({ access, primitives: testPrimitives, log: () => {} }, names);

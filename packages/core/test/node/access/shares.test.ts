@@ -16,9 +16,15 @@ import { Timeline } from "../timeline.js";
 import { create, guarded, tokenOf } from "./guarded.js";
 
 const userOf = (name: string, limits?: GrantLimits): Caller => ({
-  ...{ name, limits, isGrant: true, isValid: true, buckets: undefined, may: () => true },
+  name,
+  limits,
+  isGrant: true,
+  isValid: true,
+  buckets: undefined,
+  may: () => true,
 });
-const [ada, bob] = [userOf("app/ada"), userOf("app/bob")];
+const ada = userOf("app/ada");
+const bob = userOf("app/bob");
 
 /** The accounts of a node that works on one request at a time, in the order in which they have begun. */
 function slowNode(workMs = 5) {
@@ -107,7 +113,9 @@ it("I1270: writesPerSecond counts each key, also across the grants of a user, an
 it("I1271: a request whose turn does not come is refused within its timeout, with the cause, and uses up nothing", () => {
   const { ask, timeline, shares, log } = slowNode(0);
   const slow = userOf("app/ada", { writesPerSecond: 0.5 });
-  const [, late, next] = [ask(slow), ask(slow, { timeoutMs: 1_000 }), ask(slow)];
+  ask(slow);
+  const late = ask(slow, { timeoutMs: 1_000 });
+  const next = ask(slow);
   timeline.run(5_000);
   expect(late).toEqual({ endedMs: 750, outcome: expect.objectContaining({ ok: false }) });
   expect(late.outcome).toMatchObject(overShare("0.5 writes per second"));
@@ -128,7 +136,8 @@ it("I1271: the frames that wait take a bounded part of the memory, and another u
 
 it("I1272: a waiting request does not begin after its connection has closed, its grant has expired, or the node has stopped", () => {
   const { ask, timeline, shares } = slowNode(0);
-  const [slow, hangup] = [userOf("app/ada", { writesPerSecond: 1 }), new Hangup()];
+  const slow = userOf("app/ada", { writesPerSecond: 1 });
+  const hangup = new Hangup();
   const expiring = { ...slow };
   ask(slow);
   const asked = [ask(slow, { hangup }), ask(expiring), ask(slow)];
@@ -146,7 +155,8 @@ it("I1272: a waiting request does not begin after its connection has closed, its
 
 it("I1275: an account goes when its user has gone, but not before the user's writes are paid for", () => {
   const { ask, timeline, shares } = slowNode(0);
-  const [hangup, slow] = [new Hangup(), userOf("app/slow", { writesPerSecond: 0.01 })];
+  const hangup = new Hangup();
+  const slow = userOf("app/slow", { writesPerSecond: 0.01 });
   for (const user of times(1_000, (at) => userOf(`app/${at}`))) {
     shares.refusalOfConnection(user, 7, { hangup });
     const page = ok({ kind: "client-watched", isReset: false, changes: [], cursor: "next" } as const);
@@ -199,7 +209,9 @@ function served(members = 1) {
       hello: () => ({ kind: "hello", role: "client", name: "page", instance: 0, process: 5, credential }),
       clusterId: () => (cluster.member("n1").endpoint as MemoryEndpoint).clusterId(),
       handler: {
-        ...{ admit: () => undefined, refused: () => {}, lost: () => {} },
+        admit: () => undefined,
+        refused: () => {},
+        lost: () => {},
         receive: ({ requestId, message }) => void answers.set(requestId, message),
       },
     });
@@ -214,7 +226,12 @@ function served(members = 1) {
 }
 
 const watch = (cursor = "", waitMs = cursor === "" ? 0 : 5_000): Message => ({
-  ...{ kind: "client-watch", bucket: "b", key: "k", prefix: "", cursor, waitMs },
+  kind: "client-watch",
+  bucket: "b",
+  key: "k",
+  prefix: "",
+  cursor,
+  waitMs,
 });
 const kinds = (answers: readonly (() => Message | undefined)[]): Record<string, number> => {
   const counts: Record<string, number> = {};
@@ -226,7 +243,8 @@ const WATCHES = limits.watchersMax / 4;
 it("I1266, I1268: a user has a quarter of the watches, keeps them from page to page, and gets back those that have ended", async () => {
   const { cluster, grantOf, connect, run } = served();
   const grant = await grantOf("ada");
-  const [page, otherTab] = [connect(grant), connect(grant)];
+  const page = connect(grant);
+  const otherTab = connect(grant);
   const first = times(WATCHES, () => page(watch()));
   run();
   const refused = otherTab(watch());
@@ -234,7 +252,8 @@ it("I1266, I1268: a user has a quarter of the watches, keeps them from page to p
   expect(refused()).toMatchObject(overShare("a quarter of its 20000 watches"));
   const cursors = first.map((answer) => answer()?.cursor as string);
   const waiting = cursors.map((cursor) => page(watch(cursor)));
-  const [ofBob, program] = [connect(await grantOf("bob"))(watch()), connect(create(cluster, "n1", "program"))];
+  const ofBob = connect(await grantOf("bob"))(watch());
+  const program = connect(create(cluster, "n1", "program"));
   const ofProgram = times(WATCHES + 1, () => program(watch()));
   run();
   expect(kinds(waiting)).toEqual({ waits: WATCHES });
@@ -256,7 +275,8 @@ it("I1266, I1268: a user has a quarter of the watches, keeps them from page to p
 it("I1270, I1274: the limits hold for each kind of write in a frame, and not for a token", async () => {
   const { cluster, grantOf, connect, run } = served();
   const page = connect(await grantOf("ada", { writesPerSecond: 2, valueBytes: 10 }));
-  const [large, small] = [cluster.bytes('"123456789"'), cluster.bytes("{}")];
+  const large = cluster.bytes('"123456789"');
+  const small = cluster.bytes("{}");
   const tooLarge = [
     cluster.putCommand("k", '"123456789"'),
     cluster.putCommand("k", '{"a":12345}', { patch: { r: undefined } }),

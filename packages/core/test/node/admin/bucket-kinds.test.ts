@@ -62,7 +62,8 @@ test("many members may be asked for the kind at once, also while one is down", (
 test("while a member joins, no request for the kind is refused", () => {
   const { cluster } = clusterOf(3);
   const codes = new Set<string>();
-  let [asked, answered] = [0, 0];
+  let asked = 0;
+  let answered = 0;
   cluster.start("n4");
   for (; asked < 30; asked++) {
     cluster.node(`n${1 + (asked % 3)}`).setBucketConfig(`b${asked}`, { consistency: "consistent" }, (outcome) => {

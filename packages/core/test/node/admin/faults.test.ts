@@ -97,7 +97,8 @@ describe("a full disk", () => {
   it("stays in the report for an hour, and longer if its cause lasts", () => {
     let nowMs = 0;
     const faults = new Faults(() => {}, { monotonicMs: () => nowMs }, "n1");
-    const [kind, other] = ["disk-full", "request-failed"] as const;
+    const kind = "disk-full";
+    const other = "request-failed";
     for (const each of [kind, other]) faults.report(each, "it happened");
     faults.lasts(kind, true);
     nowMs = limits.faultShownMs - 1;

@@ -133,12 +133,15 @@ test("I1203: a restoration adds what a deletion has taken, and nothing that was 
 test.each([1, 2, 3, 4, 5])(
   "I1201: changes one after the other have their plain meaning, with wrong clocks (%i)",
   (seed) => {
-    const [cluster, rng] = [TestCluster.of(3), new Rng(seed)];
+    const cluster = TestCluster.of(3);
+    const rng = new Rng(seed);
     cluster.member("n2").skewMs = 1_500;
     cluster.member("n3").skewMs = -1_500;
     let expected = new Set<string>();
     for (let step = 0; step < 25; step++) {
-      const [member, name, how] = [rng.pick(ALL), rng.pick(["a", "b", "c", "d"]), rng.float()];
+      const member = rng.pick(ALL);
+      const name = rng.pick(["a", "b", "c", "d"]);
+      const how = rng.float();
       if (how < 0.5) expected.add(name);
       else if (how < 0.75) expected.delete(name);
       else expected = new Set(how < 0.9 ? [name] : []);

@@ -160,7 +160,10 @@ describe("two different values under one dot", () => {
     const body = cluster.node("n3").states.encode(forged);
     const digest = digestOf(testPrimitives, place.hash, body);
     const value = new RecordEncoder(testPrimitives).encode(place.hash, {
-      ...{ body, digest, incomplete: false, lifetime: undefined },
+      body,
+      digest,
+      incomplete: false,
+      lifetime: undefined,
     });
     cluster.stop("n3");
     cluster.wait<true>((done) => storage.apply({ records: [{ ...place, value, digest, mark: 1 }] }, () => done(true)));

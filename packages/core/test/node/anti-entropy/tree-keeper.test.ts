@@ -27,7 +27,8 @@ function setup(readDelayMs = 0) {
       wallMs: () => timeline.nowMs,
       after: (delayMs, run) => timeline.after(delayMs, run),
     },
-    ...{ storage, forest },
+    storage,
+    forest,
     log: (_level, event) => void log.push(event),
     isOwned: (partition) => owned.has(partition),
   });
@@ -69,7 +70,8 @@ describe.each([0, 5])("a tree keeper, on a store that answers after %i ms", (rea
     const writeItem = (i: number, before: bigint, after: bigint): void => write(7, item(i), before, after);
     for (let i = 0; i < 11_000; i++) writeItem(i, NO_DIGEST, 5n);
     const scanIndex = storage.scanIndex.bind(storage);
-    let [added, longest] = [11_000, 0];
+    let added = 11_000;
+    let longest = 0;
     storage.scanIndex = (partition, from, to, visit, done) => {
       let visited = 0;
       const counting: typeof visit = (entry) => ((longest = Math.max(longest, ++visited)), visit(entry));

@@ -200,7 +200,8 @@ describe("a cut", () => {
 
   test("is marked again on a new connection, and ends by itself if its leader dies", () => {
     const { cluster } = new Bank();
-    const [first, second] = [cluster.node("n1").cuts, cluster.node("n2").cuts];
+    const first = cluster.node("n1").cuts;
+    const second = cluster.node("n2").cuts;
     for (const cuts of [first, second]) cuts.handle({ kind: "cut", cutId: 1, step: "prepare" });
     cluster.cut("n1", "n2");
     first.handle({ kind: "cut", cutId: 1, step: "take" });

@@ -101,7 +101,8 @@ describe("a register", () => {
 
   it("I351: lets 64 writers on one key share rounds, so that none waits long", () => {
     const rounds = r.count("rounds");
-    let [done, longestMs] = [0, 0];
+    let done = 0;
+    let longestMs = 0;
     const write = (name: string, left: number): void => {
       const sinceMs = cluster.timeline.nowMs;
       r.begin(name, "hot", INCREMENT, AS_PATCH, (outcome) => {
@@ -333,7 +334,8 @@ describe("retries", () => {
       r.put(name, key, INCREMENT, { ...AS_PATCH, operation });
     r.put("n1", "long", JSON.stringify({ text: "x".repeat(1_000) }));
     r.put("n1", "huge", JSON.stringify({ text: "x".repeat(limits.patchResultBytesMax) }));
-    const [long, huge] = [patch("n1", "long", tag(1)), patch("n1", "huge", tag(2))];
+    const long = patch("n1", "long", tag(1));
+    const huge = patch("n1", "huge", tag(2));
     expect(patch("n2", "huge", tag(2, 50))).toEqual(huge);
     patch("n3", "long", tag(3));
     patch("n3", "huge", tag(4));

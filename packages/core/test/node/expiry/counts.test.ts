@@ -53,7 +53,8 @@ describe("I568: the counts", () => {
 
   const seeds = Array.from({ length: count(4, 100) }, (_, seed) => seed);
   it.each(seeds)("are right after writes that race slow reads of the order (seed %i)", (seed) => {
-    const [one, rng] = [new Metered(), new Rng(seed)];
+    const one = new Metered();
+    const rng = new Rng(seed);
     const { cluster, storage, timeline } = one;
     const range = storage.range.bind(storage);
     storage.range = (span, limit, done) =>

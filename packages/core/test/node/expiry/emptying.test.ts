@@ -127,7 +127,8 @@ test("a replica that is down may hold a later expiry, so the value waits for it"
 
 test.each([{}, { readOnly: true }, { prefix: "k/" }])("both ends of the link %o free values and documents", (terms) => {
   const sites = new Sites();
-  const [hq, shop] = [sites.found("hq", 3, QUICK), sites.found("shop", 1, QUICK)];
+  const hq = sites.found("hq", 3, QUICK);
+  const shop = sites.found("shop", 1, QUICK);
   sites.link("shop", "hq", terms);
   hq.put("n1", "k/plain", LARGE, { ttlSeconds: 5 });
   const { context } = hq.put("n1", "k/edited", "{}", JSON_PUT).value;

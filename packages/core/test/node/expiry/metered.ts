@@ -13,7 +13,9 @@ export class Metered extends RegisterCluster {
   constructor(members = 1, hints = false) {
     super(members, { gossipIntervalMs: 1_000, lwwHistoryMs: 0, hints });
     const { storage } = this;
-    const [get, scan, range] = [storage.get.bind(storage), storage.scan.bind(storage), storage.range.bind(storage)];
+    const get = storage.get.bind(storage);
+    const scan = storage.scan.bind(storage);
+    const range = storage.range.bind(storage);
     storage.get = (key, done) => (this.#reads.records++, get(key, done));
     storage.scan = (partition, from, to, visit, ...rest) =>
       scan(partition, from, to, (record) => (this.#reads.records++, visit(record)), ...rest);

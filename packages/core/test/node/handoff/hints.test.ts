@@ -398,7 +398,8 @@ describe("a copy that a write counts on", () => {
   it("is not taken by a member that has recorded its own removal", () => {
     const { cluster, key, owners } = five();
     cluster.put(owners[0], key, "v");
-    const [id, { body }] = [cluster.id("b", key), valueOf(cluster.get(owners[0], key))];
+    const id = cluster.id("b", key);
+    const { body } = valueOf(cluster.get(owners[0], key));
     const leaver = cluster.node("n5");
     const { memberTable } = leaver.membership;
     leaver.leave("n5", () => {});

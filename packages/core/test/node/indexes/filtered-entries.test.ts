@@ -22,15 +22,18 @@ test.each(keyKinds.flatMap((kind) => seeds.map((seed) => [kind, seed] as const))
   const pick: Pick = (choices) => rng.pick(choices);
   const library = new Library(kind, { seed, members: rng.pick([3, 4]), readDelayMs: seed % 3 });
   const members = [...library.cluster.members.keys()];
-  const [isOrdered, isAvailable] = [isOrderedKind(kind), !isConsistentKind(kind)];
+  const isOrdered = isOrderedKind(kind);
+  const isAvailable = !isConsistentKind(kind);
   const indexes = isOrdered ? LOCAL_INDEXES : INDEXES;
   let shown = 0;
 
   const write = (through: readonly string[]): void => {
-    const [key, last] = [pick(KEYS), pick(["", "a", "b", "c"])];
+    const key = pick(KEYS);
+    const last = pick(["", "a", "b", "c"]);
     const names = isOrdered ? { key, sort: last } : { key: key + last };
     const owners = library.ownersOf(names.key).filter((name) => through.includes(name));
-    const [by, base] = [pick(owners), drawDocument(pick)];
+    const by = pick(owners);
+    const base = drawDocument(pick);
     library.save(names, rng.chance(0.1) ? undefined : base, rng.chance(0.1) ? { ttlSeconds: 600 } : {}, by);
     if (!isAvailable || rng.chance(0.5)) return;
     const edit = (): unknown => {

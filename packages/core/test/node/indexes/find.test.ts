@@ -98,7 +98,8 @@ test("I1003: the rules that count are those at, above and below the top-level fi
   const rebuiltBy = (path: string): string[] => indexesToBuild({ indexes }, { indexes, merge: { [path]: "newest" } });
   for (const path of ["", "/a", "/a/c", "/*", "/*/x"]) expect(rebuiltBy(path)).toEqual(["deep", "listed"]);
   expect(rebuiltBy("/ab")).toEqual(["listed"]);
-  const [one, other] = [{ "/a": "max", "/a/b": "sum" } as const, { "/a/b": "sum", "/a": "max" } as const];
+  const one = { "/a": "max", "/a/b": "sum" } as const;
+  const other = { "/a/b": "sum", "/a": "max" } as const;
   expect(indexesToBuild({ indexes, merge: one }, { indexes, merge: other })).toEqual([]);
 });
 
@@ -293,7 +294,9 @@ test("I1009: a page reads as much of a bucket that is ten times as large", () =>
     // The first find after a start also looks for documents that a wrong clock has unlisted.
     expect(withN(library, 2)).toEqual([]);
     const { storage } = library.cluster.member("n1");
-    const [range, get, scan] = [vi.spyOn(storage, "range"), vi.spyOn(storage, "get"), vi.spyOn(storage, "scan")];
+    const range = vi.spyOn(storage, "range");
+    const get = vi.spyOn(storage, "get");
+    const scan = vi.spyOn(storage, "scan");
     expect(valueOf(library.findPage({ index: "byN", equal: [1], limit: 20 })).items).toHaveLength(20);
     expect(scan).not.toHaveBeenCalled();
     return range.mock.calls.reduce((sum, [, limit]) => sum + limit, get.mock.calls.length);

@@ -49,7 +49,7 @@ export class Library extends Shelf {
   /** All pages, each through the next of these members. */
   find(asked: Asked, through: readonly string[] = ["n1"]): Row[] {
     const rows: Row[] = [];
-    for (let [pages, cursor]: [number, string | null | undefined] = [0, asked.cursor]; cursor !== null; pages++) {
+    for (let pages: number = 0, cursor: string | null | undefined = asked.cursor; cursor !== null; pages++) {
       const page: FoundPage = valueOf(this.findPage({ ...asked, cursor }, through[pages % through.length]));
       if (page.items.length > (asked.limit ?? 100) || pages > 5_000)
         throw new Error("a page is too long, or none is the last");

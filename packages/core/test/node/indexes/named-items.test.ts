@@ -23,7 +23,8 @@ const named = ({ kind }: Library, key: string) => (kind.includes("ordered") ? { 
 
 /** One page, with the members that were asked for items, and the number of candidates that were read alone. */
 function costOf(library: Library, limit: number, by = "n1") {
-  const [asks, gets] = [vi.spyOn(Calls.prototype, "ask"), vi.spyOn(Coordinator.prototype, "get")];
+  const asks = vi.spyOn(Calls.prototype, "ask");
+  const gets = vi.spyOn(Coordinator.prototype, "get");
   const { items } = valueOf(library.findPage({ index: "byN", limit }, by));
   const asked = asks.mock.calls.filter(([, { kind }]) => kind === "items").map(([callee]) => callee.address);
   const alone = gets.mock.calls.length;

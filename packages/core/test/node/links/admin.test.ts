@@ -38,7 +38,8 @@ test("a linked bucket keeps its kind and mode, and its caller follows the inviti
 });
 
 test("clients of earlier releases get a code that they know", () => {
-  const [writer, { failure }] = [new Writer(testPrimitives.text), fail("bucket-linked", "why")];
+  const writer = new Writer(testPrimitives.text);
+  const { failure } = fail("bucket-linked", "why");
   writeFailure(writer, failure);
   expect(failureCodes[writer.view()[0]]).toBe("bad-parameter");
   expect(readFailure(new Reader(testPrimitives.text, writer.view()))).toEqual(failure);
@@ -182,7 +183,9 @@ test("after many refusals, repeating the same add calls at once", () => {
 
 test("members that add one link at once make it once, while another is down", () => {
   const { sites } = world("hq");
-  const [shop, token, answers] = [sites.found("shop", 4), sites.invite("hq", "shop"), [] as string[]];
+  const shop = sites.found("shop", 4);
+  const token = sites.invite("hq", "shop");
+  const answers = [] as string[];
   shop.kill("n4");
   for (const name of ["n1", "n1", "n2", "n3"])
     shop.node(name).linkAdmin.add("hq", { to: "hq", token }, (outcome) => answers.push(said(outcome)));

@@ -14,7 +14,8 @@ const QUIET = { gossipIntervalMs: 500 };
 function linked(at: string, members = 1) {
   const sites = new Sites();
   for (const name of BOTH) sites.found(name, name === at ? members : 1, QUIET);
-  const [site, other] = [sites.site(at), sites.site(OTHER[at])];
+  const site = sites.site(at);
+  const other = sites.site(OTHER[at]);
   const token = sites.invite("hq", "shop");
   sites.add("shop", "hq", token, { buckets: ["b"] });
   site.put("n1", "deleted", "old");

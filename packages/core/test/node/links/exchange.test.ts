@@ -4,7 +4,8 @@ import { Sites } from "./sites.js";
 
 test("a first copy, then writes on both sides of a cut, while a member of each site is down", () => {
   const sites = new Sites();
-  const [hq, shop] = [sites.found("hq", 4), sites.found("shop", 3, {}, 128)];
+  const hq = sites.found("hq", 4);
+  const shop = sites.found("shop", 3, {}, 128);
   for (let at = 0; at < 20; at++) hq.put("n1", `k${at}`, "old");
   sites.link("shop", "hq");
   sites.wait("shop", "hq");
@@ -29,7 +30,8 @@ test("a first copy, then writes on both sides of a cut, while a member of each s
 
 test("the bytes that cross follow the changed keys, also after a restart", () => {
   const sites = new Sites();
-  const [hq, till] = [sites.found("hq"), sites.found("till", 1)];
+  const hq = sites.found("hq");
+  const till = sites.found("till", 1);
   for (let at = 0; at < 1_200; at++) hq.put("n1", `k${at}`, "x".repeat(1_000));
   sites.link("till", "hq");
   sites.wait("till", "hq");

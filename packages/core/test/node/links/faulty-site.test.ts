@@ -126,7 +126,8 @@ test("a refused key is named, and a large one is sent again only when it changes
   mock.verdict = sizeProblem(Infinity);
   hq.put("n1", "large", "x".repeat(200_000));
   mock.await("states");
-  [sites.bytes, mock.verdict] = [0, ""];
+  sites.bytes = 0;
+  mock.verdict = "";
   hq.put("n1", "later", "v");
   sites.timeline.run(30_000);
   expect(sites.status("hq", "mock")).toMatchObject({
@@ -210,7 +211,8 @@ test("after any altered message, state or change record, the key can be read, me
     maxLength: 3,
   });
   const messages = fc.constantFrom("hello", "resume", "offer", "states", "wanted", "stored", "checkpoint", "saved");
-  let [runs, stored] = [0, 0];
+  let runs = 0;
+  let stored = 0;
   mock.verdict = "";
   const holds = (target: string, changes: [number, number][]): void => {
     const altered = (bytes: Uint8Array, kind: string, from = 0): Uint8Array => {
@@ -223,7 +225,8 @@ test("after any altered message, state or change record, the key can be read, me
     record.raw(altered(counter.changes!.subarray(0, -4), "record"));
     const checked = record.view().subarray(5 + receiptsIn(counter.changes).length);
     record.u32(checksumOf(checked, checked.length, counter.value.length));
-    const [key, id] = [`k${++runs}`, hq.id("b", `k${runs}`)];
+    const key = `k${++runs}`;
+    const id = hq.id("b", `k${runs}`);
     patch(hq, "n1", ONE_MORE, { id });
     mock.alter = (frame, kind) => altered(frame, kind, 5);
     mock.call().say(CHECKPOINT);

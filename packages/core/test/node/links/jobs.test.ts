@@ -17,7 +17,8 @@ function found(sites: Sites, name: string) {
 
 test("a link's job follows its connection, and ends with the link", () => {
   const sites = new Sites();
-  const [atHq, atShop] = [found(sites, "hq"), found(sites, "shop")];
+  const atHq = found(sites, "hq");
+  const atShop = found(sites, "shop");
   const token = sites.invite("hq", "shop");
   sites.timeline.run(5_000);
   const uncalled = atHq("link shop");
@@ -40,10 +41,12 @@ test("a link's job follows its connection, and ends with the link", () => {
 
 test("a member that stops ends its connections before its other jobs", () => {
   const sites = new Sites();
-  const [, atShop] = [found(sites, "hq"), found(sites, "shop")];
+  found(sites, "hq");
+  const atShop = found(sites, "shop");
   sites.link("shop", "hq");
   sites.wait("shop", "hq");
-  const [shop, node] = [sites.site("shop"), sites.node("shop")];
+  const shop = sites.site("shop");
+  const node = sites.node("shop");
   const id = shop.id("b", "k");
   node.put(node.request(id, { via: "node", timeoutMs: 1_000 }), shop.putCommand("k", "v"), () => {});
   node.stop(() => {});
@@ -58,7 +61,8 @@ test("a member that stops ends its connections before its other jobs", () => {
 
 test("I930: a member whose jobs have stopped neither shows nor stores copies for a link", () => {
   const sites = new Sites();
-  const [hq, shop] = [sites.found("hq", 1), sites.found("shop", 3)];
+  const hq = sites.found("hq", 1);
+  const shop = sites.found("shop", 3);
   sites.link("shop", "hq");
   sites.wait("shop", "hq");
   // The requests of the member that has the link are still on their way to another one when that stops.
@@ -76,7 +80,8 @@ test("I930: a member whose jobs have stopped neither shows nor stores copies for
   const [[name, requests]] = held;
   const { storage } = shop.member(name);
   shop.wait<void>((done) => shop.node(name).stop(done));
-  const [apply, replies] = [vi.spyOn(storage, "apply"), vi.fn()];
+  const apply = vi.spyOn(storage, "apply");
+  const replies = vi.fn();
   for (const deliver of requests) deliver(replies);
   sites.timeline.run(100);
   expect([apply.mock.calls.length, replies.mock.calls.length]).toEqual([0, 0]);

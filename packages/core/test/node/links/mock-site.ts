@@ -36,7 +36,8 @@ export class MockSite {
   call(claims = {}): this {
     const joiner = new FrameJoiner(text);
     this.socket?.close();
-    [this.heard, this.halt] = [[], undefined];
+    this.heard = [];
+    this.halt = undefined;
     this.socket = this.sites.dial(
       { to: "hq", token: this.token },
       {
@@ -107,12 +108,13 @@ export const CURSOR = { instance: 1, bucket: "b", pass: 0, reached: 0n, end: 0n,
 export function version(birth: number, more: Partial<Sibling> = {}): Sibling {
   const { dot = { actor: { instance: 7, boot: 1, birth, chain: 0 }, n: 1 } } = more;
   return {
-    ...{ dot, clock: VersionVector.of(dot), stamp: stampAt(1_700_000_000_000), deleted: false },
-    ...{
-      contentType: "text/plain",
-      value: Uint8Array.of(118),
-      origin: { node: "m1", fallback: false, context: false },
-    },
+    dot,
+    clock: VersionVector.of(dot),
+    stamp: stampAt(1_700_000_000_000),
+    deleted: false,
+    contentType: "text/plain",
+    value: Uint8Array.of(118),
+    origin: { node: "m1", fallback: false, context: false },
     ...more,
   };
 }

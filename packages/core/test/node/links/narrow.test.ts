@@ -9,7 +9,8 @@ import { ONE_MORE, patch } from "../patching.js";
 import { bodyOf, MockSite, version } from "./mock-site.js";
 import { Sites } from "./sites.js";
 
-const [SHOP7, READ_ONLY] = [{ prefix: "shop7/" }, { readOnly: true }];
+const SHOP7 = { prefix: "shop7/" };
+const READ_ONLY = { readOnly: true };
 const QUICK = { reapIntervalMs: 500, gossipIntervalMs: 1_000 };
 
 function world(members = 1, settings = {}) {

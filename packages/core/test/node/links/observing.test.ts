@@ -18,7 +18,9 @@ function named(site, member = "n1") {
 
 test("each member names all sites of a star, also one that came later, and after a restart without a connection", () => {
   const sites = new Sites();
-  const [hq, a, b] = [sites.found("hq", 4), sites.found("a", 1), sites.found("b", 1)];
+  const hq = sites.found("hq", 4);
+  const a = sites.found("a", 1);
+  const b = sites.found("b", 1);
   hq.put("n1", "k", "1");
   hq.put("n2", "k", "2");
   expect(hq.get("n1", "k").value.merging).toBeUndefined();
@@ -46,7 +48,8 @@ test("each member names all sites of a star, also one that came later, and after
 
 test("sites that have one name for their link are still told apart", () => {
   const sites = new Sites();
-  const [hq, till] = [sites.found("hq", 1), sites.found("till", 1)];
+  const hq = sites.found("hq", 1);
+  const till = sites.found("till", 1);
   sites.add("till", "hq", sites.invite("hq", "hq"));
   hq.put("n1", "k", "far");
   till.put("n1", "k", "near");
@@ -90,7 +93,8 @@ test("a link that holds tombstones is named, and is a risk only while it is behi
 
 test("a connection that is lost without a reset is not blamed on the other site", () => {
   const sites = new Sites();
-  const [hq] = [sites.found("hq", 1), sites.found("till", 1)];
+  const hq = sites.found("hq", 1);
+  sites.found("till", 1);
   hq.put("n1", "k", "1");
   sites.link("till", "hq");
   sites.timeline.until(() => sites.status("hq", "till").via !== "", 10_000, "a connection", 1);

@@ -12,7 +12,9 @@ function deadAt(sites: Sites, name: string): number {
 test("in a chain, only the neighbour of an absent site holds dead records; then all reap them, once", () => {
   const sites = new Sites();
   const { timeline } = sites;
-  const [hq, , till] = [sites.found("hq", 1, QUICK), sites.found("shop", 3, QUICK), sites.found("till", 1, QUICK)];
+  const hq = sites.found("hq", 1, QUICK);
+  sites.found("shop", 3, QUICK);
+  const till = sites.found("till", 1, QUICK);
   for (const key of ["deleted", "expired"]) hq.put("n1", key, "old");
   sites.link("shop", "hq", KEEP);
   sites.wait("shop", "hq");
@@ -44,7 +46,8 @@ test.each(["returns", "is removed"])(
   (how) => {
     const sites = new Sites();
     const { timeline } = sites;
-    const [hq] = [sites.found("hq", 1, { ...QUICK, reapIntervalMs: 100 }), sites.found("till", 1, QUICK)];
+    const hq = sites.found("hq", 1, { ...QUICK, reapIntervalMs: 100 });
+    sites.found("till", 1, QUICK);
     sites.link("till", "hq", KEEP);
     sites.wait("till", "hq");
     sites.isCut = true;
@@ -58,7 +61,8 @@ test.each(["returns", "is removed"])(
     timeline.run(20_000);
 
     const { disk } = hq.member("n1").storage;
-    const [reads, ranges] = [vi.spyOn(disk, "record"), vi.spyOn(disk.order, "take")];
+    const reads = vi.spyOn(disk, "record");
+    const ranges = vi.spyOn(disk.order, "take");
     const passes = 100;
     timeline.run(passes * 100);
     expect(reads.mock.calls.length).toBeLessThan(10);

@@ -67,10 +67,8 @@ export class Sites {
   }
 
   dial({ to, token }, listener, member = { alive: true }) {
-    const [near, far] = [
-      { member, listener },
-      { member: this.#member(to), listener: undefined },
-    ];
+    const near = { member, listener };
+    const far = { member: this.#member(to), listener: undefined };
     let isBroken = false;
     const reach = (end, tell) =>
       this.timeline.after(this.delayMs, () => {

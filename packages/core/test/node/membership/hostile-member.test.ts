@@ -84,7 +84,13 @@ function unreadable(bytes: Uint8Array): Uint8Array {
 
 function memberEntry(event: Partial<MembershipEvent>, version = 1): GossipEntry {
   const joined: MembershipEvent = {
-    ...{ kind: "joined", stamp: 1 as Stamp, by: EVIL, name: "n9", instance: 9, zone: "default", weight: 1 },
+    kind: "joined",
+    stamp: 1 as Stamp,
+    by: EVIL,
+    name: "n9",
+    instance: 9,
+    zone: "default",
+    weight: 1,
     ...(event as object),
   };
   return {
@@ -233,9 +239,16 @@ describe("a forged version that seems to come from this node", () => {
       const cluster = TestCluster.of(1);
       cluster.wait((done) => cluster.node("n1").setBucketConfig("b", { conflicts }, done));
       const { state } = write(EMPTY_STATE, {
-        ...{ mode: conflicts, instance: instanceOf(cluster, "n1"), lifetime: undefined, fresh: { boot: 1, birth: 1 } },
-        ...{ context: EMPTY_CONTEXT, stamp: STAMP_MAX as Stamp, deleted: false, contentType: "" },
-        ...{ value: cluster.bytes("forged"), origin: { node: "n1", fallback: false, context: false } },
+        mode: conflicts,
+        instance: instanceOf(cluster, "n1"),
+        lifetime: undefined,
+        fresh: { boot: 1, birth: 1 },
+        context: EMPTY_CONTEXT,
+        stamp: STAMP_MAX as Stamp,
+        deleted: false,
+        contentType: "",
+        value: cluster.bytes("forged"),
+        origin: { node: "n1", fallback: false, context: false },
       });
       const writer = new Writer(testPrimitives.text);
       encodeState(writer, state);

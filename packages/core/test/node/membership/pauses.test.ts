@@ -4,7 +4,8 @@ import { Pauses } from "../../../src/node/membership/clock/pauses.js";
 import { Timeline } from "../timeline.js";
 
 test("I1140: a pause covers the connections that are accepted after it, however few turns pass meanwhile", () => {
-  const [timeline, network] = [new Timeline(), { queued: 0 }];
+  const timeline = new Timeline();
+  const network = { queued: 0 };
   let stoodMs = 0;
   const clock = { monotonicMs: () => timeline.nowMs + stoodMs, wallMs: () => 0, after: timeline.after.bind(timeline) };
   const pauses = new Pauses(clock, network, () => {});

@@ -149,7 +149,8 @@ describe("a read whose replica has a newer assignment", () => {
     cluster.timeline.run(5_000);
     const replica = cluster.node("n2");
     const { partition } = replica.keyOf("b", "k");
-    const [epoch, owners] = [replica.placement(partition).epoch + 1, replica.placement(partition).all];
+    const epoch = replica.placement(partition).epoch + 1;
+    const owners = replica.placement(partition).all;
     const assignment = { epoch, from: [], to: owners, phase: 3 } as const;
     const records = encodeAssignments(testPrimitives.text, [{ partition, assignment }]);
     const receive = replica.dispatcher.receive.bind(replica.dispatcher);

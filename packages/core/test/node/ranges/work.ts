@@ -20,7 +20,8 @@ export function writeAll(
   by = "n1",
 ): void {
   for (let from = 0; from < names.length; from += 200) {
-    const [some, outcomes] = [names.slice(from, from + 200), [] as Outcome<unknown>[]];
+    const some = names.slice(from, from + 200);
+    const outcomes = [] as Outcome<unknown>[];
     for (const name of some)
       shelf.cluster.begin(by, "", value, (each) => outcomes.push(each), { id: shelf.keyOf(...name).id, ...more });
     shelf.cluster.timeline.until(() => outcomes.length === some.length, 5_000, "the writes");
@@ -33,7 +34,9 @@ export function workOf({ cluster }: Shelf, run: () => void) {
   const work = { records: 0, entries: 0, seeks: 0, ms: -cluster.timeline.nowMs };
   const stores = [...cluster.members.values()].map(({ storage }) => storage);
   for (const storage of stores) {
-    const [get, peek, range] = [storage.get.bind(storage), storage.peek.bind(storage), storage.range.bind(storage)];
+    const get = storage.get.bind(storage);
+    const peek = storage.peek.bind(storage);
+    const range = storage.range.bind(storage);
     work.records -= storage.visited;
     storage.get = (key, done) => (work.records++, get(key, done));
     storage.peek = (key) => (storage.readDelayMs === 0 && work.records++, peek(key));

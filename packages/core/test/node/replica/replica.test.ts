@@ -45,10 +45,17 @@ function replicaOn(readDelayMs: number) {
     feedNumbers: { next: () => undefined },
     hasFastPath: true,
     journal: new Journal({
-      ...{ primitives: testPrimitives, storage, clock: timeline, partitions: 16 },
+      primitives: testPrimitives,
+      storage,
+      clock: timeline,
+      partitions: 16,
       settings: defaultSettings,
     }),
-    ...{ primitives: testPrimitives, storage, states, actors, stats: new PartitionStats(testPrimitives) },
+    primitives: testPrimitives,
+    storage,
+    states,
+    actors,
+    stats: new PartitionStats(testPrimitives),
     tags: new BucketTags(testPrimitives),
     entries: { changes: () => undefined },
     trees: { changed: () => {}, doubt: () => {} },
@@ -73,9 +80,15 @@ function replicaOn(readDelayMs: number) {
       const before = record === undefined ? EMPTY_STATE : states.parse(record.body).state;
       const fresh = actors.next;
       const written = write(before, {
-        ...{ mode: "siblings", instance: INSTANCE, fresh, context: EMPTY_CONTEXT, stamp: stampAt(1), deleted: false },
+        mode: "siblings",
+        instance: INSTANCE,
+        fresh,
+        context: EMPTY_CONTEXT,
+        stamp: stampAt(1),
+        deleted: false,
         lifetime: actors.inForce(record?.lifetime),
-        ...{ contentType: "", value: Uint8Array.of(...value.split("").map((c) => c.charCodeAt(0))) },
+        contentType: "",
+        value: Uint8Array.of(...value.split("").map((c) => c.charCodeAt(0))),
         origin: { node: "n1", fallback: false, context: false },
       });
       if (written.lifetime === fresh) actors.take();

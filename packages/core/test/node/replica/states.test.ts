@@ -11,8 +11,16 @@ const states = new States(testPrimitives, new Uint8Array(32));
 
 function bodyOf(birth: number, bytes = 8, expiresAtMs?: number) {
   const { state } = write(EMPTY_STATE, {
-    ...{ mode: "siblings", instance: 7, lifetime: undefined, fresh: { boot: 1, birth }, context: EMPTY_CONTEXT },
-    ...{ stamp: stampAt(1), deleted: false, contentType: "", value: new Uint8Array(bytes).fill(birth), expiresAtMs },
+    mode: "siblings",
+    instance: 7,
+    lifetime: undefined,
+    fresh: { boot: 1, birth },
+    context: EMPTY_CONTEXT,
+    stamp: stampAt(1),
+    deleted: false,
+    contentType: "",
+    value: new Uint8Array(bytes).fill(birth),
+    expiresAtMs,
     origin: { node: "n1", fallback: false, context: false },
   });
   return states.encode(state);

@@ -20,7 +20,8 @@ describe("requests in flight", () => {
     const gate = new InFlight(2, clock);
     const heard: Outcome<number>[] = [];
     const reply = (outcome: Outcome<number>): void => void heard.push(outcome);
-    const [first, second] = [gate.enter(reply), gate.enter(reply)];
+    const first = gate.enter(reply);
+    const second = gate.enter(reply);
     expect(gate.enter(reply)).toBe(undefined);
     expect(heard).toMatchObject([{ ok: false, failure: { code: "overloaded", effect: "none", retryAfterMs: 1_000 } }]);
     first?.(ok(1));

@@ -90,7 +90,11 @@ describe("the list of keys", () => {
       ];
     });
     expect(Object.fromEntries(shown)).toEqual({
-      ...{ plain: "v", siblings: "read it", brief: "read it", large: "read it", differs: "read it" },
+      plain: "v",
+      siblings: "read it",
+      brief: "read it",
+      large: "read it",
+      differs: "read it",
     });
   });
 

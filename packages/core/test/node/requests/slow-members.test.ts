@@ -109,7 +109,8 @@ test("I1404: a read does not wait for a slow owner when the prompt one has the r
 
 test("I1404: a forwarded write is not hedged, and waits through a pause of its owner", () => {
   const cluster = TestCluster.of(4, 1, SHIPPED);
-  const [via, first] = [outsiderOf(cluster, "k"), cluster.owners("k")[0] as string];
+  const via = outsiderOf(cluster, "k");
+  const first = cluster.owners("k")[0] as string;
   valueOf(cluster.put(via, "k", "{}", { ...DOCUMENT, operation: tag(1) }));
   const asked = sentTo("put");
   const wake = cluster.pause(first);

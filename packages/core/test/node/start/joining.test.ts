@@ -13,7 +13,11 @@ import { TestStorage } from "../test-storage.js";
 import { Timeline } from "../timeline.js";
 
 const welcome: Welcome = {
-  ...{ kind: "welcome", clusterId: 1n, secret: new Uint8Array(32), partitions: 64, replicas: 3 },
+  kind: "welcome",
+  clusterId: 1n,
+  secret: new Uint8Array(32),
+  partitions: 64,
+  replicas: 3,
   gossip: new Uint8Array(),
   owners: new Uint8Array(),
 };

@@ -30,7 +30,10 @@ function streamed(members: number, settings: Partial<NodeSettings> = {}, replica
   const seek = (atMs: number) =>
     valueOf(cluster.wait<Outcome<StreamPosition>>((done) => cluster.node("n1").streams.seek("s", atMs, done)));
   return {
-    ...{ cluster, idFor, read, seek },
+    cluster,
+    idFor,
+    read,
+    seek,
     put: (value: string, key = "k", at = "n1") => cluster.put(at, key, value, { id: idFor(key) }),
     texts: (from = BEGINNING, at = "n1") => valueOf(read(from, at)).records.map(({ bytes }) => cluster.text(bytes)),
   };
@@ -80,7 +83,9 @@ it("takes writes while the stream's owner is down until an outbox is full, and p
   cluster.kill(away);
   const values = ["0", "1", "2", "3"].map((digit) => digit.repeat(limits.outboxBytesMax / 3 + 1));
   expect(values.map((value) => put(value, key, there))).toMatchObject([
-    ...[{ ok: true }, { ok: true }, { ok: true }],
+    { ok: true },
+    { ok: true },
+    { ok: true },
     { failure: { code: "overloaded", effect: "none" } },
   ]);
   cluster.restart(away);

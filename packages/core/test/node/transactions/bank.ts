@@ -10,7 +10,10 @@ const encoder = new TextEncoder();
 
 export const get = (key: string): Operation => ({ op: "get", bucket: "a", key });
 export const put = (key: string, value: string | number, more: Partial<Operation> = {}): Operation => ({
-  ...{ op: "put", bucket: "a", key, value: encoder.encode(String(value)) },
+  op: "put",
+  bucket: "a",
+  key,
+  value: encoder.encode(String(value)),
   ...more,
 });
 

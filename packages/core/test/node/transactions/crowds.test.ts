@@ -35,7 +35,8 @@ class Crowd extends Bank {
   /** Begins so many requests at once. Returns their outcomes in the order of their ends, and the time of the last. */
   all<T = Outcome<Transacted>>(many: number, begin: (at: number, done: (outcome: T) => void) => void) {
     const { timeline } = this.cluster;
-    const [outcomes, begunMs] = [[] as T[], timeline.nowMs];
+    const outcomes = [] as T[];
+    const begunMs = timeline.nowMs;
     for (let at = 0; at < many; at++) begin(at, (outcome) => outcomes.push(outcome));
     timeline.until(() => outcomes.length === many, 60_000, "all answers");
     return { outcomes, ms: timeline.nowMs - begunMs };

@@ -64,7 +64,8 @@ describe("on a healthy cluster", () => {
   test("a retry through any node gets the first answer, also a refusal, and another request is a mismatch (I373)", () => {
     const bank = new Bank();
     committed(bank.run("n1", [put("x", "before")]));
-    const [granted, refused] = [[get("x"), put("y", 1, { ifAbsent: true })], [put("x", 2, { ifAbsent: true })]];
+    const granted = [get("x"), put("y", 1, { ifAbsent: true })];
+    const refused = [put("x", 2, { ifAbsent: true })];
     const first = [bank.run("n1", granted, "granted"), bank.run("n1", refused, "refused")];
     committed(bank.run("n1", [{ op: "delete", bucket: "a", key: "x" }, put("y", "later")]));
     bank.cluster.timeline.run(60_000);

@@ -150,7 +150,8 @@ test("I53: a tombstone waits for the retries of a patch, although no later write
 
 test("it loses against a write that the first owner has, and a value that is no JSON is refused", () => {
   const { cluster, first, read, update } = written();
-  const [mine, other] = [read(), read()];
+  const mine = read();
+  const other = read();
   const deep = "[".repeat(limits.jsonDepthMax) + "]".repeat(limits.jsonDepthMax);
   for (const value of ['{"n":', START.replace('"n":1', '"n":1x'), START.replace('"n":1', `"n":${deep}`)])
     expect(update(mine, value).said).toBe("bad-parameter");
@@ -161,7 +162,8 @@ test("it loses against a write that the first owner has, and a value that is no 
 
 test("the same attempt counts once if it arrives twice", () => {
   const { cluster, first, read, update } = written();
-  const [from, operation] = [read(), { id: new Uint8Array(16).fill(99), check: 2n ** 60n, maybeRetry: false }];
+  const from = read();
+  const operation = { id: new Uint8Array(16).fill(99), check: 2n ** 60n, maybeRetry: false };
   expect([1, 2].map(() => update(from, '{"n":2}', { operation }).said)).toEqual(["done", "done"]);
   expect(cluster.values(first, "k")).toEqual(['{"n":2}']);
 });
@@ -194,7 +196,8 @@ test("so does an update whose owner has given a permit away since its read, and 
   const neighbour = Array.from({ length: 2_000 }, (_, at) => `k${at}`).find(
     (key) => partitionOf(key) === partitionOf("k"),
   );
-  const [from, readAtMs] = [read(), cluster.timeline.nowMs];
+  const from = read();
+  const readAtMs = cluster.timeline.nowMs;
   for (const via of [third, first])
     expect(write(via, "{}", { document: { action: "put" }, hops: 1 }, neighbour).said).toBe("done");
   putPast(scene, from);

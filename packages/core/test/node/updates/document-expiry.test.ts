@@ -69,11 +69,9 @@ class Document {
 }
 
 const ORDER = { paid: 0, items: 1 };
-const [PAID, MORE, BOTH] = [
-  { paid: 5, items: 1 },
-  { paid: 0, items: 2 },
-  { paid: 5, items: 2 },
-];
+const PAID = { paid: 5, items: 1 };
+const MORE = { paid: 0, items: 2 };
+const BOTH = { paid: 5, items: 2 };
 
 describe("I917: a document reads the same until it expires as a whole", () => {
   test.each([

@@ -30,7 +30,9 @@ class Document {
   }
 }
 
-const [PUT, UPDATE, DECIDE] = [{ action: "put" }, { action: "update" }, { action: "decide" }] as const;
+const PUT = { action: "put" } as const;
+const UPDATE = { action: "update" } as const;
+const DECIDE = { action: "decide" } as const;
 const MEMBERS = ["n1", "n2", "n3", "n4"];
 const LOST = { ok: false, failure: { code: "condition-failed", effect: "none" } };
 

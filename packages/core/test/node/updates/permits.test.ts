@@ -27,7 +27,10 @@ function members(owners: (name: string) => readonly string[] = () => NAMES) {
       return { cancel: () => timers.delete(timer) };
     };
     return new Permits({
-      ...{ self, clock: { monotonicMs: () => 0 }, deadlines: { at }, placements: { of: () => placement } },
+      self,
+      clock: { monotonicMs: () => 0 },
+      deadlines: { at },
+      placements: { of: () => placement },
       peers: { ask, abandon: (id: number) => abandoned.add(id) },
       membership: { seemsAlive: (name: string) => !state.down.has(name), heardFrom: () => {} },
       releases: { protocolOf: () => 4 },

@@ -54,8 +54,12 @@ function pair(rng: Rng, { lossShare = 0, memberBytes = Infinity, mirrorBytes = I
     "member",
     1,
     {
-      ...{ bucket: "b", topics: () => topics },
-      ...{ beforeEntries: nothing, beforeReach: nothing, beforeRestart: nothing, afterReply: nothing },
+      bucket: "b",
+      topics: () => topics,
+      beforeEntries: nothing,
+      beforeReach: nothing,
+      beforeRestart: nothing,
+      afterReply: nothing,
     },
   );
   /** The number of each key's last write. */

@@ -240,7 +240,8 @@ test("I427: a watcher that does not read takes bounded memory, and is reset when
 describe("topics", () => {
   test("I1373: the writes to other keys reset no watcher, neither at its node nor when it moves to another", () => {
     const { cluster, put } = clusterWith({}, 3, { watchBufferBytes: 5_000, watchMirrorBytes: 10_000 });
-    const [staying, moving] = [new Follower(cluster, "n1", { key: "k" }), new Follower(cluster, "n1", { prefix: "k" })];
+    const staying = new Follower(cluster, "n1", { key: "k" });
+    const moving = new Follower(cluster, "n1", { prefix: "k" });
     // It makes the mirrors of n2 overflow.
     new Follower(cluster, "n2").drain(10);
     for (let each = 0; each < 40; each++) put(`other${each}`, "v");

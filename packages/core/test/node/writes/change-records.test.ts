@@ -13,7 +13,9 @@ import { TestCluster } from "../cluster.js";
 
 const JSON_TO_ALL = { contentType: "application/json", w: "all" } as const;
 const RECORD = Uint8Array.of(1, 2, 3);
-const [FIRST, PAID, NOTED] = ['{"status":"new"}', '{"status":"paid"}', '{"status":"new","note":"x"}'];
+const FIRST = '{"status":"new"}';
+const PAID = '{"status":"paid"}';
+const NOTED = '{"status":"new","note":"x"}';
 
 function versionsAt(cluster: TestCluster, name: string, key: string): readonly Sibling[] {
   return cluster.stateOf(cluster.get(name, key, { local: true })).siblings;

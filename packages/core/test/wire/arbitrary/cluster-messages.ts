@@ -58,7 +58,8 @@ export const clusterMessages = {
   "owners-sync": fc.record({ kind: kind("owners-sync"), digests: list(u64) }),
   "owners-synced": fc.record({ kind: kind("owners-synced"), records: bytes() }),
   start: fc.record({
-    ...{ kind: kind("start"), instance: u48 },
+    kind: kind("start"),
+    instance: u48,
     starts: fc.array(fc.record({ boot: natural, start: u48 }), { maxLength: 4 }),
   }),
   "start-said": fc.record({
@@ -73,8 +74,13 @@ export const clusterMessages = {
   "facts-kept-said": fc.record({ kind: kind("facts-kept-said"), stamp: u48, unfinished: list(text) }),
   risk: fc.record({ kind: kind("risk") }),
   "risk-said": fc.record({
-    ...{ kind: kind("risk-said"), upMs: natural, filling: list(u16), damaged: natural, hints: natural },
-    ...{ oldestHintAgeMs: natural, tombstones: natural },
+    kind: kind("risk-said"),
+    upMs: natural,
+    filling: list(u16),
+    damaged: natural,
+    hints: natural,
+    oldestHintAgeMs: natural,
+    tombstones: natural,
     oldestTombstone: fc.option(
       fc.record(
         { bucket: text, key: text, sort: text, since: natural, why: text },
@@ -85,8 +91,11 @@ export const clusterMessages = {
     compared: list(fc.record({ name: text, agoMs: natural })),
     faults: list(
       fc.record({
-        ...{ kind: fc.constantFrom(...faultKinds), count: natural, agoMs: natural },
-        ...{ id: text, isLasting: fc.boolean() },
+        kind: fc.constantFrom(...faultKinds),
+        count: natural,
+        agoMs: natural,
+        id: text,
+        isLasting: fc.boolean(),
       }),
     ),
     emptied: list(u16),

@@ -18,17 +18,26 @@ const of = { link: text, shape: u64 };
 
 export const linkMessages = {
   "link-feed": fc.record({
-    ...{ kind: kind("link-feed"), ...of, feeds: list(fc.record({ saved: cursor, after: number })) },
-    ...{ limit: natural, keepDeletesMs: natural, otherMs: natural },
+    kind: kind("link-feed"),
+    ...of,
+    feeds: list(fc.record({ saved: cursor, after: number })),
+    limit: natural,
+    keepDeletesMs: natural,
+    otherMs: natural,
   }),
   "link-feed-said": fc.record({
     kind: kind("link-feed-said"),
     verdict: fc.constantFrom("fits", "ahead", "behind"),
     pages: list(fc.record({ entries: list(entry), hasMore: fc.boolean(), keys: u32 })),
-    ...{ end: number, mark: u48, waitedMs: u48, steadyMs: u48 },
+    end: number,
+    mark: u48,
+    waitedMs: u48,
+    steadyMs: u48,
   }),
   "link-copies": fc.record({
-    ...{ kind: kind("link-copies"), ...of, bytesMax: natural },
+    kind: kind("link-copies"),
+    ...of,
+    bytesMax: natural,
     keys: list(fc.record({ id: bytes(), epoch: u32, unless: u64 })),
   }),
   "link-copies-said": fc.record({

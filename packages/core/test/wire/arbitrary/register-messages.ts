@@ -24,8 +24,14 @@ export const registerMessages = {
     ),
   }),
   propose: fc.record({
-    ...{ kind: kind("propose"), id: bytes(), function: text, argument: bytes(), ageMs: natural },
-    ...{ name: optional(fc.record({ id: u64, check: u32 })), isRetry: fc.boolean(), insists: fc.boolean() },
+    kind: kind("propose"),
+    id: bytes(),
+    function: text,
+    argument: bytes(),
+    ageMs: natural,
+    name: optional(fc.record({ id: u64, check: u32 })),
+    isRetry: fc.boolean(),
+    insists: fc.boolean(),
     revision: optional(natural),
   }),
   proposed: fc.record({
@@ -39,7 +45,8 @@ export const registerMessages = {
   }),
   archive: fc.record({ kind: kind("archive"), id: bytes(), upTo: ballot }),
   "archive-said": fc.record({
-    ...{ kind: kind("archive-said"), receipts: bytes() },
+    kind: kind("archive-said"),
+    receipts: bytes(),
     horizon: optional(fc.record({ ballot, atSeconds: u32, agoMs: natural })),
   }),
   result: fc.record({ kind: kind("result"), id: bytes(), ballot }),

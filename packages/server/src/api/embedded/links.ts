@@ -45,13 +45,15 @@ export class EmbeddedLinks {
     const timeout = msOf(given);
     checkOptions({ signal });
     if (typeof timeout !== "number" || !(timeout > 0)) throw badCall("wait", "a timeout in milliseconds, above 0");
-    const [access, startMs] = [this.#access, performance.now()];
+    const access = this.#access;
+    const startMs = performance.now();
     for (;;) {
       signal?.throwIfAborted();
       const view = access.views("observe").find((each) => each.name === name);
       if (view === undefined) throw new KvorumError("not-found", `there is no link named ${quote(name)}`);
       // The start is worked out anew each time, because a machine often sets its clock when the network returns.
-      const [status, waitedMs] = [access.statusOf(view), performance.now() - startMs];
+      const status = access.statusOf(view);
+      const waitedMs = performance.now() - startMs;
       if (view.syncedAtMs > access.node.links.nowMs() - waitedMs + 1) return status;
       if (view.state === "diverged" && waitedMs >= Math.min(timeout, DIVERGED_MS))
         throw new KvorumError("link-refused", stateText(status));

@@ -96,12 +96,16 @@ export class PieceStream extends EventEmitter {
   /** Pings when it is time. Returns what is overdue, as a text for people. Call it a few times a second. */
   check(nowMs: number, isInFrame: boolean): string | undefined {
     if (nowMs - this.#pingedMs >= limits.webClientPingMs) {
-      [this.#pingedMs, this.#empties] = [nowMs, 0];
+      this.#pingedMs = nowMs;
+      this.#empties = 0;
       this.#socket.ping();
     }
     if (nowMs - (this.#writingSinceMs ?? nowMs) >= limits.webClientSilenceMs) return "its responses are not read";
     // It is this node that does not read.
-    if (this.#socket.isPaused) [this.#heardMs, this.#grown] = [nowMs, undefined];
+    if (this.#socket.isPaused) {
+      this.#heardMs = nowMs;
+      this.#grown = undefined;
+    }
     if (nowMs - this.#heardMs >= limits.webClientSilenceMs) return "it does not respond to pings";
     const bytes = this.#deliveredBytes + this.#undeliveredBytes;
     if (bytes === 0 && !isInFrame) this.#grown = undefined;

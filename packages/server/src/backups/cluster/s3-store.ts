@@ -98,7 +98,9 @@ export class S3Store implements BackupStore {
     let token: string | undefined;
     do {
       const command = new ListObjectsV2Command({
-        ...{ Bucket: this.#bucket, Prefix: this.#prefix + folder, ContinuationToken: token },
+        Bucket: this.#bucket,
+        Prefix: this.#prefix + folder,
+        ContinuationToken: token,
         OptionalObjectAttributes: ["RestoreStatus"],
       });
       const page = await this.#send("LIST", folder, (client) => client.send(command));
@@ -168,7 +170,8 @@ async function spool(
   contents: AsyncIterable<Uint8Array>,
   path: string,
 ): Promise<{ readonly bytes: number; readonly md5: string; readonly sha256: string }> {
-  const [md5, sha256] = [createHash("md5"), createHash("sha256")];
+  const md5 = createHash("md5");
+  const sha256 = createHash("sha256");
   const file = await open(path, "wx", PRIVATE_FILE.mode);
   try {
     for await (const chunk of contents) {

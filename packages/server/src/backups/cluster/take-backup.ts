@@ -101,8 +101,17 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
     }
     const order = before.backups.reduce((most, { backup }) => Math.max(most, orderOf(backup) + 1), at);
     await writeBackup(store, {
-      ...{ format: CATALOG_FORMAT, createdBy: `kvorum ${version}`, at, order, cluster, via },
-      ...{ recipients: [...recipients], members, missing, partitions: [...partitions], paused },
+      format: CATALOG_FORMAT,
+      createdBy: `kvorum ${version}`,
+      at,
+      order,
+      cluster,
+      via,
+      recipients: [...recipients],
+      members,
+      missing,
+      partitions: [...partitions],
+      paused,
     });
   } finally {
     await removeNote(store, note);

@@ -25,7 +25,12 @@ export async function showBackups(cli: Cli, address: string, { json, verify = fa
   const flawed = backups.filter(({ isDamaged, state }) => isDamaged || !isGood(state));
   if (verify && flawed.length + unreadable.length > 0) cli.exit = exitCodes.failed;
   const rows = backups.map(({ name, backup, state, members, missing, isDamaged }) => ({
-    ...{ name, at: new Date(backup.at).toISOString(), cluster: backup.cluster, state, damaged: isDamaged, members },
+    name,
+    at: new Date(backup.at).toISOString(),
+    cluster: backup.cluster,
+    state,
+    damaged: isDamaged,
+    members,
     missing: missing.map((member) => member.name),
     bytes: bytesOf(backup),
     encrypted: backup.recipients.length > 0,

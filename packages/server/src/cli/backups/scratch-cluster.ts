@@ -70,7 +70,11 @@ function configOf(
   members: number,
 ): ReturnType<typeof openConfigOf> {
   const config = openConfigOf({
-    ...{ name, data, seeds, listen: "127.0.0.1:0", http: "127.0.0.1:0" },
+    name,
+    data,
+    seeds,
+    listen: "127.0.0.1:0",
+    http: "127.0.0.1:0",
     memory: defaultMemory(availableMemory(), members),
     gossipInterval: `${Math.max(100, 25 * members)}ms`,
     handoffInterval: "200ms",
@@ -92,7 +96,10 @@ export async function patiently<T extends object>(cli: Cli, attempt: () => Promi
     const awaited = await attempt().catch(messageOf);
     if (typeof awaited !== "string") return awaited;
     const nowMs = performance.now();
-    if (awaited !== last) [last, changedMs] = [awaited, nowMs];
+    if (awaited !== last) {
+      last = awaited;
+      changedMs = nowMs;
+    }
     if (nowMs - changedMs > STUCK_MS) {
       throw failedError("not-restored", "Not restored", `the restored members stopped making progress: ${awaited}`);
     }
@@ -122,11 +129,15 @@ async function awaitedBy(apis: readonly KvorumApi[], names: readonly string[]): 
 
 /** A write that fallbacks took is on none of its owners until its hint is delivered, so a read would miss it. */
 async function hintsDelivered(cli: Cli, apis: readonly KvorumApi[]): Promise<void> {
-  let [fewest, changedMs] = [Infinity, 0];
+  let fewest = Infinity;
+  let changedMs = 0;
   await patiently(cli, async () => {
     const views = await Promise.all(apis.map((api) => api.cluster()));
     const count = views.reduce((sum, { hints }) => sum + hints.count, 0);
-    if (count < fewest) [fewest, changedMs] = [count, performance.now()];
+    if (count < fewest) {
+      fewest = count;
+      changedMs = performance.now();
+    }
     if (count === 0) return {};
     if (performance.now() - changedMs < HINTS_STUCK_MS) return `the members deliver ${plural(count, "hint")}`;
     cli.say(`warning: ${plural(count, "hint")} can't be delivered, so writes that only fallbacks took may be missing`);

@@ -119,8 +119,11 @@ async function list(cli: Cli, options: ClientOptions): Promise<void> {
     warnIfPartial(cli, found);
     if (options.json === true) return await cli.printJson(found);
     const rows = found.tokens.map(({ name, id, kind, rights, buckets, expires, grants }) => [
-      ...[printable(name), id, kind === "join" ? "join" : rights.join(" ") + (grants === true ? " (grants)" : "")],
-      ...[buckets === null ? "all" : buckets.join(" "), expires === null ? "never" : formatTime(expires)],
+      printable(name),
+      id,
+      kind === "join" ? "join" : rights.join(" ") + (grants === true ? " (grants)" : ""),
+      buckets === null ? "all" : buckets.join(" "),
+      expires === null ? "never" : formatTime(expires),
     ]);
     const { links = [] } = found;
     for (const { name, buckets } of links) rows.push([printable(name), "-", "link", buckets.join(" "), "never"]);

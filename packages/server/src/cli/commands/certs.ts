@@ -107,7 +107,8 @@ async function init(cli: Cli, { dir, days = AUTHORITY_DAYS }: CertsOptions): Pro
 async function authorityIn(dir: string): Promise<Issue> {
   const read = async (name: string): Promise<PemFile> => ({ name, content: await readFile(name) });
   try {
-    const [certFile, keyFile] = [await read(join(dir, "ca.crt")), await read(join(dir, "ca.key"))];
+    const certFile = await read(join(dir, "ca.crt"));
+    const keyFile = await read(join(dir, "ca.key"));
     const all = certificatesIn(certFile);
     const key = keyIn(keyFile);
     // While one authority replaces another, the file has both.

@@ -118,10 +118,8 @@ function envelopePages(api: KvorumApi, bucket: string, prefix: string | undefine
   return async (limit, cursor, siblings) => {
     if (siblings !== undefined) return await itemPages(api, bucket, prefix)(limit, cursor, siblings);
     // Keys and entries have the same order, and the user's cursors are those of entries.
-    const [keys, entries] = [
-      ["keys", bucket, prefix ?? ""],
-      ["entries", bucket, prefix ?? ""],
-    ] as const;
+    const keys = ["keys", bucket, prefix ?? ""] as const;
+    const entries = ["entries", bucket, prefix ?? ""] as const;
     const bare = cursor && bareCursor(entries, cursor);
     const page = await api.keys(bucket, {
       prefix,

@@ -60,7 +60,10 @@ export function addResolveCommand(program: Command, cli: Cli): void {
     )
     .addOption(
       new Option("--undo", "undo the key's last resolution, provided that the key has not changed since").conflicts([
-        ...["pick", "value", "merge", "context"],
+        "pick",
+        "value",
+        "merge",
+        "context",
       ]),
     )
     .action((bucket: string | undefined, key: string | undefined, options: ResolveOptions) => {
@@ -125,7 +128,8 @@ async function resolve(cli: Cli, api: KvorumApi, name: Name, options: ResolveOpt
   }
   const context = options.context ?? envelope.context ?? "";
   const values = await shownOf(cli, envelope, options);
-  const [inbox, { contentType, prefer, pick, value }] = [new InboxApi(api), options];
+  const inbox = new InboxApi(api);
+  const { contentType, prefer, pick, value } = options;
   const needsDeletes = pick === "delete" || (values.length === 1 && value === undefined);
   const deletes = needsDeletes && envelope.version === undefined ? await racedDeletes(inbox, name, context) : [];
   const shown = [...values, ...deletes];

@@ -147,7 +147,9 @@ export class MergeDisplay {
     const mark = this.merge.kind === "text" ? "question: " : "";
     const { label } = this.differences.view;
     const origins = part.values.flatMap((_, at) => {
-      const [writer, site, setAt] = [part.writers?.[at], part.sites?.[at], part.setAt?.[at]];
+      const writer = part.writers?.[at];
+      const site = part.sites?.[at];
+      const setAt = part.setAt?.[at];
       const who = writer ? ` by ${printable(writer)}${setAt ? ` at ${formatTime(setAt)}` : ""}` : "";
       return writer || site ? `${label(at)}${who}${site ? ` from ${printable(site)}` : ""}` : [];
     });

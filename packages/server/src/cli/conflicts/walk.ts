@@ -147,7 +147,8 @@ class Walk {
       ...(display === undefined ? [] : waysToMerge(display)),
       ...(kept === undefined ? [] : ["m keep the merge that applications read"]),
       `${siblings.map((_, at) => letterOf(at)).join(", ")} ${carried ? "take all its values" : "take it whole"}`,
-      ...["s skip", "p postpone until tomorrow"],
+      "s skip",
+      "p postpone until tomorrow",
       ...(this.#decided.length === 0 ? [] : ["u undo the last"]),
       "q quit",
     ];

@@ -42,7 +42,8 @@ export class ImportedBucket {
 
   /** Warns about merge rules that do not apply to the item's value. A file is checked when it is read. */
   checked(item: SourceItem): SourceItem {
-    const [{ entry }, merging] = [item, this.#merging];
+    const { entry } = item;
+    const merging = this.#merging;
     if (entry === undefined || merging?.merge === undefined) return item;
     const { value, contentType } = entry;
     const check = <Body extends Uint8Array | LazyBody>(body: Body): Body => {

@@ -27,7 +27,8 @@ export class KeyCount {
   }
 
   add(key: string): void {
-    let [a, b] = [0x811c9dc5, key.length];
+    let a = 0x811c9dc5;
+    let b = key.length;
     for (let at = 0; at < key.length; at++) {
       a = Math.imul(a ^ key.charCodeAt(at), 0x85ebca6b);
       a ^= a >>> 15;

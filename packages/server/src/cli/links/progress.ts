@@ -42,7 +42,8 @@ export class SyncProgress {
   tell(text: string, topic = text, share?: number): void {
     const isTerminal = this.cli.io.stderr.isTTY === true;
     const percent = share === undefined || isTerminal ? "" : `${Math.floor(share * 100)}%, `;
-    const [line, atMs] = [printable(`${this.name}: ${percent}${text}`), performance.now()];
+    const line = printable(`${this.name}: ${percent}${text}`);
+    const atMs = performance.now();
     if (share !== undefined && isTerminal) {
       this.#last = { line, topic, atMs };
       return this.#bar.advance(0, () => `${barOf(share)} ${line}`);

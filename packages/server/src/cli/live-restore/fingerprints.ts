@@ -11,7 +11,10 @@ export const standings = { missing: 1, different: 2, equal: 3 } as const;
 export type Standing = (typeof standings)[keyof typeof standings];
 
 /** A slot has three words of the key's hash, two of the values' hash, and the standing, which is 0 in a free slot. */
-const [KEY_WORDS, VALUES, STANDING, WORDS] = [3, 3, 5, 6];
+const KEY_WORDS = 3;
+const VALUES = 3;
+const STANDING = 5;
+const WORDS = 6;
 const LOAD_MAX = 0.75;
 
 export class Fingerprints {
@@ -29,7 +32,8 @@ export class Fingerprints {
 
   /** Notes what the target has under this key. Undefined if the backup lacks the key. */
   compare(key: ItemKey, versions: readonly ExportedVersion[]): Standing | undefined {
-    const [slots, at] = [this.#slots, this.#find(keyHash(key))];
+    const slots = this.#slots;
+    const at = this.#find(keyHash(key));
     if (slots[at + STANDING] === 0) return undefined;
     const isEqual = valuesHash(versions).every((word, index) => word === slots[at + VALUES + index]);
     return (slots[at + STANDING] = isEqual ? standings.equal : standings.different);

@@ -52,7 +52,8 @@ function changedParts(change: SettingChange): readonly SettingChange[] {
   const { name } = change;
   if (name !== "merge" && name !== "indexes") return [change];
   const partsOf = (setting: unknown): Map<string, unknown> => new Map(Object.entries(setting ?? {}));
-  const [now, backup] = [partsOf(change.now), partsOf(change.backup)];
+  const now = partsOf(change.now);
+  const backup = partsOf(change.backup);
   return [...new Set([...now.keys(), ...backup.keys()])]
     .filter((part) => !isDeepStrictEqual(now.get(part), backup.get(part)))
     .map((part) => ({

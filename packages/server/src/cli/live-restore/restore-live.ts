@@ -222,10 +222,20 @@ class LiveRestore {
     if (options.json !== true) return await cli.print(`${line}\n`);
     const { added, overwritten, deleted, unchanged } = counts;
     await cli.printJson({
-      ...{ [target.noun]: target.name, source: options.name, dryRun: options.dryRun === true },
-      ...{ backup: found.name, at: new Date(found.backup.at).toISOString(), state: found.state },
-      ...{ added, overwritten, deleted, unchanged, expired: plan.expired },
-      ...{ settings: plan.settings, recreated: plan.fixed.length > 0, links },
+      [target.noun]: target.name,
+      source: options.name,
+      dryRun: options.dryRun === true,
+      backup: found.name,
+      at: new Date(found.backup.at).toISOString(),
+      state: found.state,
+      added,
+      overwritten,
+      deleted,
+      unchanged,
+      expired: plan.expired,
+      settings: plan.settings,
+      recreated: plan.fixed.length > 0,
+      links,
       racedDeletes: plan.raced.map(readableName).map(({ key, sort }) => ({ key, sort })),
     });
   }

@@ -59,7 +59,8 @@ export class Sync {
   async plan(): Promise<Plan> {
     const expired = await this.#readSource();
     const target = await this.target.describe();
-    const [wanted, now] = [this.original.settings, target?.settings];
+    const wanted = this.original.settings;
+    const now = target?.settings;
     const isFilled = target !== undefined && (await hasKeys(this.target.api, target));
     const fixed = now === undefined ? [] : this.target.fixedAgainst(wanted, now, isFilled);
     const settings = Object.keys({ ...wanted, ...now })
@@ -92,7 +93,8 @@ export class Sync {
     // The plan does not remember the keys to delete. And with other settings, keys may show siblings that were hidden.
     if (isStale || plan.settings.length > 0 || (this.replaces && deleted > 0)) {
       counts = this.#noCounts();
-      const [what, total] = [`${this.replaces ? "searching for newer" : "comparing"} ${target.unit}s`, sizeOf(plan)];
+      const what = `${this.replaces ? "searching for newer" : "comparing"} ${target.unit}s`;
+      const total = sizeOf(plan);
       await this.#step(what, plan.fixed.length > 0 ? 0 : total, async (advance) => {
         const surplus = this.#surplus(to, counts, advance);
         if (this.replaces) await target.delete(surplus, to);

@@ -172,7 +172,8 @@ export class Registry {
 
   async #apply(change: Change, stored: Stored, next: CatalogEntry): Promise<Answer> {
     const { entry } = stored;
-    const [isDefined, isDropped] = [next.table !== entry.table, next.dropped !== entry.dropped];
+    const isDefined = next.table !== entry.table;
+    const isDropped = next.dropped !== entry.dropped;
     const table = next.table ?? next.dropped;
     const deletedIndexes = entry.table?.globalIndexes.filter(({ id }) =>
       table?.globalIndexes.every((kept) => kept.id !== id),

@@ -45,7 +45,8 @@ export class TableSizes {
   async #measure(table: Table, nowMs: number, last: Kept | undefined): Promise<TableSize> {
     const count = (await this.#counted(nowMs)).find(({ name }) => name === table.bucket)?.total ?? 0;
     if (count === 0) return sizeOf(table, [], 0);
-    const [query, options] = [{ bucket: table.bucket, ...SAMPLE }, { via: "node", timeoutMs: ASK_MS } as const];
+    const query = { bucket: table.bucket, ...SAMPLE };
+    const options = { via: "node", timeoutMs: ASK_MS } as const;
     const page = await asked<ItemPage>((reply) => this.node.ranges.scan(query, options, reply)).catch(unanswered);
     const sample = page && (await storedIn(this.primitives, page.items).catch(unanswered));
     // A page that ran out of time may be empty, and tells nothing then.

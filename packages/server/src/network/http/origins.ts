@@ -32,7 +32,12 @@ const LOCAL_DOMAINS = [
   ...["docker", "testcontainers", "containers", "rancher-desktop", "lima", "orb", "minikube", "k3d"].map(
     (tool) => `.${tool}.internal`,
   ),
-  ...[".localhost", ".cluster.local", ".clusterset.local", ".svc", ".orb.local", ".dns.podman"],
+  ".localhost",
+  ".cluster.local",
+  ".clusterset.local",
+  ".svc",
+  ".orb.local",
+  ".dns.podman",
 ];
 const PREFLIGHT_SECONDS = "600";
 /** How many allowed values of `Host` are remembered, so that they need not be parsed for every request. */

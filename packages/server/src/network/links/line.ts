@@ -100,7 +100,10 @@ export class Line implements LinkSocket {
     if (this.#state === "closing" || this.isEnded) return;
     // Later, because the listener must not hear of the end during its own call.
     if (this.#turnBytes === 0) queueMicrotask(() => this.#endTurn());
-    if (this.#unsentBytes === 0) [this.#largestBytes, this.#movedAtMs] = [0, this.#context.clock.monotonicMs()];
+    if (this.#unsentBytes === 0) {
+      this.#largestBytes = 0;
+      this.#movedAtMs = this.#context.clock.monotonicMs();
+    }
     this.#turnBytes += frame.length + FRAME_BYTES;
     this.#count(frame.length + FRAME_BYTES);
     this.#waiting.push(frame);
@@ -128,7 +131,8 @@ export class Line implements LinkSocket {
   end({ reason, isRefused }: Ending): void {
     if (this.isEnded) return;
     const listener = this.#listener;
-    [this.#state, this.#listener] = ["ended", undefined];
+    this.#state = "ended";
+    this.#listener = undefined;
     this.#cancelDeadline?.();
     this.#waiting.length = 0;
     this.#count(-this.#unsentBytes);

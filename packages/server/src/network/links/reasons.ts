@@ -37,7 +37,8 @@ export function endingOfError(to: string, { code = "", message, syscall }: NodeJ
 
 /** For an answer that does not open the connection. `body` may be only its beginning. */
 export function endingOfAnswer(to: string, { statusCode: status = 0, headers }: IncomingMessage, body: string): Ending {
-  const [said, detail] = [`${to} responds with ${status}`, detailOf(body)];
+  const said = `${to} responds with ${status}`;
+  const detail = detailOf(body);
   if (isPassing(status)) return offline(`${said}: ${detail ?? "a proxy there reaches no member, or is overloaded"}`);
   if (status >= 300 && status < 400)
     return refused(`${said}, and a link follows no redirect; it leads to ${shown(headers.location ?? "no address")}`);

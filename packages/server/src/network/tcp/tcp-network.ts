@@ -301,7 +301,10 @@ export class TcpNetwork implements Network, SessionOwner<PeerConnection> {
       this.#counts.malformed++;
       const who = session.isGreeted ? session.hello : undefined;
       this.#log.write("warn", "a connection sent an invalid message", {
-        ...{ address: session.address, name: who?.name, role: who?.role, reason },
+        address: session.address,
+        name: who?.name,
+        role: who?.role,
+        reason,
       });
     }
     // The first release had no TLS.

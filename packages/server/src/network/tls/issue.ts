@@ -35,7 +35,9 @@ const BEFORE_MS = 3_600_000;
 export async function issueAuthority(days: number): Promise<Issue> {
   const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const certificate = await X509CertificateGenerator.createSelfSigned({
-    ...{ ...validity(days), keys, signingAlgorithm: ALGORITHM },
+    ...validity(days),
+    keys,
+    signingAlgorithm: ALGORITHM,
     // Two authorities must not have the same name: TLS would take the certificates of one for those of the other.
     name: `CN=Kvorum ${randomBytes(4).toString("hex")}`,
     extensions: [
@@ -63,7 +65,10 @@ export async function issueFor(
     role === "member" ? [ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth] : [ExtendedKeyUsage.clientAuth];
   const issuer = new Issued(authority.cert);
   const certificate = await X509CertificateGenerator.create({
-    ...{ ...validity(days), signingKey, signingAlgorithm: ALGORITHM, publicKey: keys.publicKey },
+    ...validity(days),
+    signingKey,
+    signingAlgorithm: ALGORITHM,
+    publicKey: keys.publicKey,
     subject: `CN=${names[0]}`,
     issuer: issuer.subject,
     extensions: [

@@ -26,7 +26,8 @@ export function addStoreMetrics(registry: Registry, stats: () => LogStats, parti
     labelNames: ["kind"],
     registers: [registry],
     collect() {
-      const [{ liveBytes, liveBytesByPartition: all }, count] = [stats(), partitions()];
+      const { liveBytes, liveBytesByPartition: all } = stats();
+      const count = partitions();
       const sumOf = (from: number, to?: number): number => all.slice(from, to).reduce((sum, bytes) => sum + bytes, 0);
       // The history and the journal have the two numbers behind the ring's last (docs/formats/data-folder.md).
       this.set({ kind: "records" }, sumOf(0, count));

@@ -111,10 +111,15 @@ export class TrafficSamples {
     const reading = now.readTimes.map((count, at) => count - (before.readTimes[at] ?? 0));
     const writing = now.writeTimes.map((count, at) => count - (before.writeTimes[at] ?? 0));
     return {
-      ...{ reads: rate("reads"), writes: rate("writes"), failed: rate("failed"), refused: rate("refused") },
+      reads: rate("reads"),
+      writes: rate("writes"),
+      failed: rate("failed"),
+      refused: rate("refused"),
       conflicts: rate("conflicts"),
-      ...{ readP50: percentileMs(reading, bounds, 0.5), readP99: percentileMs(reading, bounds, 0.99) },
-      ...{ writeP50: percentileMs(writing, bounds, 0.5), writeP99: percentileMs(writing, bounds, 0.99) },
+      readP50: percentileMs(reading, bounds, 0.5),
+      readP99: percentileMs(reading, bounds, 0.99),
+      writeP50: percentileMs(writing, bounds, 0.5),
+      writeP99: percentileMs(writing, bounds, 0.99),
     };
   }
 }

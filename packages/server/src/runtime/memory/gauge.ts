@@ -96,7 +96,10 @@ export class Gauge implements MemoryGauge {
     const nowMs = (this.#askedAtMs = this.#options.clock.monotonicMs());
     if (this.#unmeasuredBytes >= MIB || nowMs - this.#now.atMs >= LOOK_MS.busy) this.#measure();
     this.#unmeasuredBytes += bytes;
-    if (nowMs - this.#promisedAtMs >= PROMISED_MS) [this.#promisedBytes, this.#promisedAtMs] = [0, nowMs];
+    if (nowMs - this.#promisedAtMs >= PROMISED_MS) {
+      this.#promisedBytes = 0;
+      this.#promisedAtMs = nowMs;
+    }
     const fits = (): boolean => {
       const costBytes = this.#promisedBytes + bytes * COST.times;
       return this.hasRoomFor(costBytes - Math.min(this.#now.reusableBytes, costBytes * COST.buffers));

@@ -34,7 +34,8 @@ function adviceFor(code: string, path: string, folder: string): string {
   // The path may be missing, or hidden by a folder above it.
   let seen = path;
   while (!existsSync(seen) && dirname(seen) !== seen) seen = dirname(seen);
-  const [{ uid, mode }, own] = [statSync(seen), process.geteuid?.()];
+  const { uid, mode } = statSync(seen);
+  const own = process.geteuid?.();
   const state = `${seen === path ? "it" : seen} belongs to user ${uid} and has the mode ${(mode & 0o777).toString(8)}`;
   if (uid === own) return `${state}; let its owner read and write it (chmod)`;
   if (!seen.startsWith(folder))

@@ -27,7 +27,10 @@ export type Unlock = () => Promise<void>;
  * that opens a file without sharing on Windows.
  */
 const OPEN_LOCKED: Readonly<Partial<Record<NodeJS.Platform, number>>> = {
-  ...{ darwin: 0x20, freebsd: 0x20, netbsd: 0x20, openbsd: 0x20 },
+  darwin: 0x20,
+  freebsd: 0x20,
+  netbsd: 0x20,
+  openbsd: 0x20,
   win32: 0x1000_0000,
 };
 

@@ -40,7 +40,8 @@ export async function convertRecords(
 ): Promise<Conversion> {
   const { storage } = opened;
   const old = await new Promise<Format2Records>((done) => Format2Records.load(primitives, storage, done));
-  let [records, unreadable] = [0, 0];
+  let records = 0;
+  let unreadable = 0;
   let batch: RecordWrite[] = [];
   let bytes = 0;
   let fromHash = 0n;
@@ -57,12 +58,16 @@ export async function convertRecords(
     const { damaged } = await new Promise<Scanned>((done) => storage.scan(partition, fromHash, HASH_MAX, visit, done));
     unreadable += damaged;
     const isFull = bytes >= batchBytes;
-    if (!isFull) [partition, fromHash] = [partition + 1, 0n];
+    if (!isFull) {
+      partition = partition + 1;
+      fromHash = 0n;
+    }
     if (batch.length > 0 && (isFull || partition === old.partitions)) {
       const error = await written(opened, batch);
       if (error !== undefined) return { records, unreadable, error };
       records += batch.length;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     onProgress(records, partition / old.partitions);
   }
@@ -83,6 +88,9 @@ async function written(
     await sleep(FULL_PAUSE_MS);
     const now = stats().diskBytes;
     // Only a new low counts as progress: a merge that fails for lack of space changes the size, too.
-    if (now < (diskBytes as number)) [diskBytes, attempts] = [now, 0];
+    if (now < (diskBytes as number)) {
+      diskBytes = now;
+      attempts = 0;
+    }
   }
 }

@@ -106,7 +106,8 @@ test.concurrent.each(["before", "after"])(
 );
 
 test.concurrent("a wrong token blocks only the link, waits end as they are told, and the right token renews it", async () => {
-  const [revoked, link] = [await sites.invite("tokens"), await sites.invite("tokens")];
+  const revoked = await sites.invite("tokens");
+  const link = await sites.invite("tokens");
   const warnings: string[] = [];
   const note = ({ message }: Error): number => warnings.push(message);
   process.on("warning", note);

@@ -15,8 +15,19 @@ const utf8 = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 /** Random values in these fields would make nearly every request invalid. */
 const USUAL = {
-  ...{ cursor: "", limit: 100, hops: 0, waitMs: 0, index: "own", filter: "{}", start: "", context: new Uint8Array() },
-  ...{ contentType: "application/json", writer: "w", ifAbsent: false, op: "delete", action: "put" },
+  cursor: "",
+  limit: 100,
+  hops: 0,
+  waitMs: 0,
+  index: "own",
+  filter: "{}",
+  start: "",
+  context: new Uint8Array(),
+  contentType: "application/json",
+  writer: "w",
+  ifAbsent: false,
+  op: "delete",
+  action: "put",
 };
 const LEFT_OUT = new Set(
   "r w end sort operation ifMatch ifNoneMatch ifVersion keepsValue changes touch patch document explain reservation idempotencyKey ttlSeconds expiresAtMs".split(
@@ -100,7 +111,8 @@ export async function greet(address: string, credential: string) {
   const socket = connect({ host, port: Number(port), noDelay: true });
   const parser = new FrameParser(allMessages, text, Infinity);
   const waiting = new Map<number, { resolve(answer: Message): void; reject(error: Error): void }>();
-  let [clusterId, next] = [NO_CLUSTER, 0];
+  let clusterId = NO_CLUSTER;
+  let next = 0;
   socket.on("data", (chunk) =>
     parser.push(chunk, (frame) => {
       clusterId = frame.clusterId;

@@ -10,7 +10,8 @@ beforeAll(async () => void (users = await openUsers()), 120_000);
 afterAll(() => users.close());
 
 const OVER = ["TCP", "a WebSocket"];
-const [buckets, rights] = [Object.keys(SHARED), ["read", "write"] as const];
+const buckets = Object.keys(SHARED);
+const rights = ["read", "write"] as const;
 const sign = (entries: readonly GrantListEntry[], more = {}) =>
   signGrant(users.grantKey, { user: "ada", ttl: "1h", allow: entries, ...more });
 
@@ -69,7 +70,8 @@ async function writersOf(bucket: string, key: string): Promise<unknown[]> {
 test.each(OVER)("I1283: over %s, the grant's user is the writer, and a conflict shows it", async (over) => {
   const kv = await clientOver(over, { token: users.grant, name: "mallory" });
   const bob = await clientOver(over, { token: await sign(allow, { user: "bob" }) });
-  const [documents, values] = [kv.documents("plain"), kv.bucket("plain", { codec: json() })];
+  const documents = kv.documents("plain");
+  const values = kv.bucket("plain", { codec: json() });
   const registers = kv.consistentBucket("consistent", { codec: json() });
   const many = (key: string) => Array.from({ length: 100 }, (_, at) => ({ key: at === 99 ? key : key + at, value: 1 }));
   const writes: [string, (key: string) => Promise<unknown>][] = [
@@ -107,7 +109,8 @@ test("I1283: over HTTP, the grant's user is the writer, whatever the header says
   ];
   for (const [at, [bucket, method, path, bodyOf, headers]] of writes.entries()) {
     const key = `ada/http-${at}`;
-    const [target, body] = [path.replace("KEY", encodeURIComponent(key)), JSON.stringify(bodyOf(key))];
+    const target = path.replace("KEY", encodeURIComponent(key));
+    const body = JSON.stringify(bodyOf(key));
     await users.send(users.grant, method, target, body, { "kvorum-writer": "mallory", ...headers });
     expect([at, await writersOf(bucket, key)]).toEqual([at, ["ada"]]);
   }

@@ -180,7 +180,8 @@ test("I1029: signGrant makes a standard JWT, and names each mistake", async () =
 test("I1021: a grant limits an embedded program too", async () => {
   await users.node.close();
   await using kv = await open({ data: users.data, token: users.grant, timeout: 60_000 });
-  const [plain, ordered] = [kv.documents("plain"), kv.documents("ordered")];
+  const plain = kv.documents("plain");
+  const ordered = kv.documents("ordered");
   const calls = (key: string) => [
     () => plain.get(key),
     () => plain.put(key, { n: 1 }),
@@ -205,10 +206,8 @@ test("I1270, I1274: a grant's limits hold for an embedded program", async () => 
   const limits = { writesPerSecond: 0.001, valueBytes: 10 };
   const token = await signGrant(users.grantKey, { user: "ada", ttl: "1h", allow, limits });
   await using kv = await open({ data: users.data, token, timeout: 60_000 });
-  const [plain, consistent] = [
-    kv.bucket("plain", { codec: json() }),
-    kv.consistentBucket("consistent", { codec: json() }),
-  ];
+  const plain = kv.bucket("plain", { codec: json() });
+  const consistent = kv.consistentBucket("consistent", { codec: json() });
   const writes = (value: string, timeout?: number) => [
     () => plain.put("ada/limited", value, { timeout }),
     () => kv.transaction((tx) => tx.put(consistent, "ada/limited", value), { timeout }),

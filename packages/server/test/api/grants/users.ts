@@ -14,7 +14,8 @@ export const SHARED = {
 } as const;
 /** Ada has no right here, although the token has, and a key has her name. */
 export const CLOSED = "closed";
-export const [OWN_KEY, OWN_PREFIX] = ["ada", "ada/"];
+export const OWN_KEY = "ada";
+export const OWN_PREFIX = "ada/";
 /** The other user whom requests name. The name begins like ada's. */
 export const OTHER = "adam";
 /** No request has these names or values. */

@@ -25,10 +25,26 @@ const SETTINGS = ["GET /v1/buckets/:bucket", "GET /v1/indexes/:bucket", "client-
 const SERVED = [
   ...SETTINGS,
   ...["GET", "PUT", "PATCH", "DELETE"].map((method) => `${method} /v1/kv/:bucket/:key`),
-  ...["GET /v1/kv/:bucket", "GET /v1/ranges/:bucket/:key", "GET /v1/indexes/:bucket/:index", "GET /v1/watch/:bucket"],
-  ...["GET /v1/kv/:bucket/:key/history", "GET /v1/conflicts/:bucket/:key", "POST /v1/batch", "POST /v1/transactions"],
-  ...["get", "put", "client-puts", "transact", "client-list", "client-states", "client-entries", "client-range"],
-  ...["client-find", "client-watch", "ring", "ping"],
+  "GET /v1/kv/:bucket",
+  "GET /v1/ranges/:bucket/:key",
+  "GET /v1/indexes/:bucket/:index",
+  "GET /v1/watch/:bucket",
+  "GET /v1/kv/:bucket/:key/history",
+  "GET /v1/conflicts/:bucket/:key",
+  "POST /v1/batch",
+  "POST /v1/transactions",
+  "get",
+  "put",
+  "client-puts",
+  "transact",
+  "client-list",
+  "client-states",
+  "client-entries",
+  "client-range",
+  "client-find",
+  "client-watch",
+  "ring",
+  "ping",
 ];
 
 interface Result {
@@ -113,8 +129,13 @@ test("I1023: a grant for whole buckets lists their conflicts, and reaches no tab
   for (const path of ["/v1/conflicts?bucket=plain", "/v1/kv/plain", "/v1/indexes/ordered/all"])
     expect(await statusOf("GET", path)).toEqual([path, 200]);
   const refused = [
-    ...["/v1/conflicts", `/v1/conflicts?bucket=${CLOSED}`, "/v1/buckets", "/v1/resolutions"],
-    ...["/v1/kv/plain/ada?explain=true", "/v1/kv/plain/ada/explain", "/v1/indexes/ordered?progress=true"],
+    "/v1/conflicts",
+    `/v1/conflicts?bucket=${CLOSED}`,
+    "/v1/buckets",
+    "/v1/resolutions",
+    "/v1/kv/plain/ada?explain=true",
+    "/v1/kv/plain/ada/explain",
+    "/v1/indexes/ordered?progress=true",
   ].map((path) => ({ method: "GET", path }));
   for (const { method, path } of [...refused, ...routes.filter((route) => route.path.startsWith("/v1/tables/"))])
     expect(await statusOf(method, path.replace(":name", "plain"))).toEqual([expect.anything(), 403]);

@@ -206,7 +206,8 @@ test("a rule can show what it would write, resolve several keys page by page, an
   expect(dry.json()).toMatchObject({ batch: null, resolved: 5, skipped: 1, cursor: null });
   expect(await listed("bucket=many")).toHaveLength(6);
 
-  const [first, second] = [await post("/v1/resolutions", { ...order, limit: 3 }), undefined];
+  const first = await post("/v1/resolutions", { ...order, limit: 3 });
+  const second = undefined;
   const page = first.json() as { batch: string; cursor: string };
   const rest = await post("/v1/resolutions", { ...order, limit: 100, batch: page.batch, cursor: page.cursor });
   expect([second, rest.json()["cursor"]]).toEqual([undefined, null]);
@@ -216,7 +217,9 @@ test("a rule can show what it would write, resolve several keys page by page, an
   expect(resolutions[0]).toMatchObject({ id: page.batch, rule: "union", count: 5, by: "eve" });
 
   await put("many/k1", "[]", { context: (await show("many/k1")).context });
-  let [cursor, undone, changed] = [null as string | null, 0, 0];
+  let cursor = null as string | null;
+  let undone = 0;
+  let changed = 0;
   do {
     const answer = (await post(`/v1/resolutions/${page.batch}/undo`, { cursor })).json();
     undone += Number(answer["undone"]);

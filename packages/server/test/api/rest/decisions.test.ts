@@ -180,7 +180,8 @@ describe("expiry, type and line ends", () => {
   test("a new value needs a shown version that has not expired, or a new look at the key (I551)", async () => {
     for (const key of ["b/all", "b/all", "b/one"]) await put(key, "ends", { ttl: 60 });
     await put("b/one", "stays");
-    const [all, one] = [await show("b/all"), await show("b/one")];
+    const all = await show("b/all");
+    const one = await show("b/one");
     aheadMs = HOUR_MS;
     await decide("b/one", { context: one.context, value: "new" });
     const late = () => post("/v1/conflicts/b/all/resolve", { context: all.context, value: "new" });
@@ -379,7 +380,8 @@ describe("every conflict that the store accepts can be resolved and undone", () 
   test("500 long keys by one request of a rule", async () => {
     for (let at = 0; at < 1_000; at++) await put(`b/${longKey(at >> 1)}`, String(at));
     const { batch, resolved } = (await post("/v1/resolutions", { rule: "newest", limit: 500 })).json();
-    let [undone, cursor]: [number, unknown] = [0, null];
+    let undone: number = 0;
+    let cursor: unknown = null;
     do {
       const page = (await post(`/v1/resolutions/${String(batch)}/undo`, { cursor })).json();
       undone += Number(page["undone"]);

@@ -9,7 +9,8 @@ let api: Harness;
 let close: () => Promise<void>;
 beforeAll(async () => {
   const { node, primitives, close: stop } = await memoryNode();
-  [api, close] = [await serveRest({}, 0, { node, primitives }), stop];
+  api = await serveRest({}, 0, { node, primitives });
+  close = stop;
 });
 afterAll(async () => {
   await api.api.close();

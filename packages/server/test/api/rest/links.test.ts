@@ -8,7 +8,8 @@ import { serveRest } from "./harness.js";
 
 const lines: Record<string, unknown>[] = [];
 const log = (_level: string, event: string, about?: object): void => void lines.push({ event, ...about });
-const [hq, shop] = [useServedNodes({ auth: true, log }), useServedNodes({ auth: true, log })];
+const hq = useServedNodes({ auth: true, log });
+const shop = useServedNodes({ auth: true, log });
 
 const urlOf = (site: ServedNodes): string => `http://${site.nodes[0]?.httpAddress}`;
 const ask = async (site: ServedNodes, method: string, path: string, body?: unknown) =>
@@ -38,7 +39,8 @@ test("a link is made, awaited and removed, and only the invitation shows its tok
 
 test("an administrator of some buckets changes only their links", async () => {
   const order = { name: "some", rights: ["administer"], buckets: ["own-*"] };
-  const [atHq, atShop] = [await ask(hq, "POST", "/v1/tokens", order), await ask(shop, "POST", "/v1/tokens", order)];
+  const atHq = await ask(hq, "POST", "/v1/tokens", order);
+  const atShop = await ask(shop, "POST", "/v1/tokens", order);
   const { token } = await link(hq, "invite wide --bucket own-a,pay");
   for (const words of ["invite new --bucket own-a,pay", "invite wide --bucket own-a", "resync wide", "remove wide"])
     expect(await link(hq, words, atHq.token), words).toMatchObject(FORBIDDEN);

@@ -83,7 +83,9 @@ function picked({ merge, siblings }: Shown, picks: Readonly<Record<string, numbe
 }
 
 const line = (sku: string, qty = 1): object => ({ sku, qty });
-const [pen, book, lamp] = [line("pen"), line("book"), line("lamp")];
+const pen = line("pen");
+const book = line("book");
+const lamp = line("lamp");
 
 describe("the view of a merge", () => {
   test("has the ancestor, a row for each element, who changed what, and only true conflicts as questions", async () => {

@@ -29,7 +29,8 @@ test("a node is ready again when its leave is taken back, unless it is about to 
   const own = await serveRest();
   onTestFinished(() => own.api.close());
   const readiness = async (): Promise<number> => (await own.ask("GET", "/health/ready")).status;
-  const [first, second] = [new AbortController(), new AbortController()];
+  const first = new AbortController();
+  const second = new AbortController();
   const waiting = own.api.leave(3_600_000, first.signal);
   expect(await readiness()).toBe(503);
   first.abort();

@@ -171,7 +171,8 @@ test.each([
   ["nothing", nothing],
 ])("HEAD returns the headers of GET without a body: %s", async (_what, got) => {
   api.node.got = ok(got);
-  const [get, head] = [await api.ask("GET", "/v1/kv/b/k"), await api.ask("HEAD", "/v1/kv/b/k")];
+  const get = await api.ask("GET", "/v1/kv/b/k");
+  const head = await api.ask("HEAD", "/v1/kv/b/k");
   expect(head.status).toBe(get.status);
   expect(head.body.length).toBe(0);
   expect({ ...head.headers, date: "" }).toEqual({ ...get.headers, date: "" });

@@ -93,12 +93,14 @@ describe.each([
 
   test("can go on from its own value and the context of its response", async () => {
     const [at, seen] = await staleForm({ n: 10, a: [1] }, [{ n: 9, a: [1, 2] }], forgets);
-    let [base, context] = [{ n: 10, a: [1] }, seen];
+    let base = { n: 10, a: [1] };
+    let context = seen;
     for (const added of [3, 4, 5]) {
       const value = { n: base.n - 1, a: [...base.a, added] };
       const send = (): Promise<Answer> => save(at, base, value, { ...context, "idempotency-key": `${at}${added}` });
       if (added === 4) await send();
-      [base, context] = [value, contextOf(await send())];
+      base = value;
+      context = contextOf(await send());
     }
     const [value, conflicts] = (await shown(at)) as [typeof base, object];
     expect([value.n, value.a.toSorted((a, b) => a - b), conflicts]).toEqual([6, [1, 2, 3, 4, 5], {}]);

@@ -76,7 +76,8 @@ describe("one key", () => {
         const answer = await ask("PUT", `${at("n")}&rebase=true`, `{"n":${n + 1}}`, seen);
         if (answer.status === 204) return;
         expect(answer.json()).toMatchObject({ status: 412, effect: "none", paths: [] });
-        [n, seen] = [(answer.json()["merged"] as { n: number }).n, contextOf(answer)];
+        n = (answer.json()["merged"] as { n: number }).n;
+        seen = contextOf(answer);
       }
     };
     await Promise.all(Array.from({ length: 5 }, count));

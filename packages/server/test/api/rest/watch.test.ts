@@ -47,7 +47,8 @@ async function watch(path: string, headers: OutgoingHttpHeaders = {}, { port } =
     .on("data", (chunk: string) => (text += chunk));
   const all = () =>
     [...text.matchAll(/^event: (\w+)\nid: (.+)\ndata: (.+)\n\n/gm)].map(([, event, id = "", data = ""]) => ({
-      ...{ event, id },
+      event,
+      id,
       data: JSON.parse(data) as Record<string, unknown>,
     }));
   const events = async (count: number) => {

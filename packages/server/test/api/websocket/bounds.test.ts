@@ -19,14 +19,21 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const PING: Message = { kind: "ping" };
 const putsOf = (bytes: number): Message => ({
-  ...{ kind: "client-puts", bucket: "b", contentType: "a/b", writer: "", withReceipts: false },
+  kind: "client-puts",
+  bucket: "b",
+  contentType: "a/b",
+  writer: "",
+  withReceipts: false,
   entries: [{ key: new Uint8Array(1), value: new Uint8Array(bytes).fill(7), operationId: new Uint8Array(16) }],
 });
 /** The node below answers with a text of this length. */
 const askFor = (bytes: number): Message => ({ kind: "client-bucket", bucket: String(bytes) });
 
 async function openNode(httpLimits = {}) {
-  const [clock, log, node, got] = [new ManualClock(), vi.fn(), new FakeNode(), [] as Message[]];
+  const clock = new ManualClock();
+  const log = vi.fn();
+  const node = new FakeNode();
+  const got = [] as Message[];
   const metrics = new NodeMetrics(() => node.stats(), false);
   const origins = { hosts: [], corsOrigins: ["https://app.example"] };
   const server = new HttpServer({ clock, metrics, log, origins, limits: httpLimits });
@@ -51,7 +58,13 @@ async function openNode(httpLimits = {}) {
   const url = `http://127.0.0.1:${port}`;
   const open = (options = {}, query = "") => Page.open(`${url}/v1/client${query}`, options);
   return {
-    ...{ url, clock, log, got, connections, open, stop },
+    url,
+    clock,
+    log,
+    got,
+    connections,
+    open,
+    stop,
     count: () => webClients.stats?.inbound,
     async greeted(options = {}) {
       const page = await open(options);
@@ -249,7 +262,8 @@ describe("with little memory", () => {
 
   test("unread responses end their connection, and no other", async () => {
     const node = await openNode(small);
-    const [healthy, deaf] = [await node.greeted(), await node.greeted()];
+    const healthy = await node.greeted();
+    const deaf = await node.greeted();
     deaf.socket.pause();
     for (let id = 1; id <= 200; id++) deaf.send(frameOf(askFor(200 * KIB), id));
     await soon(() => expect(node.count()).toBe(1));
@@ -259,7 +273,9 @@ describe("with little memory", () => {
 
 test("a stop tells each page its last request, and does not wait for a dead one", async () => {
   const node = await openNode();
-  const [page, silent, dead] = [await node.greeted(), await node.open(), await node.greeted()];
+  const page = await node.greeted();
+  const silent = await node.open();
+  const dead = await node.greeted();
   await page.ask(PING);
   dead.socket.pause();
   await nextTurn();

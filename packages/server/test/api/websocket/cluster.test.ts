@@ -106,7 +106,8 @@ describe("four members with tokens", () => {
     await Promise.all(watches.map((watch) => watch.next()));
 
     for (const [at, kv] of clients.entries()) {
-      const [counts, items] = [kv.documents("counts"), kv.documents("items", { ordered: true })];
+      const counts = kv.documents("counts");
+      const items = kv.documents("items", { ordered: true });
       await counts.patch("k", { increment: { "/count": 1 } });
       await counts.update("k", ({ count }) => ({ count: count + 10 }));
       expect((await counts.get("k", { explain: true })).value).toEqual({ count: 11 * (at + 1) });
@@ -157,7 +158,8 @@ describe("four members with tokens", () => {
     };
     await add();
     const at = (await Promise.all(urls().map(connected))).indexOf(true);
-    let [added, isStopped] = [1, false];
+    let added = 1;
+    let isStopped = false;
     const adding = Array.from({ length: 4 }, async () => {
       for (let isLast = false; !isLast; added++) {
         isLast = isStopped;

@@ -144,7 +144,8 @@ export class History {
 
   async #oneRun(): Promise<void> {
     this.#write();
-    const [cluster, logs] = [this.#cluster, this.#logs];
+    const cluster = this.#cluster;
+    const logs = this.#logs;
     const away = NAMES.filter(() => this.#below(8) === 0);
     const members = NAMES.map((name) => {
       const isAway = away.includes(name);

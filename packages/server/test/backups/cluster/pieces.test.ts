@@ -76,7 +76,8 @@ it.each([
 });
 
 it("a file grows past the most pieces, is closed, and restores; pruning frees the pieces that were joined", async () => {
-  let [text, earlier] = ["", undefined as Place | undefined];
+  let text = "";
+  let earlier = undefined as Place | undefined;
   const sent: number[] = [];
   for (let minute = 0; minute < PIECES_MAX + 2; minute++) {
     text += String(minute).padEnd(10);
@@ -116,7 +117,8 @@ it("each piece has a key and a nonce of its own, and two that are swapped are re
 it("a process that goes on fetches only its new catalog, however many backups there are", async () => {
   const requests: string[] = [];
   store = new MemoryStore(store.files, (request) => void requests.push(request));
-  let [text, earlier] = ["", undefined as Place | undefined];
+  let text = "";
+  let earlier = undefined as Place | undefined;
   for (let minute = 0; minute < 20; minute++) {
     requests.length = 0;
     ({ place: earlier } = await take({ "1.log": (text += "x") }, { earlier }));
@@ -161,9 +163,14 @@ describe("thinning (I962)", () => {
 
   it("keeps the newest, the last of each hour, and the last of each day", async () => {
     expect(await after(every(20, 4 * 24 * 60), { keep: 4, keepHourly: 4, keepDaily: 3 })).toEqual([
-      ...["02T23-40", "03T23-40"],
-      ...["04T20-40", "04T21-40"],
-      ...["04T22-40", "04T23-00", "04T23-20", "04T23-40"],
+      "02T23-40",
+      "03T23-40",
+      "04T20-40",
+      "04T21-40",
+      "04T22-40",
+      "04T23-00",
+      "04T23-20",
+      "04T23-40",
     ]);
   });
 
@@ -183,13 +190,17 @@ describe("thinning (I962)", () => {
       const retention = { keep: 1 + rng.below(5), keepHourly: 1 + rng.below(4), keepDaily: 1 + rng.below(3) };
       const recipients = seed % 3 === 0 ? [recipient] : [];
       const logs = new Map<string, Log>();
-      let [closed, segment, text] = [{} as Log, 1, ""];
+      let closed = {} as Log;
+      let segment = 1;
+      let text = "";
       for (let step = 0; step < 60; step++) {
         // A crash cuts off the end, which is then written anew.
         if (rng.below(8) === 0) text = text.slice(0, rng.below(text.length + 1));
         text += String(step).repeat(rng.below(4));
-        if (rng.below(10) === 0)
-          [closed, text] = [{ ...closed, [`${segment}.log`]: `${text} closed ${segment++}` }, ""];
+        if (rng.below(10) === 0) {
+          closed = { ...closed, [`${segment}.log`]: `${text} closed ${segment++}` };
+          text = "";
+        }
         if (rng.below(15) === 0) closed = Object.fromEntries(Object.entries(closed).slice(1));
         const log = { ...closed, [`${segment}.log`]: text };
         const { place, taken } = await take(log, { recipients }, rng.pick([1, 1, 1, 25, 400]) * MINUTE_MS);

@@ -123,7 +123,10 @@ it("lists all pages, with sizes, and knows archived files from those that can be
   ]);
   const files = await storeWith(KEYS).list("");
   expect(files.map(({ name, bytes, isArchived }) => `${name} ${bytes} ${isArchived}`)).toEqual([
-    ...["a 7 true", "b 7 false", "c 7 true", "d 7 false"],
+    "a 7 true",
+    "b 7 false",
+    "c 7 true",
+    "d 7 false",
   ]);
   expect(seen[1]?.url).toContain("continuation-token=t");
 });
@@ -178,8 +181,11 @@ it("takes the role of a service account, and trusts the authorities of AWS_CA_BU
   await writeFile(join(folder, "ca"), authority.cert);
   await writeFile(join(folder, "token"), "dummy-token");
   await storeWith({
-    ...{ AWS_ACCESS_KEY_ID: undefined, AWS_SECRET_ACCESS_KEY: undefined, AWS_CA_BUNDLE: join(folder, "ca") },
-    ...{ AWS_WEB_IDENTITY_TOKEN_FILE: join(folder, "token"), AWS_ROLE_ARN: "arn:aws:iam::000000000000:role/dummy" },
+    AWS_ACCESS_KEY_ID: undefined,
+    AWS_SECRET_ACCESS_KEY: undefined,
+    AWS_CA_BUNDLE: join(folder, "ca"),
+    AWS_WEB_IDENTITY_TOKEN_FILE: join(folder, "token"),
+    AWS_ROLE_ARN: "arn:aws:iam::000000000000:role/dummy",
   }).remove("f");
   expect([seen[0]?.body.toString(), signer()]).toEqual([expect.stringContaining("dummy-token"), "account us-east-1"]);
 });
@@ -213,7 +219,8 @@ async function serveTiered(ageDays: number) {
   await serve([
     (response, request) => {
       const { pathname, searchParams } = new URL(request.url ?? "", "http://s3");
-      const [key, prefix] = [pathname.slice("/my.bucket/".length), searchParams.get("prefix")];
+      const key = pathname.slice("/my.bucket/".length);
+      const prefix = searchParams.get("prefix");
       if (prefix !== null) {
         const about = `<StorageClass>INTELLIGENT_TIERING</StorageClass><LastModified>${modified}</LastModified>`;
         const listed = [...bucket.files].filter(([name]) => name.startsWith(prefix));

@@ -40,7 +40,8 @@ it.each(Array.from({ length: count(1, 30) }, (_, at) => 53 + at))(
     const expected: Map<number, string>[] = [];
     for (let n = 1; expected.length <= limits.backupCutsMax; n++) {
       // Some keys are written rarely, so that merges have something to copy.
-      const [key, text] = [n % 3 === 0 ? n % KEYS : n % 4, String(n).padEnd(150)];
+      const key = n % 3 === 0 ? n % KEYS : n % 4;
+      const text = String(n).padEnd(150);
       const written = new Promise((done) =>
         log.apply({ records: [{ ...keyOf(key), value: Buffer.from(text) }] }, done),
       );

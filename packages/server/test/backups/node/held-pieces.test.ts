@@ -32,7 +32,8 @@ beforeEach(async () => {
   data = join(folder, "data");
   await (await open({ data, name: "n1" })).close();
   cluster = (await ownerOf(join(data, "log"), await createPrimitives()))?.cluster as string;
-  [store, truncations] = [new MemoryStore(), 0];
+  store = new MemoryStore();
+  truncations = 0;
   snapshots = await FolderSnapshots.open(data, () => truncations);
 });
 afterEach(() => rm(folder, { recursive: true, force: true }));

@@ -16,7 +16,8 @@ let restores = 0;
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), "kvorum-times-"));
-  const [store, members] = [new FolderStore(join(folder, "place")), [memberOf("n1", {})]];
+  const store = new FolderStore(join(folder, "place"));
+  const members = [memberOf("n1", {})];
   for (const hour of HOURS) {
     vi.useFakeTimers({ toFake: ["Date"], now: timeOf(hour) });
     await takeBackup({ store, cluster: "c", members, recipients: [], partitions: [] });

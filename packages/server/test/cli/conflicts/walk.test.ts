@@ -90,7 +90,8 @@ const cart = (status: string, ...lines: readonly string[]): string =>
 const line = (sku: string, qty = 1): string => `{"sku":"${sku}","qty":${qty}}`;
 
 test("shows the value before and who changed what, and saves changes that do not conflict without a question", async () => {
-  const [web, phone] = [cart("new", line("pen", 3)), cart("new", line("pen"), line("lamp"))];
+  const web = cart("new", line("pen", 3));
+  const phone = cart("new", line("pen"), line("lamp"));
   await fork("k", cart("new", line("pen")), { web, phone });
   expect(await walk([])).toMatch(/^1 key merges automatically.*\nno key waits for conflict resolution/);
   const said = await walk(["m", ""], {}, "--all");

@@ -24,7 +24,8 @@ async function run(imports: number, write: () => Promise<void>, source = items) 
 }
 
 test("sixteen imports keep the cluster busy, and their writes wait a third less than with full windows", async () => {
-  let [freeAtMs, longestMs] = [0, 0];
+  let freeAtMs = 0;
+  let longestMs = 0;
   const { summaries, totalMs } = await run(16, async () => {
     freeAtMs = Math.max(freeAtMs, performance.now()) + 20;
     longestMs = Math.max(longestMs, freeAtMs - performance.now());

@@ -37,7 +37,8 @@ async function apart(first: object, second: object, hints = false) {
 }
 
 const item = (n: number): object => ({ pk: S("a"), n: N(n) });
-const [ADD_1, ADD_2] = [adding("scores", "a", 1), adding("scores", "a", 2)];
+const ADD_1 = adding("scores", "a", 1);
+const ADD_2 = adding("scores", "a", 2);
 
 it("finds an item whose merge stands where one of its siblings does", async () => {
   const { withN } = await apart(setting("scores", "a", "note", S("x")), ADD_2);

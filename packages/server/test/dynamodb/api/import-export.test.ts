@@ -33,10 +33,8 @@ async function fileOf(content: string | Buffer): Promise<string> {
 }
 
 it("brings every item from one table to another, through a folder with manifests", async () => {
-  const [from, to] = [
-    await served.table(),
-    await served.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] }),
-  ];
+  const from = await served.table();
+  const to = await served.table({ Tags: [{ Key: "kvorum:writes", Value: "available" }] });
   const lines = linesOf([
     itemOf("types", { n: { N: "12345678901234567890123" }, b: { B: "AP8=" }, m: { M: { s: { SS: ["é"] } } } }),
     ...["a", "b", "c", "d"].map((pk) => itemOf(pk, { text: { S: "x".repeat(400_000) } })),
@@ -64,7 +62,8 @@ it("finds the files of an export that Windows or macOS has saved, and notices a 
   const saved = join(folder, "copied");
   await writeExport(saved, Readable.from([linesOf([itemOf("a")])]), () => 1);
   const data = await dataFilesIn(saved);
-  const [listing, summary] = [join(saved, "manifest-files.json"), join(saved, "manifest-summary.json")];
+  const listing = join(saved, "manifest-files.json");
+  const summary = join(saved, "manifest-summary.json");
   const text = await readFile(listing, "utf8");
   for (const encoding of ["utf8", "utf16le"] as const) {
     await writeFile(listing, `\ufeff${text.replace("\n", "\r\n")}`, encoding);
@@ -199,7 +198,8 @@ it("does not export an available table from one owner, which may lack acknowledg
 });
 
 it("fails if another cluster answers before the end, and writes no manifests then", async () => {
-  const [table, saved] = [await served.table(), join(folder, "replaced")];
+  const table = await served.table();
+  const saved = join(folder, "replaced");
   let views = 0;
   const spy = vi.spyOn(KvorumApi.prototype, "cluster");
   spy.mockImplementation(async () => ({ cluster: `c${views++}`, members: [] }) as never);
@@ -259,7 +259,8 @@ it("hints at the table when a command about one key misses or runs at a terminal
   const exits = { "get a": 3, "get a --json": 3, "get a --sort s": 2, "put a 1 --sort s": 2, "delete a": 0 };
   for (const [line, exit] of Object.entries(exits)) {
     const [command = "", ...more] = line.split(" ");
-    const [table, plain] = [await kvorum(command, name, ...more), await kvorum(command, "plain", ...more)];
+    const table = await kvorum(command, name, ...more);
+    const plain = await kvorum(command, "plain", ...more);
     expect(table, line).toMatchObject({ exit, err });
     expect(table.err, line).not.toContain("--ordered");
     expect(plain.err, line).not.toContain("table");

@@ -90,7 +90,9 @@ describe("I472: expiry", () => {
       const ends = N(Math.floor(world.clock.wallMs() / 1000) + 10);
       await world.wait(Promise.all(keys.map((key) => world.begin("UpdateItem", setting("due", key, "ends", ends)))));
       return {
-        ...{ world, keys, expirers },
+        world,
+        keys,
+        expirers,
         fill: (name: string) => void (world.cluster.member(name).storage.full = true),
         kill: (name: string) => (expirers.get(name)?.stop(), world.cluster.kill(name)),
         spared: (lost: readonly string[]) =>
@@ -155,7 +157,8 @@ describe("I472: expiry", () => {
     it("I981: an item that was stored before the start expires", async () => {
       const { world, keys, expirers, left } = await expiring(3, 3);
       for (const expirer of expirers.values()) expirer.stop();
-      const [node, catalog] = [world.cluster.node("n1"), world.catalogAt("n1")];
+      const node = world.cluster.node("n1");
+      const catalog = world.catalogAt("n1");
       new Expirer({ node, catalog, primitives, clock: world.clock, log: () => {}, timeoutMs: 5_000 }).start();
       expect(await left(keys, 16_000)).toEqual([]);
     });
@@ -192,7 +195,8 @@ describe("I472: expiry", () => {
     it("while some can't be read, because the owners of their transactions' records have died", async () => {
       const { world, kill, spared, left } = await expiring(5, 60);
       const down = ["n4", "n5"];
-      const [busy, others] = [spared(down).slice(0, 20), spared(down).slice(20)];
+      const busy = spared(down).slice(0, 20);
+      const others = spared(down).slice(20);
       for (const id of busy)
         void world.begin("TransactWriteItems", { TransactItems: [{ Update: adding("due", id) }] }, { id });
       await world.pass(12);
@@ -230,7 +234,8 @@ describe("I472: expiry", () => {
     expect(await items("n2")).toEqual([{}, {}, {}]);
     for (const other of ["n2", "n3"]) cluster.heal("n1", other);
     await tables.pass(20_000);
-    const [moved, removed] = [{ pk: S("moved"), ends: N(now + 3_600) }, { pk: S("removed") }];
+    const moved = { pk: S("moved"), ends: N(now + 3_600) };
+    const removed = { pk: S("removed") };
     for (const node of NODES) expect(await items(node)).toEqual([{ Item: moved }, { Item: removed }, {}]);
   });
 });

@@ -272,7 +272,8 @@ describe("an available table", () => {
     tables.define("scores", { isAvailable: true, globalIndexes: [{ ...index, status: "ACTIVE" }] });
     await tables.wait(Promise.all(all.map((node) => tables.begin("UpdateItem", adding("scores", "a"), { at: node }))));
     await tables.pass(100);
-    const [ofIndex, Items] = [{ TableName: "scores", IndexName: "byN" }, [{ pk: S("a"), n: N(5) }]];
+    const ofIndex = { TableName: "scores", IndexName: "byN" };
+    const Items = [{ pk: S("a"), n: N(5) }];
     const KeyConditions = { n: { ComparisonOperator: "EQ", AttributeValueList: [N(5)] } };
     expect(await call("Query", { ...ofIndex, KeyConditions })).toMatchObject({ Items });
     expect(await call("Scan", ofIndex)).toMatchObject({ Items });

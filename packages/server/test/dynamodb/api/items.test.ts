@@ -11,7 +11,10 @@ const tables = new VirtualTables();
 const call = tables.call.bind(tables);
 const pk = { name: "pk", type: "S" } as const;
 const byOwner: GlobalIndex = {
-  ...{ name: "byOwner", id: "1", status: "ACTIVE", capacity: {} },
+  name: "byOwner",
+  id: "1",
+  status: "ACTIVE",
+  capacity: {},
   key: { hash: [{ name: "holder", type: "S" }], range: [] },
   projection: { type: "INCLUDE", attributes: ["shown"] },
 };
@@ -173,7 +176,9 @@ describe("single calls", () => {
     const units = async (operation: string, more: object = {}): Promise<unknown> =>
       (await call(operation, { ...metered, ...more }))["ConsumedCapacity"];
     const of = (table: number, global = 0, local = 0): object => ({
-      ...{ TableName: "indexed", CapacityUnits: table + global + local, Table: { CapacityUnits: table } },
+      TableName: "indexed",
+      CapacityUnits: table + global + local,
+      Table: { CapacityUnits: table },
       ...(global > 0 && { GlobalSecondaryIndexes: { byOwner: { CapacityUnits: global } } }),
       ...(local > 0 && { LocalSecondaryIndexes: { byRank: { CapacityUnits: local } } }),
     });
@@ -229,7 +234,8 @@ describe("batches", () => {
 
   it("list collection metrics under a table's ARN if the request has it, as transactions do", async () => {
     const TableArn = "arn:aws:dynamodb:local:000000000000:table/indexed";
-    const [asking, Key] = [{ ReturnItemCollectionMetrics: "SIZE" }, { pk: S("arn"), sk: N(1) }];
+    const asking = { ReturnItemCollectionMetrics: "SIZE" };
+    const Key = { pk: S("arn"), sk: N(1) };
     const batch = await call("BatchWriteItem", { RequestItems: { [TableArn]: [put("arn", Key)] }, ...asking });
     const TransactItems = [{ Delete: { TableName: TableArn, Key } }];
     const together = await call("TransactWriteItems", { TransactItems, ...asking });

@@ -107,7 +107,8 @@ it("calls of GetRecords take turns, unless the stream's last pages were small", 
   await tables.call("PutItem", { TableName: "streamed", Item: { pk: S("k") } });
   const iterator = await tables.call("GetShardIterator", {
     StreamArn: `arn:aws:dynamodb:local:000000000000:table/streamed/stream/${stream.label}`,
-    ...{ ShardId: "shardId-00000001700000000000-streamed", ShardIteratorType: "TRIM_HORIZON" },
+    ShardId: "shardId-00000001700000000000-streamed",
+    ShardIteratorType: "TRIM_HORIZON",
   });
   tables.cluster.timeline.run(1_000);
   for (const readsAtOnce of [8, 20]) {

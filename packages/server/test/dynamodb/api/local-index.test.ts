@@ -21,8 +21,11 @@ async function ranked(members: number, items: number) {
     await tables.wait(Promise.all(Array.from({ length: Math.min(100, items) }, (_, at) => put(from + at))));
   await tables.pass(500);
   const asked = {
-    ...{ TableName, IndexName: "local", ConsistentRead: true },
-    ...{ KeyConditionExpression: "pk = :a AND score <= :z", ExpressionAttributeValues: { ":a": S("a"), ":z": N(0) } },
+    TableName,
+    IndexName: "local",
+    ConsistentRead: true,
+    KeyConditionExpression: "pk = :a AND score <= :z",
+    ExpressionAttributeValues: { ":a": S("a"), ":z": N(0) },
   };
   const query = async (more = {}) => sortKeysIn(await tables.call("Query", { ...asked, ...more }, sent));
   return { tables, cluster, owners, put, query };

@@ -11,7 +11,8 @@ const updates = (count: number): object[] => Array.from({ length: count }, (_, n
 async function recordsOf(tables: VirtualTables): Promise<unknown> {
   const iterator = await tables.call("GetShardIterator", {
     StreamArn: `arn:aws:dynamodb:local:000000000000:table/${TABLE}/stream/${STREAM.label}`,
-    ...{ ShardId: "shardId-00000001700000000000-orders-0", ShardIteratorType: "TRIM_HORIZON" },
+    ShardId: "shardId-00000001700000000000-orders-0",
+    ShardIteratorType: "TRIM_HORIZON",
   });
   return (await tables.call("GetRecords", iterator))["Records"];
 }

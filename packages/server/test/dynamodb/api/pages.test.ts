@@ -94,7 +94,10 @@ describe.each([
       ];
       const [condition, holds] = pick(type === "N" ? conditions.slice(0, -1) : conditions);
       const input = {
-        ...{ TableName, IndexName, Limit: pick([1, 2, 5, 100]), ScanIndexForward: pick([true, false]) },
+        TableName,
+        IndexName,
+        Limit: pick([1, 2, 5, 100]),
+        ScanIndexForward: pick([true, false]),
         ConsistentRead: IndexName !== "global" && writes === "consistent" && pick([true, false]),
         KeyConditionExpression: `#h = :h${condition && ` AND ${condition}`}`,
         ExpressionAttributeNames: { "#h": hash, ...(condition && { "#s": sort }) },

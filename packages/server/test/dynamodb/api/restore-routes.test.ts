@@ -12,8 +12,10 @@ async function send(method: string, path: string, document?: object) {
 
 const attribute = (name: string, type = "S") => [{ name, type }];
 const index = (name: string, hash: object) => ({
-  ...{ name, key: { hash, range: [] } },
-  ...{ projection: { type: "INCLUDE", attributes: ["x"] }, capacity: { provisioned: { read: 1, write: 2 } } },
+  name,
+  key: { hash, range: [] },
+  projection: { type: "INCLUDE", attributes: ["x"] },
+  capacity: { provisioned: { read: 1, write: 2 } },
 });
 const definition = {
   key: { hash: attribute("pk"), range: attribute("sk") },
@@ -26,7 +28,11 @@ const definition = {
     },
   ],
   globalIndexes: [index("global", attribute("g"))],
-  ...{ ttlAttribute: "until", stream: "NEW_IMAGE", isProtected: false, encryptionKey: "alias/own", recoveryDays: 7 },
+  ttlAttribute: "until",
+  stream: "NEW_IMAGE",
+  isProtected: false,
+  encryptionKey: "alias/own",
+  recoveryDays: 7,
   capacity: { provisioned: { read: 50, write: 60 }, warm: { read: 10 } },
   tableClass: "STANDARD_INFREQUENT_ACCESS",
   tags: { team: "shop" },
@@ -63,8 +69,11 @@ it.each(["consistent", "available"])(
     const put = (...items: object[]) => ({ versions: items.map((item) => ({ item })) });
     await send("POST", `${table}/restore`, { writes: [put(keyOf("a"))] });
     const writes = [
-      ...[put({ ...keyOf("a"), old: { N: "1" } }), put(keyOf("b"))],
-      ...[put({ pk: { N: "1" } }), put(keyOf("c"), keyOf("d")), { delete: {} }],
+      put({ ...keyOf("a"), old: { N: "1" } }),
+      put(keyOf("b")),
+      put({ pk: { N: "1" } }),
+      put(keyOf("c"), keyOf("d")),
+      { delete: {} },
     ];
     const { refused } = await send("POST", `${table}/restore`, { writes, ifAbsent: true });
     expect(refused).toMatchObject([{ index: 2 }, { index: 3 }, { index: 4 }]);

@@ -62,11 +62,18 @@ it("records each change of an item, and no write that changes nothing or is refu
     ["REMOVE", itemOf("a", 2), undefined],
   ]);
   expect(all[0]).toEqual({
-    ...{ eventID: expect.stringMatching(/^[0-9a-f]{32}$/), eventName: "INSERT", eventVersion: "1.1" },
-    ...{ eventSource: "aws:dynamodb", awsRegion: "eu-west-1" },
+    eventID: expect.stringMatching(/^[0-9a-f]{32}$/),
+    eventName: "INSERT",
+    eventVersion: "1.1",
+    eventSource: "aws:dynamodb",
+    awsRegion: "eu-west-1",
     dynamodb: {
-      ...{ Keys: Key, NewImage: itemOf("a", 1), SizeBytes: 15, StreamViewType: "NEW_AND_OLD_IMAGES" },
-      ...{ SequenceNumber: expect.stringMatching(/^[1-9]\d{20}$/), ApproximateCreationDateTime: expect.any(Date) },
+      Keys: Key,
+      NewImage: itemOf("a", 1),
+      SizeBytes: 15,
+      StreamViewType: "NEW_AND_OLD_IMAGES",
+      SequenceNumber: expect.stringMatching(/^[1-9]\d{20}$/),
+      ApproximateCreationDateTime: expect.any(Date),
     },
   });
 });
@@ -202,7 +209,9 @@ it("tells a reader that its record has expired, also if the stream has been quie
   const iterator = (ShardIteratorType: string, SequenceNumber?: string) =>
     tables.call("GetShardIterator", {
       StreamArn: `arn:aws:dynamodb:local:000000000000:table/orders-01/stream/${stream.label}`,
-      ...{ ShardId: "shardId-00000001700000000000-orders-0", ShardIteratorType, SequenceNumber },
+      ShardId: "shardId-00000001700000000000-orders-0",
+      ShardIteratorType,
+      SequenceNumber,
     });
   const numbers = async (from: object) =>
     ((await tables.call("GetRecords", from))["Records"] as _Record[]).map(({ dynamodb }) => dynamodb?.SequenceNumber);
@@ -253,7 +262,8 @@ const STREAM = { label: "2023-11-14T22:13:20.000", viewType: "KEYS_ONLY", create
 async function recordsOf(tables: VirtualTables): Promise<unknown> {
   const iterator = await tables.call("GetShardIterator", {
     StreamArn: `arn:aws:dynamodb:local:000000000000:table/orders-01/stream/${STREAM.label}`,
-    ...{ ShardId: "shardId-00000001700000000000-orders-0", ShardIteratorType: "TRIM_HORIZON" },
+    ShardId: "shardId-00000001700000000000-orders-0",
+    ShardIteratorType: "TRIM_HORIZON",
   });
   return (await tables.call("GetRecords", iterator))["Records"];
 }

@@ -14,14 +14,17 @@ const defined = (...names: string[]) => names.map((AttributeName) => ({ Attribut
 const keyOf = (...names: string[]) =>
   names.map((AttributeName, at) => ({ AttributeName, KeyType: at === 0 ? ("HASH" as const) : ("RANGE" as const) }));
 const index = (IndexName: string, ...names: string[]): GlobalSecondaryIndex => ({
-  ...{ IndexName, KeySchema: keyOf(...names) },
+  IndexName,
+  KeySchema: keyOf(...names),
   Projection: { ProjectionType: "ALL" },
 });
 const described = async (TableName: string) => (await served.client().describeTable({ TableName })).Table;
 
 test("a description repeats what the table was created with, but claims no encryption", async () => {
   const TableName = await served.table({
-    ...{ BillingMode: "PROVISIONED", ProvisionedThroughput: UNITS, SSESpecification: { Enabled: true } },
+    BillingMode: "PROVISIONED",
+    ProvisionedThroughput: UNITS,
+    SSESpecification: { Enabled: true },
     AttributeDefinitions: defined("sk", "pk", "at"),
     LocalSecondaryIndexes: [index("local", "pk", "at")],
     GlobalSecondaryIndexes: [{ ...index("global", "at"), ProvisionedThroughput: UNITS }],
@@ -31,7 +34,10 @@ test("a description repeats what the table was created with, but claims no encry
   const arn = table?.TableArn as string;
   expect(arn).toMatch(new RegExp(`^arn:aws:dynamodb:eu-west-1:\\d{12}:table/${TableName}$`));
   expect(table).toMatchObject({
-    ...{ TableStatus: "ACTIVE", ItemCount: 0, TableSizeBytes: 0, KeySchema: keyOf("pk", "sk") },
+    TableStatus: "ACTIVE",
+    ItemCount: 0,
+    TableSizeBytes: 0,
+    KeySchema: keyOf("pk", "sk"),
     AttributeDefinitions: defined("at", "pk", "sk"),
     ProvisionedThroughput: UNITS,
     WarmThroughput: { Status: "ACTIVE" },
@@ -118,7 +124,8 @@ test("twenty indexes with a hundred projected attributes fit, and a definition t
 });
 
 test("an index that is added to a table with items becomes active, and takes its definitions away with it", async () => {
-  const [client, TableName] = [served.client(), await served.table()];
+  const client = served.client();
+  const TableName = await served.table();
   await client.putItem({ TableName, Item: { ...KEY, city: { S: "Oslo" } } });
   const adding = {
     TableName,
@@ -141,7 +148,8 @@ test("an index that is added to a table with items becomes active, and takes its
 });
 
 test("UpdateTable changes billing, streams and protection, and refuses what would change nothing", async () => {
-  const [client, TableName] = [served.client(), await served.table({ GlobalSecondaryIndexes: [index("one", "sk")] })];
+  const client = served.client();
+  const TableName = await served.table({ GlobalSecondaryIndexes: [index("one", "sk")] });
   const update = async (more: Partial<UpdateTableInput>) =>
     (await client.updateTable({ TableName, ...more })).TableDescription;
   await expect(update({})).rejects.toThrow("At least one of");
@@ -232,7 +240,8 @@ describe("UpdateTable", () => {
 });
 
 test("a TTL is on one attribute at a time", async () => {
-  const [client, TableName] = [served.client(), await served.table()];
+  const client = served.client();
+  const TableName = await served.table();
   const set = (AttributeName: string, Enabled: boolean) =>
     client.updateTimeToLive({ TableName, TimeToLiveSpecification: { AttributeName, Enabled } });
   await expect(set("a", false)).rejects.toThrow("already disabled");

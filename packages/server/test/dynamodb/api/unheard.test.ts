@@ -20,10 +20,8 @@ function missingChanges(members: number) {
   tables.define(TableName);
   const catalog = tables.catalogAt(last);
   for (let n = 1; n < members; n++) tables.cluster.cut(last, `n${n}`);
-  const [key, projection] = [
-    { hash: [{ name: "g", type: "S" }], range: [] },
-    { type: "ALL", attributes: [] },
-  ] as const;
+  const key = { hash: [{ name: "g", type: "S" }], range: [] } as const;
+  const projection = { type: "ALL", attributes: [] } as const;
   const globalIndexes = [{ name: "byG", id: "g0", status: "ACTIVE", key, projection, capacity: {} }] as const;
   tables.define(TableName, { streams: [STREAM], globalIndexes, ttlAttribute: "until" });
   tables.define("newer");

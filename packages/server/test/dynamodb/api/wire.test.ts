@@ -73,7 +73,8 @@ describe("without tokens", () => {
     const Item = { ...KEY, text: { S: "x".repeat(100_000) } };
     await served.client().putItem({ TableName, Item });
     const get = (encoding: string) => served.raw("GetItem", { TableName, Key: KEY }, { "accept-encoding": encoding });
-    const [plain, packed] = [await get("gzip;q=0, br"), await get("br, gzip")];
+    const plain = await get("gzip;q=0, br");
+    const packed = await get("br, gzip");
     expect([plain.json, packed.json]).toEqual([{ Item }, { Item }]);
     expect([plain, packed].map(({ headers }) => headers.get("content-encoding"))).toEqual([null, "gzip"]);
     expect(Number(plain.headers.get("x-amz-crc32"))).toBe(crc32(JSON.stringify(plain.json)));

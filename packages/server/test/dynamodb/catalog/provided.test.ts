@@ -6,7 +6,8 @@ import { resolveConfig } from "../../../src/config/resolve-config.js";
 import { useServedNodes } from "../served.js";
 
 const ACCOUNT = "012345678901";
-const [PLAIN, PROVIDING] = [0, 1];
+const PLAIN = 0;
+const PROVIDING = 1;
 const warnings: string[] = [];
 const served = useServedNodes({
   replicas: 2,
@@ -61,7 +62,8 @@ test("encryption is read back where it is provided, and reported for the other m
   expect((await described(PROVIDING, TableName))?.SSEDescription).toMatchObject({ Status: "ENABLED", SSEType: "KMS" });
   expect(warnings.filter((line) => line.includes("not encrypted"))).toEqual([expect.stringContaining(TableName)]);
   expect(await risks()).toContain(`${TableName} asks for encryption, and is not encrypted on n1:`);
-  const [own, foreign] = [`arn:aws:kms:eu-west-1:${ACCOUNT}`, "arn:aws:kms:us-east-1:111111111111:key/k"];
+  const own = `arn:aws:kms:eu-west-1:${ACCOUNT}`;
+  const foreign = "arn:aws:kms:us-east-1:111111111111:key/k";
   for (const [KMSMasterKeyId, arn] of Object.entries({
     k: `${own}:key/k`,
     "alias/k": `${own}:alias/k`,

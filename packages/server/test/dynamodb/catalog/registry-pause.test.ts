@@ -13,7 +13,8 @@ import { VirtualTables } from "../virtual-tables.js";
 const TAGS = [["team", "shop"]] as const;
 
 function registryOf(world: VirtualTables): Registry {
-  const [node, catalog] = [world.cluster.node("n1"), world.catalogAt("n1")];
+  const node = world.cluster.node("n1");
+  const catalog = world.catalogAt("n1");
   return new Registry({ node, clock: world.clock, catalog, timeoutMs: limits.requestTimeoutMs });
 }
 

@@ -27,7 +27,8 @@ const dropping = (): Named => ({ table: undefined, tags: [] });
 /** The registry and the catalog of one member. */
 function apiOf(world: VirtualTables, member: string) {
   const { clock, cluster } = world;
-  const [node, catalog] = [cluster.node(member), new Catalog()];
+  const node = cluster.node(member);
+  const catalog = new Catalog();
   catalog.follow(node.tableBuckets, () => {});
   const registry = new Registry({ node, clock, catalog, timeoutMs: limits.requestTimeoutMs });
   const change = (name: string, edit: (before: Named) => Named) =>
@@ -60,7 +61,8 @@ function storedAt(world: VirtualTables, member: string) {
 
 test("I446: what a member has decided but not published, the next change of the name finishes", async () => {
   const world = new VirtualTables();
-  const [first, second] = [apiOf(world, "n1"), apiOf(world, "n2")];
+  const first = apiOf(world, "n1");
+  const second = apiOf(world, "n2");
   const { tableBuckets } = world.cluster.node("n1");
   tableBuckets.define = tableBuckets.drop = () => {
     throw new Error("died");
@@ -83,7 +85,8 @@ describe("I446: a change that fails in a split", () => {
     const n1 = cluster.node("n1");
     const few = n1.place(n1.keyOf(SYSTEM_BUCKET, "table/orders", "consistent").id).preferenceList.slice(0, 2);
     const many = [...cluster.members.keys()].filter((name) => !few.includes(name));
-    const [api, other] = [apiOf(world, few[0] as string), apiOf(world, many[0] as string)];
+    const api = apiOf(world, few[0] as string);
+    const other = apiOf(world, many[0] as string);
     await api.change("orders", creating("orders"));
     const links = (how: "cut" | "heal") => () => few.forEach((a) => many.forEach((b) => cluster[how](a, b)));
     const { tableBuckets } = cluster.node(few[0] as string);
@@ -179,7 +182,8 @@ test("a new index becomes active while the disk of the first member is full", as
   const { clock, cluster } = world;
   world.define("orders");
   for (const member of MEMBERS) {
-    const [node, catalog] = [cluster.node(member), world.catalogAt(member)];
+    const node = cluster.node(member);
+    const catalog = world.catalogAt(member);
     const registry = new Registry({ node, clock, catalog, timeoutMs: limits.requestTimeoutMs });
     activateIndexes({ node, clock, log: () => {}, catalog, registry });
   }
@@ -339,7 +343,8 @@ describe("I408: in a cluster that is restored from moments before and after a ch
     const { cluster } = world;
     const node = cluster.node("n3");
     const { membership } = node;
-    const [view, receive] = [node.cluster(), membership.receive.bind(membership)];
+    const view = node.cluster();
+    const receive = membership.receive.bind(membership);
     node.cluster = () => ({ ...view, cluster: "restored" });
     membership.receive = () => {};
     const created = await apiOf(world, "n1").change("orders", () => ({ table: tableOf("orders"), tags }));
@@ -395,7 +400,8 @@ test("I448: tables that were deleted leave no records, and further ones need no 
     world.cluster.timeline.run(15 * 60_000);
     return MEMBERS.map((member) => storedAt(world, member));
   };
-  const [first, second] = [await churn("first"), await churn("other")];
+  const first = await churn("first");
+  const second = await churn("other");
   for (const [at, { records, bytes }] of second.entries()) {
     expect(records).toBe(0);
     expect(bytes).toBeLessThan((first[at]?.bytes ?? 0) * 1.2);
@@ -406,7 +412,8 @@ test("I448: the streams of a deleted table go with it, also at a member that was
   const world = new VirtualTables();
   const { change } = apiOf(world, "n2");
   const streams = [{ label: "2023-11-14T22:13:20.000", viewType: "NEW_IMAGE", createdAtMs: 0 }] as const;
-  const [gone, kept] = [tableOf("gone"), tableOf("kept")];
+  const gone = tableOf("gone");
+  const kept = tableOf("kept");
   for (const table of [gone, kept]) {
     await change(table.name, () => ({ table: { ...table, streams }, tags: [] }));
     await world.pass(2_000);

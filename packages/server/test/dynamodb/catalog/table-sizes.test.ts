@@ -27,7 +27,8 @@ test("sizes are exact for a small table, estimated for a larger one, and stay wh
   };
   const moment = { status: "ACTIVE", size: await sizeAfter(0, 3) } as const;
   expect(describeTable(table, { region: "", account: "" }, moment)).toMatchObject({
-    ...{ ItemCount: 3, TableSizeBytes: 3 * 40_008 + 4 },
+    ItemCount: 3,
+    TableSizeBytes: 3 * 40_008 + 4,
     GlobalSecondaryIndexes: [{ ItemCount: 2, IndexSizeBytes: 12 }],
   });
   const larger = await sizeAfter(3, 30);

@@ -21,7 +21,8 @@ const RESULTS = { creation: [{ isProtected: false }], update: [{ isProtected: tr
 
 function apiOf(world: VirtualTables, member: string) {
   const { clock, cluster } = world;
-  const [node, catalog] = [cluster.node(member), world.catalogAt(member)];
+  const node = cluster.node(member);
+  const catalog = world.catalogAt(member);
   const registry = new Registry({ node, clock, catalog, timeoutMs: limits.requestTimeoutMs });
   const change = (edit: (before: Named) => Named) =>
     registry.change(NAME, { deadlineAtMs: clock.monotonicMs() + 20_000 }, edit);
@@ -57,7 +58,8 @@ test.each(cases)("the others publish the %s that %s has decided before its death
 
 test("a creation that is held after its decision returns its own table, also if another has the name by then", async () => {
   const world = new VirtualTables();
-  const [held, other] = [apiOf(world, "n1"), apiOf(world, "n2")];
+  const held = apiOf(world, "n1");
+  const other = apiOf(world, "n2");
   const later = named(newTable(tableInput(NAME) as CreateTable, { nowMs: 0, unique: "1".repeat(36) }).table, NAME);
   vi.spyOn(world.cluster.node("n1").tableBuckets, "define").mockImplementationOnce((_, reply) => {
     void other

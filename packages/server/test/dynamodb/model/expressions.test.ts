@@ -146,7 +146,8 @@ describe("key conditions", () => {
     keyRangeOf(parse("KeyCondition", source, values).keyCondition!, schema);
 
   test("may come in any order, with the value on the left", () => {
-    const [one, two] = [{ N: "1" }, { N: "2" }];
+    const one = { N: "1" };
+    const two = { N: "2" };
     expect(rangeOf("(:1 < t) AND q = :1 AND s = :0 AND :0 = p", index, [1, 2])).toEqual({
       hash: [one, two],
       equal: [one],

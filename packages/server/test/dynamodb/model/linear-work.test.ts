@@ -33,7 +33,8 @@ const anyOf = (count: number, op: Test["op"], ...operands: Operand[]): Condition
   op: "OR",
   conditions: times(count, () => ({ op, operands })),
 });
-const [A, B] = [{ path: ["a"] }, { path: ["b"] }] as const;
+const A = { path: ["a"] } as const;
+const B = { path: ["b"] } as const;
 
 test.each<[string, (size: number) => unknown]>([
   [
@@ -69,7 +70,8 @@ test("a long text is found exactly where the language finds it", () => {
   const rng = new Rng(1);
   const textOf = (pieces: number): string => times(pieces, () => "a".repeat(64) + rng.pick(["", "b", "ab"])).join("");
   for (let run = 0; run < 300; run++) {
-    const [a, b] = [textOf(30), textOf(4)];
+    const a = textOf(30);
+    const b = textOf(4);
     expect(holds(anyOf(1, "contains", A, B), { a: { S: a }, b: { S: b } })).toBe(a.includes(b));
   }
 });

@@ -94,8 +94,15 @@ class Record {
     const vector = replaced.reduce((all, { clock }) => all.union(clock), EMPTY_STATE.vector);
     const stamp = ((1_800_000_000_000 + ++this.#writes) * 1024) as Stamp;
     this.state = write(this.state, {
-      ...{ value: value ?? new Uint8Array(), contentType: ITEM_TYPE, deleted: value === undefined, changes, stamp },
-      ...{ mode: "siblings", instance: node, lifetime: { boot: 1, birth: 1 }, fresh: { boot: 2, birth: this.#writes } },
+      value: value ?? new Uint8Array(),
+      contentType: ITEM_TYPE,
+      deleted: value === undefined,
+      changes,
+      stamp,
+      mode: "siblings",
+      instance: node,
+      lifetime: { boot: 1, birth: 1 },
+      fresh: { boot: 2, birth: this.#writes },
       touch: isTouch ? parseTouch(touchOf(replaced)) : undefined,
       context: { vector, stamp: 0 as Stamp },
       origin: { node: `n${node}`, fallback: false, context: replaced.length > 0 },
@@ -214,7 +221,8 @@ describe("I471: concurrent updates", () => {
       const record = new Record()
         .update("SET k = :x")
         .race(...races.map((each, at) => setting(each, values[at] as string)));
-      let [shown, open] = [record.shown, record.open];
+      let shown = record.shown;
+      let open = record.open;
       for (const [each, value] of updates) {
         shown = { ...shown, ...Object.fromEntries(each.map((name) => [name, VALUES[value]])) } as Item;
         open = open.filter((name) => !each.includes(name));

@@ -32,7 +32,8 @@ test("size, attributes and equality of random items", () => {
   const rng = new Rng(1);
   for (let run = 0; run < count(500, 50_000); run++) {
     const item = readItem({ ...mapOf(rng, 0), long: { S: "x".repeat(5_000) }, n: { N: "12" }, ...mapOf(rng, 0) });
-    const [stored, names] = [encodeItem(item), [rng.pick(TEXTS), rng.pick(TEXTS)]];
+    const stored = encodeItem(item);
+    const names = [rng.pick(TEXTS), rng.pick(TEXTS)];
     expect(storedSize(stored)).toBe(itemSize(item));
     expect(Object.entries(attributesIn(stored, names))).toEqual(
       Object.entries(item).filter(([name]) => names.includes(name)),

@@ -125,7 +125,8 @@ describe("I460: a SELECT reads each item that its WHERE selects, once", () => {
   });
 
   test("and no more than its keys and bounds ask for", () => {
-    const [one, two] = [valueOf(1), valueOf(2)];
+    const one = valueOf(1);
+    const two = valueOf(2);
     const last = { name: "s", operator: "BETWEEN", values: [one, two] };
     expect(reads("WHERE p IN [1, 2, 1.0] AND s > 1 AND 2 >= s ORDER BY p DESC, s")).toEqual({
       ranges: [two, one].map((value) => ({ hash: [value], equal: [], last })),

@@ -51,7 +51,8 @@ test("I461: so is a map or a list that no item has room for, while the widest it
   // These bodies are no JSON, so only the look before parsing can give this message.
   expect(refusal(() => parseBody(Buffer.from(`{${members(150_001)}`)))).toContain("Item size");
   expect(refusal(() => parseBody(Buffer.from(`[${"0,".repeat(409_600)}`)))).toContain("Item size");
-  const [map, list] = [`{${members(143_000)}}`, `[${"0,".repeat(409_000)}0]`];
+  const map = `{${members(143_000)}}`;
+  const list = `[${"0,".repeat(409_000)}0]`;
   expect(parseBody(Buffer.from(`[${map},${list},${list},"${",".repeat(500_000)}"]`))).toHaveLength(4);
 });
 

@@ -76,7 +76,8 @@ describe("I458: a key's text sorts as its value does, and gives it back", () => 
     const rng = new Rng(1);
     const { make, order } = kinds[type];
     for (let i = 0; i < count(1_000, 100_000); i++) {
-      const [a, b] = [readValue(make(rng)), readValue(make(rng))] as [KeyValue, KeyValue];
+      const a = readValue(make(rng)) as KeyValue;
+      const b = readValue(make(rng)) as KeyValue;
       const expected = order(scalarOf(a), scalarOf(b));
       const found = [
         Math.sign(compareValues(a, b)),

@@ -100,7 +100,8 @@ test("in a tunnel, the certificate must name the site's address and not the prox
 
 test("a link without TLS takes HTTP_PROXY, and NO_PROXY makes the call direct", async () => {
   const port = await openSite();
-  const [proxy, to] = [await openProxy(port), `http://127.0.0.1:${port}`];
+  const proxy = await openProxy(port);
+  const to = `http://127.0.0.1:${port}`;
   for (const env of [{ HTTPS_PROXY: proxy.address }, { HTTP_PROXY: proxy.address, NO_PROXY: "127.0.0.1" }]) {
     useEnv(env);
     expect([await call({ to }), proxy.requests.length]).toEqual(["hello", 0]);
@@ -124,7 +125,8 @@ test.each([
 test("a proxy that is down is named, and a silent one keeps no socket", async () => {
   useEnv({ HTTPS_PROXY: "127.0.0.1:1" });
   expect(await call({ to: "https://localhost:2" })).toMatch(/^offline: the proxy http:\/\/127.0.0.1:1 refuses/);
-  const [proxy, transport] = [await openProxy(0, 0), newTransport()];
+  const proxy = await openProxy(0, 0);
+  const transport = newTransport();
   useEnv({ HTTPS_PROXY: proxy.address });
   void call({ to: "https://localhost:2" }, transport);
   await vi.waitUntil(() => proxy.open === 1, 30_000);
@@ -161,7 +163,8 @@ test("a link's ca is trusted in addition to what Node.js trusts, and only by tha
   const folder = await mkdtemp(join(tmpdir(), "kvorum-trust-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   await writeFile(join(folder, "system.crt"), other.cert);
-  const [bySystem, byLink] = [await openSite("127.0.0.1", other), await openSite("127.0.0.1")];
+  const bySystem = await openSite("127.0.0.1", other);
+  const byLink = await openSite("127.0.0.1");
   // Node.js reads its default authorities when it starts.
   const program = `
     import { connect } from "node:tls";

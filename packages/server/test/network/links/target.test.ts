@@ -48,7 +48,8 @@ test.each(["http://hq.example", "ws://192.0.2.1", "https://a.example,http://127.
 );
 
 test("only the certificates of a PEM text are kept", async () => {
-  const [a, b] = [await issueAuthority(1), await issueAuthority(1)];
+  const a = await issueAuthority(1);
+  const b = await issueAuthority(1);
   const ca = `\uFEFF${a.cert}\n# the next one\n${b.cert}\n${a.cert}`.replaceAll("\n", "\r\n");
   expect(check("localhost", { ca })).toMatchObject({
     to: "https://localhost",

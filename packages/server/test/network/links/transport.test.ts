@@ -67,7 +67,10 @@ function dial(to: string, more = {}, transport = newTransport()): End {
 }
 
 async function openSite(limits = {}, more = {}) {
-  const [report, denied, tokens, ends] = [vi.fn(() => "fault-1"), vi.fn(), [TOKEN], [] as End[]];
+  const report = vi.fn(() => "fault-1");
+  const denied = vi.fn();
+  const tokens = [TOKEN];
+  const ends = [] as End[];
   const api = await serveRest(limits, 0, {
     linkTransport: newTransport(report),
     access: { ...openAccess, denied },
@@ -203,7 +206,8 @@ test.each([
 
 test("I1065: each frame is compressed alone, if the other site can", async () => {
   const site = await openSite();
-  const [text, random] = [Buffer.from('{"item":"pen"}'.repeat(1_000)), randomBytes(FRAME.length)];
+  const text = Buffer.from('{"item":"pen"}'.repeat(1_000));
+  const random = randomBytes(FRAME.length);
   const wireBytes = async (isOffered: boolean, frames: Buffer[]): Promise<number[]> => {
     const { socket, end } = await site.faulty(isOffered);
     const sizes: number[] = [];
@@ -269,7 +273,8 @@ test("one unread message does not wait for ever", async () => {
 
 test("an exception of the listener is a fault, and ends only its connection", async () => {
   const site = await openSite();
-  const [near, far] = [dial(site.url), await site.accepted()];
+  const near = dial(site.url);
+  const far = await site.accepted();
   far.receive = () => JSON.parse("{");
   near.send(MIB);
   await Promise.all([far.ends(/internal error.*fault-1/), near.ends(/^offline/)]);
@@ -320,7 +325,8 @@ test.each([false, true])("certificates are checked, also with --insecure (TLS is
   const watcher = { accepted() {}, handshakeFailed: vi.fn() };
   const secure = (server) => secureServer(server, { follow: (use) => use(own), isOptional }, watcher);
   const site = await openSite({}, { secure });
-  const [to, ca] = [`https://127.0.0.1:${site.port}`, authority.cert];
+  const to = `https://127.0.0.1:${site.port}`;
+  const ca = authority.cert;
   await dial(to, { insecure: true }).ends(/^blocked.*not trusted.*--ca/);
   await dial(`https://localhost:${site.port}`, { ca }).ends(/^blocked.*does not match/);
   await dial(to, { ca, token: OTHER }).ends(/^blocked.*401/);
@@ -344,7 +350,8 @@ test.each([
   );
   const watcher = { accepted() {}, handshakeFailed() {} };
   const secure = (server) => secureServer(server, { follow: (use) => use(own), isOptional: false }, watcher);
-  const [to, ca] = [`https://127.0.0.1:${(await openSite({}, { secure })).port}`, authority.cert];
+  const to = `https://127.0.0.1:${(await openSite({}, { secure })).port}`;
+  const ca = authority.cert;
   const named = new RegExp(`certificate.*${words}.*clock.*shows \\d{4}-`);
   await dial(to, { ca }).ends(named);
   const [error] = await once(get(to, { ca }), "error");

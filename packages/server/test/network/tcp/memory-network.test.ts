@@ -82,7 +82,9 @@ networkContract("the network in memory", (queue, frame) => new MemoryWorld(queue
 
 test("a cut loses frames that are on their way and prevents new connections, until it is healed", async () => {
   const world = new MemoryWorld(1_000_000, 1_000_000);
-  const [a, b, c] = [world.open("a", "a:1"), world.open("b", "b:1"), world.open("c", "c:1")];
+  const a = world.open("a", "a:1");
+  const b = world.open("b", "b:1");
+  const c = world.open("c", "c:1");
   a.network.send(b.address, ask(1));
   world.turns.run();
   a.network.send(b.address, ask(2));

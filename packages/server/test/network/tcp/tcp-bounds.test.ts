@@ -137,8 +137,16 @@ test("a greeting that is too large is refused when its header has arrived", asyn
 test("a client's frames may be less large than a member's", async () => {
   const a = await open({ clientFrameBytesMax: 10_000 });
   const large: Message = {
-    ...{ kind: "put", id: new Uint8Array(3), contentType: "", context: new Uint8Array(), w: 1 },
-    ...{ sloppy: true, ifAbsent: false, operation: undefined, hops: 0, value: new Uint8Array(20_000) },
+    kind: "put",
+    id: new Uint8Array(3),
+    contentType: "",
+    context: new Uint8Array(),
+    w: 1,
+    sloppy: true,
+    ifAbsent: false,
+    operation: undefined,
+    hops: 0,
+    value: new Uint8Array(20_000),
   };
   const member = callOn(a);
   member.greet("member");
@@ -183,7 +191,8 @@ test("an error while a message is handled closes that connection only, and the l
     if (message.kind === "risk") throw new TypeError("a mistake of ours");
     link.reply(1, { kind: "stored", status: "full" });
   };
-  const [victim, other] = [callOn(a), callOn(a)];
+  const victim = callOn(a);
+  const other = callOn(a);
   for (const member of [victim, other]) member.greet("member");
   victim.say({ kind: "risk" });
   await world.until(() => victim.isClosed);
@@ -387,7 +396,8 @@ test("the counters match the frames and bytes that were sent and received", asyn
   b.onReceive = (envelope, link) => link.reply(envelope.requestId, { kind: "stored", status: "durable" });
   for (let i = 0; i < 10; i++) a.network.send(b.address, ask(i));
   await world.until(() => a.received.length === 10);
-  const [sent, took] = [a.network.stats, b.network.stats];
+  const sent = a.network.stats;
+  const took = b.network.stats;
   expect(sent).toMatchObject({ inbound: 0, outbound: 1, framesSent: 11, framesReceived: 11, malformed: 0, refused: 0 });
   expect(took).toMatchObject({ inbound: 1, outbound: 0, framesSent: 11, framesReceived: 11 });
   expect(sent.bytesSent).toBe(took.bytesReceived);

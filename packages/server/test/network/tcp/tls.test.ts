@@ -74,7 +74,8 @@ it("both sides log the reason for which TLS refuses a certificate", async () => 
   const lines: string[] = [];
   const log = (_level: string, event: string, about?: object) => void lines.push(`${event} ${JSON.stringify(about)}`);
   world = new TcpWorld({}, { log }, (name) => tlsFor(name === "a" ? "foreign" : name));
-  const [a, b] = [await world.endpoint("a"), await world.endpoint("b")];
+  const a = await world.endpoint("a");
+  const b = await world.endpoint("b");
   a.network.send(b.address, ask(1));
   b.network.send(a.address, ask(2));
   await world.until(() => a.refusals.length > 0 && b.losses.length > 0);
@@ -96,7 +97,8 @@ it.each([
   const lines = new Map<string, object | undefined>();
   const log = (_level: string, event: string, about?: object) => void lines.set(event, about);
   world = new TcpWorld({}, { log }, (name) => tlsFor(name === "a" ? "dated" : name));
-  const [a, b] = [await world.endpoint("a"), await world.endpoint("b")];
+  const a = await world.endpoint("a");
+  const b = await world.endpoint("b");
   a.network.send(b.address, ask(1));
   b.network.send(a.address, ask(2));
   await world.until(() => a.refusals.length > 0 && b.losses.length > 0);

@@ -18,9 +18,14 @@ const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
 async function issue(name, days, extensions, issuer?) {
   const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const made = await x509.X509CertificateGenerator.create({
-    ...{ subject: `CN=${name}`, issuer: `CN=${issuer?.name ?? name}`, extensions, signingAlgorithm: ALGORITHM },
-    ...{ publicKey: keys.publicKey, signingKey: (issuer?.keys ?? keys).privateKey },
-    ...{ notBefore: new Date(Date.now() - 9 * DAY_MS), notAfter: new Date(Date.now() + days * DAY_MS) },
+    subject: `CN=${name}`,
+    issuer: `CN=${issuer?.name ?? name}`,
+    extensions,
+    signingAlgorithm: ALGORITHM,
+    publicKey: keys.publicKey,
+    signingKey: (issuer?.keys ?? keys).privateKey,
+    notBefore: new Date(Date.now() - 9 * DAY_MS),
+    notAfter: new Date(Date.now() + days * DAY_MS),
   });
   const key = x509.PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", keys.privateKey), "PRIVATE KEY");
   return { name, keys, key, cert: `${made.toString("pem")}\n` };

@@ -87,12 +87,14 @@ function finderIn(fields: Fields): Finder {
   const seeds = fields.takeIfNext("Seeds");
   if (seeds !== undefined)
     return { kind: "seeds", seeds: Number(seeds), retrying: fields.takeIfNext("Retrying"), ...simulatedIn(fields) };
-  const [file, cases] = [fields.take("Test"), [fields.take("Case"), ...fields.takeAll("Case")]];
+  const file = fields.take("Test");
+  const cases = [fields.take("Case"), ...fields.takeAll("Case")];
   return { kind: "test", file, cases, fails: fields.takeIfNext("Fails") };
 }
 
 function simulatedIn(fields: Fields): Simulated {
-  const [violates, seed] = [fields.takeAll("Violates"), Number(fields.takeIfNext("First seed") ?? 1)];
+  const violates = fields.takeAll("Violates");
+  const seed = Number(fields.takeIfNext("First seed") ?? 1);
   return { violates, seed, isLong: fields.takeIfNext("Tier") === "long" };
 }
 

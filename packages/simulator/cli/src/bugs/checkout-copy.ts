@@ -50,7 +50,8 @@ export class CheckoutCopy {
   #linkPackages(modules: string): void {
     mkdirSync(join(this.folder, modules), { recursive: true });
     for (const name of readdirSync(join(this.root, modules)).filter((name) => name === ".bin" || name[0] !== ".")) {
-      const [from, to] = [join(this.root, modules, name), join(this.folder, modules, name)];
+      const from = join(this.root, modules, name);
+      const to = join(this.folder, modules, name);
       if (name.endsWith("kvorum")) cpSync(from, to, { recursive: true, verbatimSymlinks: true });
       else symlinkSync(from, to);
     }

@@ -38,7 +38,8 @@ export class BugSearch {
    * @throws PatchError if one has not
    */
   async find(bug: Bug, isWanted: (finder: Finder) => boolean = () => true): Promise<string[]> {
-    const [changes, finders] = [changesOf(this.root, bug.diff), bug.finders.filter(isWanted)];
+    const changes = changesOf(this.root, bug.diff);
+    const finders = bug.finders.filter(isWanted);
     const simulated = finders.filter((finder) => finder.kind !== "test");
     const findings = simulated.length === 0 ? [] : await findBySimulation(this.#bundler, changes, simulated);
     for (const finder of finders.filter((finder) => finder.kind === "test")) {

@@ -34,7 +34,8 @@ export async function findBySimulation(
       "SCENARIO_SEEDS",
     ]);
     for (const finder of ofScenarios) {
-      const [plain, linked] = [planted.scenarios.find(named(finder)), planted.linkedScenarios.find(named(finder))];
+      const plain = planted.scenarios.find(named(finder));
+      const linked = planted.linkedScenarios.find(named(finder));
       const play: Search["play"] = (seed, given) => {
         if (plain !== undefined) return planted.play(plain, { ...given, seed });
         if (linked !== undefined) return planted.playLinked(linked, seed, given);

@@ -19,7 +19,8 @@ interface TestResult {
   readonly failureMessages: readonly string[];
 }
 
-const [REPORT, BUNDLE] = ["report.json", "packages/server/dist/bundle"];
+const REPORT = "report.json";
+const BUNDLE = "packages/server/dist/bundle";
 /** Most tests end before optimized code has paid for its compilation, and no core is left for V8's other threads. */
 const V8_FLAGS = [
   "--always-sparkplug",

@@ -39,9 +39,16 @@ export async function runDeployment(seed: number, options: RunOptions): Promise<
   const writes = [...run.tallies.values()].flatMap((tally) => tally.writes);
   const count = (wanted: string): number => writes.filter(({ outcome }) => outcome === wanted).length;
   return {
-    ...{ seed, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs), digest: timeline.digest.value },
-    ...{ acknowledged: count("acknowledged"), unknown: count("unknown"), faults: Object.fromEntries(run.site.faults) },
-    ...{ sometimes: ledger.sometimes, excused: {}, violations: ledger.list },
+    seed,
+    steps: timeline.steps,
+    virtualMs: Math.round(timeline.nowMs),
+    digest: timeline.digest.value,
+    acknowledged: count("acknowledged"),
+    unknown: count("unknown"),
+    faults: Object.fromEntries(run.site.faults),
+    sometimes: ledger.sometimes,
+    excused: {},
+    violations: ledger.list,
   };
 }
 

@@ -29,17 +29,23 @@ const COMMON = { shelf: REQUIRED, notes: REQUIRED };
 const ADDED = { credits: START, archived: false };
 
 export const FIRST: Version = {
-  ...{ name: "v1", counters: ["count"], indexed: ["shelf"] },
+  name: "v1",
+  counters: ["count"],
+  indexed: ["shelf"],
   fields: { ...COMMON, count: REQUIRED },
 };
 
 export const SECOND: Version = {
-  ...{ name: "v2", counters: ["count", "credits"], indexed: ["shelf", "archived", "credits"] },
+  name: "v2",
+  counters: ["count", "credits"],
+  indexed: ["shelf", "archived", "credits"],
   fields: { ...COMMON, count: REQUIRED, ...ADDED },
 };
 
 export const RENAMING: Version = {
-  ...{ name: "v2-renaming", counters: ["qty", "credits"], indexed: ["shelf", "archived", "credits", "qty"] },
+  name: "v2-renaming",
+  counters: ["qty", "credits"],
+  indexed: ["shelf", "archived", "credits", "qty"],
   fields: { ...COMMON, qty: REQUIRED, ...ADDED },
   migrate(old) {
     const { count, ...others } = old as Item;
@@ -51,7 +57,10 @@ export const RENAMING: Version = {
 export function open(kv: Kvorum, version: Version, quorum: 1 | undefined): Documents<Item> {
   const { counters, indexed, migrate } = version;
   return kv.documents<Item>(BUCKET, {
-    ...{ schema: schemaOf(version), migrate, r: quorum, w: quorum },
+    schema: schemaOf(version),
+    migrate,
+    r: quorum,
+    w: quorum,
     merge: Object.fromEntries(counters.map((field) => [`/${field}`, "sum"])),
     indexes: Object.fromEntries(indexed.map((field) => [field, { paths: [`/${field}`] }])),
   });

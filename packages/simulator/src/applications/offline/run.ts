@@ -54,9 +54,15 @@ export async function runOffline(seed: number, options: RunOptions): Promise<Run
   if (!(await inVirtualTime({ timeline, seed, limitMs: LIMIT_MS }, () => party.play()).finally(restore)))
     ledger.report("settles", "the pages have not ended");
   return {
-    ...{ seed, steps: timeline.steps, virtualMs: Math.round(timeline.nowMs), digest: timeline.digest.value },
-    ...{ acknowledged: party.changes.all.filter(({ isKept }) => isKept).length, unknown: 0 },
-    ...{ faults: Object.fromEntries(party.site.faults), sometimes: ledger.sometimes, excused: {} },
+    seed,
+    steps: timeline.steps,
+    virtualMs: Math.round(timeline.nowMs),
+    digest: timeline.digest.value,
+    acknowledged: party.changes.all.filter(({ isKept }) => isKept).length,
+    unknown: 0,
+    faults: Object.fromEntries(party.site.faults),
+    sometimes: ledger.sometimes,
+    excused: {},
     violations: ledger.list,
   };
 }
@@ -75,7 +81,8 @@ class User implements Owner {
     readonly at: number,
     readonly rng: Rng,
   ) {
-    [this.world, this.changes] = [party.world, party.changes];
+    this.world = party.world;
+    this.changes = party.changes;
     this.browser = new Browser(party.world.timeline, rng.fork("browser"));
     this.line = new PageLine(rng.fork("line"));
     this.tabs = Array.from({ length: rng.pick([1, 2]) }, () => this.#start());
@@ -181,7 +188,8 @@ class Party {
     const { timeline, ledger } = this.world;
     const [first, second] = this.#users as [User, User];
     await this.#work(1_000, true);
-    [first.line.state, second.line.state] = ["about-to-end", "offline"];
+    first.line.state = "about-to-end";
+    second.line.state = "offline";
     await this.#work(ROUND_MS / 2, true);
     const isTunnel = first.line.isDown;
     first.line.state = "offline";
@@ -200,14 +208,18 @@ class Party {
   async #judge(): Promise<void> {
     const { timeline, ledger } = this.world;
     this.world.tell("the faults end");
-    for (const { line, browser } of this.#users) [line.state, browser.store, browser.crashChance] = ["good", "good", 0];
+    for (const { line, browser } of this.#users) {
+      line.state = "good";
+      browser.store = "good";
+      browser.crashChance = 0;
+    }
     while (!this.site.settled) await sleep(timeline, 500);
     const reader = clientAt(this.seat("reader", 0));
     const dishes = reader.documents<Dish>(BUCKET, MODEL).collection(KEY);
     let stored = new Map<string, Document<Dish>>();
     let complaints: string[] = [];
     // Fallbacks may still have writes, so the pages must agree with the cluster several times in a row.
-    for (let [turn, agreed] = [1, 0]; agreed < 5 && turn * 2_000 <= SOON_MS; turn++) {
+    for (let turn = 1, agreed = 0; agreed < 5 && turn * 2_000 <= SOON_MS; turn++) {
       for (const user of this.#users) user.reload();
       await sleep(timeline, 2_000);
       for (const { tabs, browser } of this.#users)
@@ -239,7 +251,8 @@ function complaintsOf({ at, tabs, browser }: User, stored: ReadonlyMap<string, D
       complaints.push(`is ${list?.status}, with the error ${list?.error?.message}`);
     const shown = new Map(list?.items.map(({ sort, value }) => [sort, value]));
     for (const sort of new Set([...shown.keys(), ...stored.keys()])) {
-      const [own, document] = [shown.get(sort), stored.get(sort)];
+      const own = shown.get(sort);
+      const document = stored.get(sort);
       const isSide = (path: string, value: unknown): boolean =>
         document?.questions.some(
           (each) => each.path === path && each.candidates.some((side) => isDeepStrictEqual(side.value, value)),

@@ -7,7 +7,8 @@ import { transportAt, type Seat } from "../client.js";
 import type { Browser, Process } from "./browser.js";
 import { DIGITS, type Change, type Changes, type Dish } from "./changes.js";
 
-export const [BUCKET, KEY] = ["dishes", "party"];
+export const BUCKET = "dishes";
+export const KEY = "party";
 export const SETTINGS = { ordered: true, merge: { "/votes": "sum" } } as const;
 /** Without `initial`, the votes of two users who create one item would be a conflict. */
 export const MODEL = { ...SETTINGS, initial: { title: "", votes: 0, marks: {} } };
@@ -17,10 +18,8 @@ export const REOPENED = "lists that were opened again in their page";
 export const QUESTIONS = "items that have reported outcome-unknown";
 
 /** The first are never deleted, so their sums can be checked. */
-const [LASTING, PASSING] = [
-  ["soup", "salad", "bread"],
-  ["tea", "figs", "cake"],
-];
+const LASTING = ["soup", "salad", "bread"];
+const PASSING = ["tea", "figs", "cake"];
 
 export interface Owner {
   readonly at: number;

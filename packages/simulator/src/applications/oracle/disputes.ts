@@ -7,7 +7,8 @@ import { elementOf } from "./traces.js";
  * the same changes behind them, so their users have seen the same traces in it.
  */
 export function disputedElements(writes: readonly Write[]): Set<string> {
-  const [changedVersions, disputed] = [new Set<string>(), new Set<string>()];
+  const changedVersions = new Set<string>();
+  const disputed = new Set<string>();
   for (const { saw, adds, removes } of writes)
     for (const element of new Set([...adds, ...removes].flatMap((trace) => elementOf(trace) ?? []))) {
       const seen = saw.filter((trace) => elementOf(trace) === element);

@@ -45,7 +45,8 @@ export function judgeMergedMoves(sight: Sight, writes: readonly Write[]): Judged
   return moves.flatMap(({ move }) => {
     const unseen = moves.filter((other) => !knows(move, other.move));
     const touched = new Set([...disputed, ...removed, ...unseen.flatMap(({ elements }) => elements)]);
-    const [wanted, order] = [elementsIn(move.left), elementsIn(sight.shown)];
+    const wanted = elementsIn(move.left);
+    const order = elementsIn(sight.shown);
     const still = wanted.filter((each) => order.includes(each) && !touched.has(each));
     const moved = move.adds.map(movedBy).find(Boolean) as string;
     if (unseen.length === 0 || !still.includes(moved)) return [];

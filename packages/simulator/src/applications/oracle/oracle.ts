@@ -141,7 +141,8 @@ class Oracle {
 
   /** A put without a context asks to replace what is there, which is more than its user has seen. It cannot reach across a cut. */
   #mayHaveMet(write: Write, put: Write): boolean {
-    const [fromMs, toMs] = [Math.min(write.startMs, put.startMs), latestMs(put)];
+    const fromMs = Math.min(write.startMs, put.startMs);
+    const toMs = latestMs(put);
     const separates = ({ side }: Cut): boolean => (write.side === side) !== (put.side === side);
     const areApart = this.evidence.cuts.some((cut) => separates(cut) && cut.fromMs < fromMs && toMs < cut.toMs);
     return write !== put && write.startMs < toMs && !areApart;
@@ -177,7 +178,8 @@ class Oracle {
         return write.startMs < sight.endMs && sight.expiresMs > write.startMs;
       const ttlMs = write.ttlMs ?? (isLate ? this.evidence.bucketTtlMs : undefined);
       if (ttlMs === undefined) return false;
-      const [leastMs, mostMs] = [write.startMs + ttlMs - EXPIRY_SLACK_MS, latestMs(write) + ttlMs + EXPIRY_SLACK_MS];
+      const leastMs = write.startMs + ttlMs - EXPIRY_SLACK_MS;
+      const mostMs = latestMs(write) + ttlMs + EXPIRY_SLACK_MS;
       return write.startMs < sight.endMs && leastMs <= sight.expiresMs && sight.expiresMs <= mostMs;
     };
     const lifetimes = this.#writes.filter(({ ttlMs }) => ttlMs !== undefined);

@@ -19,8 +19,16 @@ const APPLICATIONS_A_RUN = 4;
 /** Seeds take turns instead of drawing, so that any five in a row run each of ten applications twice. Even seeds also run the boards. */
 export function applicationsOf(seed: number, rng: Rng): Application<unknown>[] {
   const all = [
-    ...[cart(), stock(), notes(rng.fork("notes")), forms(rng.fork("forms"))],
-    ...[todos(), ranking(), comments(), orders(), events(), typing()],
+    cart(),
+    stock(),
+    notes(rng.fork("notes")),
+    forms(rng.fork("forms")),
+    todos(),
+    ranking(),
+    comments(),
+    orders(),
+    events(),
+    typing(),
   ] as unknown[] as Application<unknown>[];
   const first = (seed * APPLICATIONS_A_RUN) % all.length;
   const chosen = [...all, ...all].slice(first, first + APPLICATIONS_A_RUN);

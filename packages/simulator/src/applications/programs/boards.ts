@@ -17,7 +17,8 @@ interface Board {
 const IDENTITIES: Record<string, string | undefined> = { ids: "id", names: "name", plain: undefined };
 
 export function boards(): Application<Board> {
-  const [next, nextNumber] = [elementNumbering(), numbering()];
+  const next = elementNumbering();
+  const nextNumber = numbering();
   const newCard = (key: string): Card => {
     const by = IDENTITIES[key];
     return by === undefined ? next() : { [by]: next() };
@@ -42,7 +43,10 @@ export function boards(): Application<Board> {
     }
   };
   return {
-    ...{ bucket: "boards", keys: Object.keys(IDENTITIES), showsInsertions: true, pauseMs: 1_100 },
+    bucket: "boards",
+    keys: Object.keys(IDENTITIES),
+    showsInsertions: true,
+    pauseMs: 1_100,
     settings: { merge: { "/lists/names": { by: "name" } } },
     tracesIn: numberedIn,
     create: (user, key) =>

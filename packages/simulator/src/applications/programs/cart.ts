@@ -14,7 +14,11 @@ export function cart(): Application<Cart> {
     return { items: items.toSpliced(rng.chance(0.6) ? items.length : rng.below(items.length + 1), 0, item) };
   };
   return {
-    ...{ bucket: "cart", settings: {}, keys: ["family", "guest"], showsInsertions: true, pauseMs: 1_100 },
+    bucket: "cart",
+    settings: {},
+    keys: ["family", "guest"],
+    showsInsertions: true,
+    pauseMs: 1_100,
     tracesIn: numberedIn,
     // The guest's cart begins with the first addition, perhaps on both sides of a cut.
     create: async (user, key) => key === "family" && user.replace(key, { items: [next(), next()] }),

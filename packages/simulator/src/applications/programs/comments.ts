@@ -15,7 +15,8 @@ const VISITS_BEFORE_LATE = 10;
 
 export function comments(): Application<Blog> {
   const next = elementNumbering();
-  let [written, visits] = [0, 0];
+  let written = 0;
+  let visits = 0;
   const change = ({ posts }: Blog, rng: Rng): void => {
     const lists = Object.values(posts);
     if (lists.length > 0 && rng.chance(0.35)) {
@@ -25,7 +26,11 @@ export function comments(): Application<Blog> {
     } else (posts[`post ${Math.floor(written++ / COMMENTS_A_POST)}`] ??= []).push(next());
   };
   return {
-    ...{ bucket: "comments", settings: {}, keys: ["blog", "late"], showsInsertions: true, pauseMs: 1_100 },
+    bucket: "comments",
+    settings: {},
+    keys: ["blog", "late"],
+    showsInsertions: true,
+    pauseMs: 1_100,
     tracesIn: numberedIn,
     create: async (user, key) => key === "blog" && user.replace(key, { posts: {} }),
     async visit(user, key, rng) {

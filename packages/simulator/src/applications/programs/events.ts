@@ -24,8 +24,12 @@ export function events(): Application<Journal> {
   };
   const blank: Journal = { list: [], text: "" };
   return {
-    ...{ bucket: "events", settings: { merge: { "/text": "text" } }, keys: ["list", "text"] },
-    ...{ showsInsertions: true, pauseMs: 1_300, tracesIn: numberedIn },
+    bucket: "events",
+    settings: { merge: { "/text": "text" } },
+    keys: ["list", "text"],
+    showsInsertions: true,
+    pauseMs: 1_300,
+    tracesIn: numberedIn,
     alikeIn: ({ list, text }) =>
       [...list, ...text.split("\n")].filter((entry) => ARTICLES.includes(entry) || PAYMENTS.includes(entry)),
     create: (user, key) => user.replace(key, blank),

@@ -12,8 +12,12 @@ export function forms(chance: Rng): Application<Form> {
   // The short ones expire while users edit them, and the others after the healing.
   const ttls: Record<string, number | undefined> = { usual: undefined, permanent: 0, own: chance.pick([8, 18, 22]) };
   return {
-    ...{ bucket: "forms", settings: bucketTtl === undefined ? {} : { ttl: bucketTtl }, keys: Object.keys(ttls) },
-    ...{ showsInsertions: false, pauseMs: 1_100, tracesIn: numberedIn },
+    bucket: "forms",
+    settings: bucketTtl === undefined ? {} : { ttl: bucketTtl },
+    keys: Object.keys(ttls),
+    showsInsertions: false,
+    pauseMs: 1_100,
+    tracesIn: numberedIn,
     create: (user, key) =>
       user.replace(key, Object.fromEntries(FIELDS.map((field) => [field, next(field)])), { ttl: ttls[key] }),
     async visit(user, key, rng) {

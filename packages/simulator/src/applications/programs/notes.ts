@@ -9,10 +9,15 @@ interface Note {
 export function notes(chance: Rng): Application<Note> {
   const next = elementNumbering();
   const line = (replaced?: string): string => `line ${next(numberedIn(replaced)[0])}`;
-  const [hasParagraphs, crlfShare] = [chance.chance(0.5), chance.pick([0, 0.3, 0.5])];
+  const hasParagraphs = chance.chance(0.5);
+  const crlfShare = chance.pick([0, 0.3, 0.5]);
   return {
-    ...{ bucket: "notes", settings: { merge: { "/text": "text" } }, keys: ["plan", "minutes"] },
-    ...{ showsInsertions: false, pauseMs: 2_000, tracesIn: numberedIn },
+    bucket: "notes",
+    settings: { merge: { "/text": "text" } },
+    keys: ["plan", "minutes"],
+    showsInsertions: false,
+    pauseMs: 2_000,
+    tracesIn: numberedIn,
     create(user, key) {
       const lines = Array.from({ length: key === "plan" ? 6 : 24 }, (_, at) =>
         hasParagraphs && at % 4 === 3 ? "" : line(),

@@ -35,7 +35,11 @@ export function orders(): Application<Order> {
     } else lines.splice(placeIn(lines, rng), 0, newLine(owner));
   };
   return {
-    ...{ bucket: "orders", settings: {}, keys: ["office", "canteen"], showsInsertions: true, pauseMs: 1_100 },
+    bucket: "orders",
+    settings: {},
+    keys: ["office", "canteen"],
+    showsInsertions: true,
+    pauseMs: 1_100,
     tracesIn: numberedIn,
     create: (user, key) =>
       user.replace(key, { lines: key === "office" ? [newLine(user.name), newLine(user.name)] : [] }),

@@ -11,7 +11,8 @@ interface Ranking {
 }
 
 export function ranking(): Application<Ranking> {
-  const [next, nextMove] = [elementNumbering(), numbering()];
+  const next = elementNumbering();
+  const nextMove = numbering();
   const move = ({ ranks, moves }: Ranking, rng: Rng): void => {
     const from = rng.below(ranks.length);
     const to = (from + 1 + rng.below(ranks.length - 1)) % ranks.length;
@@ -29,7 +30,11 @@ export function ranking(): Application<Ranking> {
   // Only one user moves anything in the curated list. So its moves meet insertions and removals, but rarely another move.
   let curator: string | undefined;
   return {
-    ...{ bucket: "ranking", settings: {}, keys: ["curated", "shared"], showsInsertions: true, pauseMs: 1_100 },
+    bucket: "ranking",
+    settings: {},
+    keys: ["curated", "shared"],
+    showsInsertions: true,
+    pauseMs: 1_100,
     tracesIn: numberedIn,
     create: (user, key) => user.replace(key, { ranks: Array.from({ length: 6 }, () => next()), moves: {} }),
     visit(user, key, rng) {

@@ -17,19 +17,26 @@ const SALES_MAX = 28;
 
 export function stock(): Application<Product> {
   const keys = ["lamp", "pen"];
-  const [sales, stocktakes] = [new Map<string, number>(), new Map<string, number>()];
+  const sales = new Map<string, number>();
+  const stocktakes = new Map<string, number>();
   const next = (counts: Map<string, number>, key: string): number =>
     (counts.set(key, (counts.get(key) ?? 0) + 1).get(key) as number) - 1;
   return {
-    ...{ bucket: "stock", settings: { merge: { "/stock": "sum" } }, keys, showsInsertions: false, pauseMs: 1_300 },
+    bucket: "stock",
+    settings: { merge: { "/stock": "sum" } },
+    keys,
+    showsInsertions: false,
+    pauseMs: 1_300,
     tracesIn: tracesInStock,
     create: (user, key) => user.replace(key, { stock: stocktake(next(stocktakes, key)) }),
     async visit(user, key, rng) {
       if (rng.chance(0.08)) {
-        const [seen, at] = [await user.get(key), next(stocktakes, key)];
+        const seen = await user.get(key);
+        const at = next(stocktakes, key);
         return at < COUNTS.length && user.replace(key, { stock: stocktake(at) }, { seen });
       }
-      const [at, how] = [next(sales, key), rng.pick(["update", "update", "update", "patch", "patch", "patch", "put"])];
+      const at = next(sales, key);
+      const how = rng.pick(["update", "update", "update", "patch", "patch", "patch", "put"]);
       if (at >= SALES_MAX) return undefined;
       const sold = (product: Product): Product => ({ stock: product.stock - sale(at) });
       if (how === "update") return user.update(key, (product) => product && sold(product));

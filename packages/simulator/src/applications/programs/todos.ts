@@ -27,7 +27,11 @@ export function todos(): Application<Todos> {
     else list.splice(at, 1);
   };
   return {
-    ...{ bucket: "todos", settings: {}, keys: ["today", "backlog"], showsInsertions: true, pauseMs: 1_100 },
+    bucket: "todos",
+    settings: {},
+    keys: ["today", "backlog"],
+    showsInsertions: true,
+    pauseMs: 1_100,
     tracesIn: numberedIn,
     // In the short list users often change the same to-do, and in the long one its neighbors.
     create: (user, key) => user.replace(key, { todos: Array.from({ length: key === "today" ? 2 : 12 }, todo) }),

@@ -20,8 +20,12 @@ export function typing(): Application<Page> {
     page.text = lines.join("\n");
   };
   return {
-    ...{ bucket: "typing", settings: { merge: { "/text": "text" } }, keys: ["title", "page"] },
-    ...{ showsInsertions: false, pauseMs: 1_300, tracesIn: numberedIn },
+    bucket: "typing",
+    settings: { merge: { "/text": "text" } },
+    keys: ["title", "page"],
+    showsInsertions: false,
+    pauseMs: 1_300,
+    tracesIn: numberedIn,
     create: (user, key) =>
       user.replace(key, { text: Array.from({ length: key === "title" ? 1 : 8 }, () => `${next()}\n`).join("") }),
     visit: (user, key, rng) => edit(user, key, rng, { change: (draft) => change(draft, rng), blank: { text: "" } }),

@@ -82,7 +82,8 @@ function* stepsOf(calls: readonly Call[], sightings: Sightings): Iterable<KeyAcc
   for (const call of calls) {
     if (call.isRepeat === true || call.outcome === "not-done") continue;
     const proof = call.outcome === "refused" ? call : proofOf(call, sightings);
-    const [startMs, endMs] = [call.startMs, proof?.endMs ?? Infinity];
+    const startMs = call.startMs;
+    const endMs = proof?.endMs ?? Infinity;
     for (const [at, access] of call.accesses.entries()) {
       const told = call.told[at] ?? {};
       if (call.outcome === "refused" && told.hasFailed !== true) continue;

@@ -60,10 +60,13 @@ export class SharedList {
   /** Counts, appends and sets a timestamp, and runs again while the owner has a version that it had not seen. Some begin without a read. */
   async update(rng: Rng, send = (write: NamedWrite) => this.writes.send(rng, write)): Promise<void> {
     const { world, taken } = this.writes.stage;
-    const [call, amount, startMs] = [++this.#calls, rng.pick([1, 2, -7]), world.nowMs];
+    const call = ++this.#calls;
+    const amount = rng.pick([1, 2, -7]);
+    const startMs = world.nowMs;
     const ended = this.#effects.filter(({ write, amount }) => write.outcome === "done" && amount !== undefined);
     const guess = rng.chance(0.5) ? this.#remembered(rng) : undefined;
-    let [given, losses] = [guess, 0];
+    let given = guess;
+    let losses = 0;
     for (let run = 0; run < RUNS_MAX; run++) {
       const view = given ?? (await this.#read(rng, losses === 0 ? 0 : Math.ceil(world.nowMs - startMs)));
       if (view === undefined) continue;
@@ -112,7 +115,8 @@ export class SharedList {
   }
 
   #save(rng: Rng, form: View): NamedWrite {
-    const [field, amount] = [rng.pick(FIELDS), rng.pick([0, 100])];
+    const field = rng.pick(FIELDS);
+    const amount = rng.pick([0, 100]);
     const write = this.#create({ action: "put" }, form, (id) => ({ ...logged(form.list, id, amount), [field]: id }));
     this.#effects.push({ write, amount, field, replaces: offeredAt(form, field) });
     return write;

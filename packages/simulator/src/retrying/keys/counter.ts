@@ -44,7 +44,8 @@ export class Counter {
       await Promise.all(Array.from({ length: AT_ONCE }, () => this.writes.attempt(this.#increment(1), member)));
     }
     if (this.place.bucket !== TOTALS || this.#with("done").length === 0) return;
-    const [member, claims] = [this.writes.anyMember(rng), Array.from({ length: CLAIMS_AT_ONCE }, () => this.#claim())];
+    const member = this.writes.anyMember(rng);
+    const claims = Array.from({ length: CLAIMS_AT_ONCE }, () => this.#claim());
     const twice = (claim: NamedWrite): Promise<unknown> =>
       this.writes.attempt(claim, member).then(() => this.writes.attempt(claim, member));
     await Promise.all(claims.map(twice));
@@ -91,7 +92,8 @@ export class Counter {
 
   /** The least and the most that the increments can add up to. */
   #bounds(mayEachAttemptCount: boolean): [number, number] {
-    let [least, most] = [0, 0];
+    let least = 0;
+    let most = 0;
     for (const [{ outcome, attempts }, amount] of this.#amounts) {
       if (outcome === "not-done") continue;
       const bounds = [outcome === "done" ? amount : 0, amount, mayEachAttemptCount ? attempts * amount : amount];

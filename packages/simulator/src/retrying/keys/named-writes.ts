@@ -63,9 +63,17 @@ export class NamedWrites {
     const { world } = this.stage;
     const name = `w${this.all.length + 1}`;
     const command: PutCommand = {
-      ...{ kind: "put", id: world.keyOf(place.bucket, place.key).id, value: undefined, contentType: "", hops: 0 },
-      ...{ context: new Uint8Array(), w: place.quorum, sloppy: place.sloppy === true, ifAbsent: false },
-      ...{ operation: undefined, ...partsOf(name) },
+      kind: "put",
+      id: world.keyOf(place.bucket, place.key).id,
+      value: undefined,
+      contentType: "",
+      hops: 0,
+      context: new Uint8Array(),
+      w: place.quorum,
+      sloppy: place.sloppy === true,
+      ifAbsent: false,
+      operation: undefined,
+      ...partsOf(name),
     };
     const write: NamedWrite = {
       name,

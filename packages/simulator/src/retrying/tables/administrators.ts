@@ -20,9 +20,12 @@ export class Administrators {
   constructor(readonly sdk: Sdk) {}
 
   async step(rng: Rng): Promise<void> {
-    const [TableName, id] = [rng.pick(NAMES), this.sdk.newId()];
+    const TableName = rng.pick(NAMES);
+    const id = this.sdk.newId();
     const create = {
-      ...{ TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: [{ AttributeName: "pk", KeyType: "HASH" }] },
+      TableName,
+      BillingMode: "PAY_PER_REQUEST",
+      KeySchema: [{ AttributeName: "pk", KeyType: "HASH" }],
       AttributeDefinitions: [{ AttributeName: "pk", AttributeType: "S" }],
       StreamSpecification: rng.pick([undefined, { StreamEnabled: true, StreamViewType: "KEYS_ONLY" }]),
     };
@@ -56,7 +59,8 @@ export class Administrators {
     if (others.length > 0) return ["the members have different tables"];
 
     const found: string[] = [];
-    const [created, deleted] = [calls("CreateTable").map(idIn), calls("DeleteTable").map(idIn)];
+    const created = calls("CreateTable").map(idIn);
+    const deleted = calls("DeleteTable").map(idIn);
     for (const operation of ["CreateTable", "DeleteTable"]) {
       const ids = calls(operation).map(idIn);
       if (new Set(ids).size < ids.length) found.push(`two calls of ${operation} have got one table`);

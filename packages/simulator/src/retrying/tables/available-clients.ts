@@ -43,7 +43,9 @@ export class AvailableClients {
       const calls = (kind: Change): Call[] =>
         this.#changes.filter((each) => each.pk === pk && each.change === kind).map(({ call }) => call);
       const done = (kind: Change): string[] => calls(kind).flatMap(({ id, outcome }) => (outcome === "done" ? id : []));
-      const [count, least, most] = [Number(item["n"]?.N ?? 0), done("count").length, calls("count").length];
+      const count = Number(item["n"]?.N ?? 0);
+      const least = done("count").length;
+      const most = calls("count").length;
       if (count < least || count > most) found.push(`${pk} has counted ${count} instead of ${least} to ${most}`);
       for (const id of done("attribute")) if (item[id] === undefined) found.push(`${pk} lacks the attribute ${id}`);
       for (const id of done("member")) if (!item["ids"]?.SS?.includes(id)) found.push(`${pk} lacks the member ${id}`);
@@ -56,7 +58,8 @@ export class AvailableClients {
   }
 
   async #grow(rng: Rng): Promise<Call> {
-    const [pk, id] = [rng.pick(GROWING), this.sdk.newId()];
+    const pk = rng.pick(GROWING);
+    const id = this.sdk.newId();
     const change = rng.pick<Change>(["count", "count", "attribute", "member", "element"]);
     const [UpdateExpression, name, value] = {
       count: ["ADD #name :value", "n", N(1)],
@@ -66,8 +69,11 @@ export class AvailableClients {
     }[change] as [string, string, object];
     const values = { ":value": value, ...(change === "element" && { ":none": { L: [] } }) };
     const request = {
-      ...{ TableName, Key: keyOf(pk), UpdateExpression },
-      ...{ ExpressionAttributeNames: { "#name": name }, ExpressionAttributeValues: values },
+      TableName,
+      Key: keyOf(pk),
+      UpdateExpression,
+      ExpressionAttributeNames: { "#name": name },
+      ExpressionAttributeValues: values,
     };
     const call = await this.sdk.call("UpdateItem", request, id);
     this.#changes.push({ pk, change, call });
@@ -76,7 +82,8 @@ export class AvailableClients {
 
   #pass(rng: Rng): Promise<Call> {
     const { sdk } = this;
-    const [Key, grp] = [keyOf(rng.pick(PASSING)), S(rng.pick(GROUPS))];
+    const Key = keyOf(rng.pick(PASSING));
+    const grp = S(rng.pick(GROUPS));
     const regroup = { UpdateExpression: "SET grp = :grp", ExpressionAttributeValues: { ":grp": grp } };
     return rng.pick([
       () => sdk.call("PutItem", { TableName, Item: { ...Key, grp, ends: anyExpiry(sdk, rng) } }),

@@ -28,7 +28,9 @@ const someItems = (rng: Rng): Item[] => rng.shuffle(ITEMS).slice(0, 2 + rng.belo
 
 function putting({ sdk, rng }: Client, Key: Item, id: string): Planned {
   const Item = {
-    ...{ ...Key, by: S(id), n: N(rng.below(100)) },
+    ...Key,
+    by: S(id),
+    n: N(rng.below(100)),
     ...(rng.chance(0.8) && { grp: S(rng.pick(GROUPS)) }),
     ...(rng.chance(0.5) && { ends: anyExpiry(sdk, rng) }),
     // Too large for a receipt, so the owners must remember an answer that has it.
@@ -40,7 +42,9 @@ function putting({ sdk, rng }: Client, Key: Item, id: string): Planned {
 function updating({ rng }: Client, Key: Item, id: string, amount = 1): Planned {
   const set = { by: S(id), grp: S(rng.pick(GROUPS)), ends: N(NEVER) };
   const members = {
-    ...{ TableName, Key, UpdateExpression: "SET #by = :by, grp = :grp, ends = :ends ADD n :amount" },
+    TableName,
+    Key,
+    UpdateExpression: "SET #by = :by, grp = :grp, ends = :ends ADD n :amount",
     ExpressionAttributeNames: { "#by": "by" },
     ExpressionAttributeValues: { ":by": set.by, ":grp": set.grp, ":ends": set.ends, ":amount": N(amount) },
   };
@@ -78,7 +82,8 @@ async function get(client: Client, Key = client.rng.pick(ITEMS)): Promise<State>
 
 async function write(client: Client): Promise<void> {
   const { sdk, rng, history } = client;
-  const [Key, id] = [rng.pick(ITEMS), sdk.newId()];
+  const Key = rng.pick(ITEMS);
+  const id = sdk.newId();
   const plain = anyWrite(client, Key, id);
   const planned = rng.chance(0.5) ? plain : ifUnchanged(plain, await get(client, Key));
   const { action, members, key, change } = planned;
@@ -126,7 +131,8 @@ async function writeTogether(client: Client): Promise<void> {
 }
 
 async function transfer(client: Client): Promise<void> {
-  const [id, amount] = [client.sdk.newId(), 1 + client.rng.below(9)];
+  const id = client.sdk.newId();
+  const amount = 1 + client.rng.below(9);
   const [from, to] = client.rng.shuffle(ACCOUNTS) as [Item, Item];
   await transact(client, id, [updating(client, from, id, -amount), updating(client, to, id, amount)]);
 }
@@ -176,6 +182,17 @@ export function queryIndex(
 }
 
 export const PROGRAMS: readonly ((client: Client) => Promise<unknown>)[] = [
-  ...[get, write, write, write, write, remove, writeBatch],
-  ...[writeTogether, transfer, audit, scan, query, queryIndex],
+  get,
+  write,
+  write,
+  write,
+  write,
+  remove,
+  writeBatch,
+  writeTogether,
+  transfer,
+  audit,
+  scan,
+  query,
+  queryIndex,
 ];

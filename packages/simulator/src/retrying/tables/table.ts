@@ -34,7 +34,9 @@ export const isIn = (group: string): object => ({
 /** Returns the table's description. */
 export async function createTable(sdk: Sdk, more: object): Promise<Record<string, unknown>> {
   const { TableDescription } = await sdk.demand("CreateTable", {
-    ...{ TableName, BillingMode: "PAY_PER_REQUEST", ...more },
+    TableName,
+    BillingMode: "PAY_PER_REQUEST",
+    ...more,
     AttributeDefinitions: ["pk", "sk", "grp"].map(attribute),
     KeySchema: [
       { AttributeName: "pk", KeyType: "HASH" },

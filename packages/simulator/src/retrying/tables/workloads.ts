@@ -77,7 +77,8 @@ async function changedAnswers(sdk: Sdk, calls: readonly Call[], part: (call: Cal
 export function consistentTable(sdk: Sdk): RetryingWorkload {
   const { world } = sdk.stage;
   const history = new History();
-  const [follower, latecomer] = [new StreamReader(sdk), new StreamReader(sdk)];
+  const follower = new StreamReader(sdk);
+  const latecomer = new StreamReader(sdk);
   const items = async (): Promise<Item[]> => (await sdk.demand("Scan", { TableName }))["Items"] as Item[];
   const unfinished = async (): Promise<string[]> => {
     if ((await items()).some(isDue)) return ["an item has not expired"];

@@ -26,7 +26,8 @@ export class DiskWatch {
     const { disk } = site.member(member);
     disk.onWrite = ({ records = [] }) => {
       for (const record of records) {
-        const [before, copy] = [site.decode(record, disk.visible.get(record)), site.decode(record, record.value)];
+        const before = site.decode(record, disk.visible.get(record));
+        const copy = site.decode(record, record.value);
         const key = (copy ?? before)?.key;
         if (key !== undefined && this.story?.options.isDetailed === true)
           this.story.tellAttempt(site.nowMs, `${site.name}: ${member} has of ${key} ${copyText(copy)}`);
@@ -78,7 +79,8 @@ export class DiskWatch {
   }
 
   #note(where: string, key: string, version: Sibling): void {
-    const [versions, dot] = [this.#versions.get(key) ?? new Map<string, Sibling>(), formatDot(version.dot)];
+    const versions = this.#versions.get(key) ?? new Map<string, Sibling>();
+    const dot = formatDot(version.dot);
     const known = versions.get(dot) ?? version;
     this.#versions.set(key, versions.set(dot, known));
     if (known.stamp !== version.stamp || !equalBytes(known.value, version.value))

@@ -30,7 +30,8 @@ export class SiteFinds {
   }
 
   *search(activeMs: number, isActive: () => boolean): Routine {
-    const [{ site, ledger }, rng] = [this, this.#rng];
+    const { site, ledger } = this;
+    const rng = this.#rng;
     yield* sleep((rng.float() * activeMs) / 2);
     // A site that begins without buckets gets them from its link.
     yield* until(() => site.nodes.some((node) => node.bucketConfig(BUCKET).merge !== undefined) || !isActive());

@@ -82,7 +82,9 @@ export const deletes: readonly LinkedScenario[] = [
     name: "in a triangle of sites, a tombstone may overtake its value",
     sites: [{}, {}, {}],
     *play(scene, a, b, c) {
-      const [ab, bc, ca] = [yield* scene.join(b, a), yield* scene.join(c, b), yield* scene.join(a, c, { merge: true })];
+      const ab = yield* scene.join(b, a);
+      const bc = yield* scene.join(c, b);
+      const ca = yield* scene.join(a, c, { merge: true });
       for (const line of [ab, bc]) line.cut();
       yield* scene.at(a).put(KEY);
       yield* scene.wait(ca);

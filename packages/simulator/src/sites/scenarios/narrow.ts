@@ -3,7 +3,8 @@ import { sleep } from "../../workload/routines.js";
 import { idOfName } from "../buckets.js";
 import { KEY, type LinkedScenario } from "./scene.js";
 
-const [OWN, FOREIGN] = ["carts/a:k", "carts/ab:k"];
+const OWN = "carts/a:k";
+const FOREIGN = "carts/ab:k";
 const PREFIX = { prefix: "a:", readOnly: false };
 const READ_ONLY = { prefix: "", readOnly: true };
 

@@ -18,7 +18,8 @@ export const poor: readonly LinkedScenario[] = [
       yield* scene.within(40_000, "100 kB", () => hasAll(b, keys));
       const large = yield* fill(scene, a, "large", 1, 400_000);
       yield* sleep(20_000);
-      const [down, up] = [yield* fill(scene, a, "down", 1), yield* fill(scene, b, "up", 1)];
+      const down = yield* fill(scene, a, "down", 1);
+      const up = yield* fill(scene, b, "up", 1);
       yield* scene.within(12_000, "a key in each direction", () => hasAll(b, down) && hasAll(a, up));
       yield* scene.within(20_000, "a reason", () => says(a, b, ({ reason }) => reason.includes("value of 400 kB")));
       yield* scene.within(90_000, "the large value", () => hasAll(b, large));
@@ -91,7 +92,8 @@ export const poor: readonly LinkedScenario[] = [
       mend();
       yield* scene.within(40_000, "the value's name after a restart", isNamed);
       yield* scene.within(0, `few offers (${offered})`, () => offered < 5);
-      [line.bytesPerMs, line.delayMs] = [250, 20];
+      line.bytesPerMs = 250;
+      line.delayMs = 20;
       yield* scene.within(15_000, "the large value", () => hasAll(a, large));
       yield* scene.within(10_000, "no name", () => says(a, b, ({ failedCount }) => failedCount === 0));
     },
@@ -110,7 +112,8 @@ export const poor: readonly LinkedScenario[] = [
       yield* sleep(25_000);
       yield* scene.within(0, "the name after the silence", isNamed);
       mend();
-      [line.bytesPerMs, line.lifeMs] = [Infinity, Infinity];
+      line.bytesPerMs = Infinity;
+      line.lifeMs = Infinity;
       yield* scene.within(30_000, "the large value on a connection that lasts", () => hasAll(a, large));
     },
   },

@@ -29,7 +29,10 @@ export class Follower {
     this.#cancel = this.world.after(PAUSE_MS, () => this.#poll());
     const { world, shard } = this;
     const rng = world.rng(`follower/${shard}/${this.#reads++}`);
-    const [name, from, limit, beganAtMs] = [rng.pick(world.names), this.#position, rng.pick(LIMITS), world.nowMs];
+    const name = rng.pick(world.names);
+    const from = this.#position;
+    const limit = rng.pick(LIMITS);
+    const beganAtMs = world.nowMs;
     if (!world.isUp(name)) return;
     world.node(name)?.streams.read({ shard, from, limit, bytesMax: Infinity }, (read) => {
       // A later read may have been answered first.

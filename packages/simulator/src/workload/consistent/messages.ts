@@ -34,7 +34,10 @@ export function messageOf(world: World, asked: Asked, attempt: Attempt): GetComm
   const { value, contentType = "", ttlSeconds, ifVersion, ifAbsent = false } = operationOf(asked, name);
   const write = {
     ...({ kind: "put", id, value, contentType, ttlSeconds, context: NO_CONTEXT } as const),
-    ...{ w: undefined, sloppy: false, hops: 0, ifAbsent },
+    w: undefined,
+    sloppy: false,
+    hops: 0,
+    ifAbsent,
     ...(ifVersion !== undefined && { ifMatch: [ifVersion] }),
     ...(asked.action === "increment" && {
       value: ascii(INCREMENT),

@@ -81,7 +81,8 @@ export class Collections {
   }
 
   keyOf({ bucket, key, sort }: Pick<Item, "bucket" | "key" | "sort">): KeyId {
-    const [{ primitives, shape }, kind] = [this.world, KINDS[bucket]];
+    const { primitives, shape } = this.world;
+    const kind = KINDS[bucket];
     return keyIdOf(primitives, shape.partitions, bucket, key, kind, isOrderedKind(kind) ? sort : undefined);
   }
 
@@ -94,7 +95,8 @@ export class Collections {
     own: Partial<PutCommand> = {},
   ): void {
     const { world } = this;
-    const [isDelete, ttlSeconds] = [change === "delete", change === "expire" ? TTL_SECONDS : undefined];
+    const isDelete = change === "delete";
+    const ttlSeconds = change === "expire" ? TTL_SECONDS : undefined;
     const write = { isDelete, ttlSeconds, startMs: world.nowMs, endMs: Infinity, isFragile: false };
     const step = item.writes.push(write);
     const content = isDelete
@@ -113,7 +115,9 @@ export class Collections {
       const isRefused = reply?.kind === "failed" && reply.failure.effect === "none";
       if (isRefused) item.writes.pop();
       if (reply?.kind !== "put-done") return done(isRefused);
-      [write.endMs, write.isFragile, item.context] = [world.nowMs, reply.needed < 2, reply.context.slice()];
+      write.endMs = world.nowMs;
+      write.isFragile = reply.needed < 2;
+      item.context = reply.context.slice();
       this.acknowledged++;
       done(change === "put");
     });

@@ -108,7 +108,8 @@ export class Collectors {
   }
 
   #enqueue(rng: Rng, bucket: OrderedBucket, sort: string, done: () => void): void {
-    const [node, item] = [this.#drawNode(rng), this.collections.item(bucket, QUEUE, sort)];
+    const node = this.#drawNode(rng);
+    const item = this.collections.item(bucket, QUEUE, sort);
     if (node === undefined) return done();
     this.collections.write(node, item, rng.chance(0.1) ? "expire" : "put", (mayGoOn) => {
       if (mayGoOn && item.writes.length > 0) this.#queued.push(item);

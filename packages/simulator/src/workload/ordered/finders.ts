@@ -32,7 +32,8 @@ export class Finders {
     readonly library: Library,
   ) {
     const rng = all.world.rng("finders");
-    [this.#available, this.#consistent] = [rng.pick(["todos", "issues"]), rng.pick(["bookings", "seats"])];
+    this.#available = rng.pick(["todos", "issues"]);
+    this.#consistent = rng.pick(["bookings", "seats"]);
     this.#late = this.#buckets.filter(() => rng.chance(0.5));
   }
 
@@ -82,7 +83,8 @@ export class Finders {
     for (let step = 0; step < steps; step++) {
       const rng = this.all.world.rng(`finder/${client}/${step}`);
       yield* sleep(rng.float() * 2 * (activeMs / steps));
-      const [bucket, isWriting] = [rng.chance(0.7) ? this.#available : this.#consistent, rng.chance(0.75)];
+      const bucket = rng.chance(0.7) ? this.#available : this.#consistent;
+      const isWriting = rng.chance(0.75);
       if (isWriting) yield* this.#write(rng, `${client}.${step}`, bucket);
       // Some finds come right after a write, when an owner may still lack it.
       if (isWriting && rng.chance(0.6)) continue;

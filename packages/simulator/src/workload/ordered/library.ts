@@ -120,8 +120,17 @@ export class Library {
       }));
       if (listing.failure === undefined)
         collections.readings.push({
-          ...{ by: "find", description, bucket, isConsistent: isConsistent(asked), startMs, endMs: world.nowMs },
-          ...{ shown, keys: [], asksFor: terms.asksFor, compare: undefined, find: terms },
+          by: "find",
+          description,
+          bucket,
+          isConsistent: isConsistent(asked),
+          startMs,
+          endMs: world.nowMs,
+          shown,
+          keys: [],
+          asksFor: terms.asksFor,
+          compare: undefined,
+          find: terms,
         });
       done(listing, terms);
     });
@@ -204,7 +213,8 @@ export class Library {
   #misplaced(asked: Find, rows: readonly Listed[]): string[] {
     const { paths } = INDEXES[asked.index];
     return rows.flatMap((row) => {
-      const [item, steps] = [this.#itemOf(asked.bucket, row), this.#stepsIn(row.versions)];
+      const item = this.#itemOf(asked.bucket, row);
+      const steps = this.#stepsIn(row.versions);
       const siblings = this.#steps.get(item)?.[Math.max(...steps) - 1];
       if (siblings?.edits.length !== steps.length) return [];
       const [place, ...expected] = placesOf(item, [row.value, ...mergesOf(siblings, row.rules)], paths, asked);

@@ -45,7 +45,8 @@ describe.each([
   ["typing", "title"],
 ])("%s/%s, on a store in which the last write wins", (bucket, key) => {
   async function verdictWith(users: number): Promise<Verdict> {
-    const [application, timeline] = [applicationNamed(bucket), new Timeline(new RunDigest())];
+    const application = applicationNamed(bucket);
+    const timeline = new Timeline(new RunDigest());
     const { showsInsertions, tracesIn, alikeIn } = application;
     const evidence = evidenceOf({ showsInsertions });
     let stored: { stock: number };
@@ -67,7 +68,8 @@ describe.each([
     const desk = { side: 0, documents, timeline, tracesIn, alikeIn, evidenceOf: () => evidence };
     const userOf = (name: string) => new User({ ...desk, name, wrote: () => {} } as never);
     const work = async (name: string): Promise<void> => {
-      const [user, rng] = [userOf(name), new Rng(4).fork(name)];
+      const user = userOf(name);
+      const rng = new Rng(4).fork(name);
       for (let visits = users === 1 ? 40 : 6; visits > 0; visits--) {
         await user.think(rng.below(200));
         await application.visit(user as never, key, rng);
@@ -124,7 +126,8 @@ function violated(writes: Write[], ends: Sight[], more: Partial<Evidence> = {}):
 const LOST = ["no-trace-is-lost"];
 
 describe("a trace", () => {
-  const [a, b] = [write(0, ["#1"]), write(0, ["#2"])];
+  const a = write(0, ["#1"]);
+  const b = write(0, ["#2"]);
   const questions = [[["#1"], ["#2"]]];
   const opened = sight(5, ["#2", "#3"], { questions });
   const history = new Set(["#1"]);
@@ -160,7 +163,8 @@ describe("a trace", () => {
   });
 
   it("gives way to a later stocktake, but not to an earlier one or one across a cut", () => {
-    const [sold, end] = [write(5, ["sale 0"]), [sight(99, ["stocktake 1"])]];
+    const sold = write(5, ["sale 0"]);
+    const end = [sight(99, ["stocktake 1"])];
     const counted = (atMs: number, side: number) => write(atMs, ["stocktake 1"], { kind: "replace", side });
     const cuts = [{ side: 0, fromMs: 1, toMs: 20 }];
     expect(violated([sold, counted(9, 0)], end, { cuts })).toEqual([]);
@@ -191,9 +195,11 @@ describe("a trace", () => {
 describe("an element that two users have changed", () => {
   const created = write(0, ["e1/#1"]);
   const changed = (atMs: number, from: string, to?: string) => write(atMs, to ? [to] : [], { removes: [from] });
-  const [ada, bob] = [changed(2, "e1/#1", "e1/#2"), changed(2, "e1/#1", "e1/#3")];
+  const ada = changed(2, "e1/#1", "e1/#2");
+  const bob = changed(2, "e1/#1", "e1/#3");
   const inserted = write(3, ["e2/#4"]);
-  const [list, history] = [{ showsInsertions: true }, new Set(["e1/#2"])];
+  const list = { showsInsertions: true };
+  const history = new Set(["e1/#2"]);
   const HIDDEN = ["each-insertion-is-shown"];
   const between = (shown: string[], hidden: string[]) => [sight(9, shown, { questions: [[hidden, shown]] })];
 
@@ -204,7 +210,8 @@ describe("an element that two users have changed", () => {
   });
 
   it("hides no other insertion into its list, unless a delete has put the whole document in conflict", () => {
-    const [writes, end] = [[created, ada, bob, inserted], between(["e1/#3"], ["e1/#2", "e2/#4"])];
+    const writes = [created, ada, bob, inserted];
+    const end = between(["e1/#3"], ["e1/#2", "e2/#4"]);
     expect(violated(writes, end, list)).toEqual(HIDDEN);
     expect(violated(writes, end)).toEqual([]);
     expect(violated([...writes, write(4, [], { kind: "delete" })], end, list)).toEqual([]);
@@ -216,7 +223,8 @@ describe("an element that two users have changed", () => {
   });
 
   it("stays in conflict when a user rewrites or removes the version that is shown", () => {
-    const [rewritten, removed] = [changed(5, "e1/#3", "e1/#5"), changed(5, "e1/#3")];
+    const rewritten = changed(5, "e1/#3", "e1/#5");
+    const removed = changed(5, "e1/#3");
     expect(violated([created, ada, bob, rewritten], between(["e1/#5"], ["e1/#2"]))).toEqual([]);
     expect(violated([created, ada, bob, rewritten], [sight(9, ["e1/#5"])], { history })).toEqual(LOST);
     expect(violated([created, ada, bob, removed], [sight(9, [])], { history })).toEqual(LOST);
@@ -248,8 +256,13 @@ describe("an element that two users have changed", () => {
 });
 
 describe("a move", () => {
-  const [a, b, c, d] = ["a/#1", "b/#2", "c/#3", "d/#4"];
-  const [ofC, ofB, ofA] = ["c-moved#1", "b-moved#2", "a-moved#3"];
+  const a = "a/#1";
+  const b = "b/#2";
+  const c = "c/#3";
+  const d = "d/#4";
+  const ofC = "c-moved#1";
+  const ofB = "b-moved#2";
+  const ofA = "a-moved#3";
   const created = write(0, [a, b, c]);
   const first = write(2, [ofC], { left: [c, a, b, ofC] });
   const rival = write(2, [ofB], { left: [b, a, c, ofB] });
@@ -375,7 +388,8 @@ describe("a form that expires after 30 s", () => {
   it("loses only its conflicting values if a save brings it back after its expiry", () => {
     const disputed = sight(15_000, ["#1", "#2"], { ...expiring, questions: [[["#2"], ["#3"]]] });
     const revived = [writes[0], write(9_000, ["#2", "#3"], { opened }), write(31_000, [], { opened: disputed })];
-    const [sights, again] = [[disputed], { expiresMs: 61_000 }];
+    const sights = [disputed];
+    const again = { expiresMs: 61_000 };
     expect(violated(revived, [sight(35_000, ["#1", "#2"], again)], { sights })).toEqual([]);
     sights.push(sight(33_000, ["#1", "#2"], again));
     expect(violated(revived, [sight(35_000, ["#1"], again)], { sights })).toEqual(LOST);

@@ -58,7 +58,8 @@ export class Applications {
   /** Ends at the first step that finds something. */
   play(): this {
     const rng = this.#rng;
-    const [first, syncing] = [firstList(rng.pick([3, 4, 6, 6, 20])), rng.pick([0.1, 0.3, 0.6])];
+    const first = firstList(rng.pick([3, 4, 6, 6, 20]));
+    const syncing = rng.pick([0.1, 0.3, 0.6]);
     this.#key.edit("put", first);
     this.#look(this.oracle.wrote(undefined, first).bit, false);
     while (this.#replicas.length < REPLICAS) this.#replicas.push(this.#here);

@@ -18,7 +18,8 @@ export function candidatesAfter(
   after: Leaves,
   action: DocumentAction | undefined,
 ): Leaves[] | undefined {
-  const [shown, own] = [partOf(before, path), partOf(after, path)];
+  const shown = partOf(before, path);
+  const own = partOf(after, path);
   const all = candidates.map(({ value }) => candidateLeaves(path, value));
   if (isDeepStrictEqual(shown, own)) return all;
   const rivals = all.slice(0, -1);
@@ -26,7 +27,8 @@ export function candidatesAfter(
   if (!isIncrement && rivals.some((rival) => isDeepStrictEqual(rival, own))) return undefined;
 
   if (path === "/count" && (isIncrement || action === "update")) {
-    const [from, to] = [Number(shown.get(path)), Number(own.get(path))];
+    const from = Number(shown.get(path));
+    const to = Number(own.get(path));
     const numbers = all.map((leaves) => Number(leaves.get(path)));
     const start = Number(ancestor?.value);
     if (!isIncrement && to === numbers.reduce((sum, each) => sum + each - start, start)) return undefined;

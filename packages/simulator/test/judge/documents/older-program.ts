@@ -8,8 +8,11 @@ import type { TodoList } from "./todo-list.js";
 
 const todo = z.object({ id: z.string(), text: z.string(), done: z.boolean(), stars: z.number().default(0) });
 const schema = z.object({
-  ...{ title: z.string(), updatedAt: z.string(), count: z.number() },
-  ...{ tags: z.array(z.string()), todos: z.array(todo) },
+  title: z.string(),
+  updatedAt: z.string(),
+  count: z.number(),
+  tags: z.array(z.string()),
+  todos: z.array(todo),
 });
 const codec = withSchema(jsonCodec(true, false), schema, {});
 

@@ -36,7 +36,9 @@ export function unchanged(question: OpenPath): Waiting {
   return { question, left: order ? [] : candidates.map(({ value }) => candidateLeaves(path, value)) };
 }
 
-const [COUNTER, TIME, LIST] = ["/count", "/updatedAt", "/todos"];
+const COUNTER = "/count";
+const TIME = "/updatedAt";
+const LIST = "/todos";
 
 const idsOf = ({ todos }: TodoList): string[] => todos.map(({ id }) => id);
 const common = (ids: unknown, others: unknown): string[] =>
@@ -86,9 +88,12 @@ export class DocumentOracle {
 
   /** Notes a write, and returns it with the questions that it leaves open, whose candidates have its edits. */
   wrote(read: View | undefined, saved: TodoList, how: Writing = {}): { bit: Writes; open: Waiting[] } {
-    const [write, seen, questions] = [this.next, read?.past ?? 0n, read?.questions ?? []];
+    const write = this.next;
+    const seen = read?.past ?? 0n;
+    const questions = read?.questions ?? [];
     const bit = 1n << BigInt(write);
-    const [before, after] = [leavesOf(read?.value), leavesOf(saved)];
+    const before = leavesOf(read?.value);
+    const after = leavesOf(saved);
     const paths = [...new Set([...this.#values.paths, ...after.keys()])];
     const changed = paths.filter((path) => before.get(path) !== after.get(path));
     const isMoved = read === undefined || !agree(idsOf(read.value), idsOf(saved));

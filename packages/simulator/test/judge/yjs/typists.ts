@@ -17,7 +17,8 @@ import type { Site } from "../../../src/sites/site.js";
 import { until, type Routine } from "../../../src/workload/routines.js";
 import { calmShape } from "../../../src/world/shape.js";
 
-const [BUCKET, KEY] = ["texts", "minutes"];
+const BUCKET = "texts";
+const KEY = "minutes";
 const TYPISTS = 5;
 const ACTIVE_MS = 25_000;
 const LIMIT_MS = 200_000;
@@ -180,7 +181,8 @@ class Run {
     const raw = await RawClient.over(session).catch(() => undefined);
     if (raw === undefined) return this.#connect(name, site, beforeCompactionStep);
     const transport = stackOver(raw);
-    const [put, remove] = [transport.put.bind(transport), transport.delete.bind(transport)];
+    const put = transport.put.bind(transport);
+    const remove = transport.delete.bind(transport);
     transport.put = async (bucket, key, value, options) => {
       const { sort } = key as { sort: string };
       if (!sort.startsWith(UPDATES)) return put(bucket, key, value, options);
@@ -210,7 +212,8 @@ class Run {
 
   /** A typist goes offline, or its requests arrive and their responses do not. */
   async #disturb(name: string, site: Site, endMs: number): Promise<void> {
-    const [rng, { timeline }] = [this.#rng.fork(`${name}/line`), this.world];
+    const rng = this.#rng.fork(`${name}/line`);
+    const { timeline } = this.world;
     for (let calmMs = rng.below(15_000); site.nowMs + calmMs < endMs; calmMs = rng.below(15_000)) {
       await sleep(timeline, calmMs);
       const direction = rng.pick(["one-way", "both"] as const);

@@ -47,7 +47,8 @@ export class HashCursor {
     const { partitions } = this.environment.identity;
     try {
       const reader = new Reader(noText, decodeBase64url(cursor) ?? NOTHING);
-      const [partition, fromHash] = [reader.u16(), reader.u64()];
+      const partition = reader.u16();
+      const fromHash = reader.u64();
       this.named?.read(reader);
       if (partition >= partitions) return undefined;
       const rest = restOf(ALL, spanOfPart(partition, partitions).from);

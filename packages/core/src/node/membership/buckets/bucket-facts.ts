@@ -138,7 +138,8 @@ export class BucketFacts {
 
   #learn(by: number, key: string, value: Uint8Array | undefined): Record<"before" | "now", Published | undefined> {
     const name = `${by}/${key}`;
-    const [before, now] = [this.#all.get(name), value && this.#decode(by, key, value)];
+    const before = this.#all.get(name);
+    const now = value && this.#decode(by, key, value);
     const others = before && this.#ofBucket.get(before.bucket);
     if (before !== undefined && others?.delete(before) && others.size === 0) this.#ofBucket.delete(before.bucket);
     if (now === undefined) this.#all.delete(name);

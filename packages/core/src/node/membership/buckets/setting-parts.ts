@@ -60,7 +60,8 @@ export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp
   const before = settingsOf(entry);
   const settings = new Map<string, Setting>();
   for (const setting of PARTED.filter((each) => change[each] !== undefined)) {
-    const [old, wanted] = [jsonByName(before[setting]), jsonByName(change[setting])];
+    const old = jsonByName(before[setting]);
+    const wanted = jsonByName(change[setting]);
     for (const name of [...wanted.keys(), ...old.keys()])
       if (old.get(name) !== wanted.get(name))
         settings.set(`${setting} ${name}`, { stamp, by, json: wanted.get(name) ?? "null" });

@@ -100,7 +100,8 @@ export class ClusterClock implements Clock {
    * time before it was wrong.
    */
   wallMs(): number {
-    const [wallMs, monotonicMs] = [wallMsOf(this.machine), this.machine.monotonicMs()];
+    const wallMs = wallMsOf(this.machine);
+    const monotonicMs = this.machine.monotonicMs();
     // This machine's clock has been set since the last comparison, so compare again.
     if (!(Math.abs(wallMs - monotonicMs - this.#judgedMs) <= limits.clocksApartMs)) this.#judge();
     const nowMs = this.#followsMachine ? wallMs : Math.floor(monotonicMs + (this.#offsetMs as number));

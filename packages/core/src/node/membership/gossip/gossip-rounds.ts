@@ -88,7 +88,11 @@ export class GossipRounds {
   /** Sends a member the marks with which its instance has published something, so that it recognises those of a copy. */
   sendMarks(instance: number, marks: readonly Uint8Array[], link: Link): void {
     const deltas = marks.map((value) => ({
-      ...{ instance, boot: 1, heartbeat: 0, base: 0, after: 0 },
+      instance,
+      boot: 1,
+      heartbeat: 0,
+      base: 0,
+      after: 0,
       entries: [{ key: START_KEY, value, version: 1 }],
     }));
     link.reply(0, this.#encode({ kind: "ack2", deltas }));

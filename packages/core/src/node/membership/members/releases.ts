@@ -95,7 +95,8 @@ export class Releases {
 
   /** `Got.merging` with {@link timeOfRelease02}, for readers that merge. */
   addedTo(merging: string | undefined): string | undefined {
-    const [time, fromMs] = [this.timeOfRelease02, this.sharedExpiryFromMs];
+    const time = this.timeOfRelease02;
+    const fromMs = this.sharedExpiryFromMs;
     // A node that reads a backup has the backup's time. It shows edits that have ended since, which the reader must not prolong.
     const known =
       fromMs > 0 && fromMs > this.clock.wallMs() ? withMember(merging, `"sharedFromMs":${fromMs}`) : merging;

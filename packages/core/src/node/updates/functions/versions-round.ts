@@ -333,7 +333,9 @@ export class VersionsRound {
 
   /** Makes all versions or none (I600). Returns the context of the last, and of those that replace the same. */
   #write(call: Call, input: FunctionInput<unknown>, made: Made): Outcome<Uint8Array | undefined> {
-    let [state, change, last] = [this.#state, this.#change, this.#last];
+    let state = this.#state;
+    let change = this.#change;
+    let last = this.#last;
     let unwritten = made.isPreparation === true ? undefined : call.operation;
     let context: CausalContext | undefined;
     const replaced = input.versions.filter(({ dot }) =>
@@ -370,7 +372,9 @@ export class VersionsRound {
         context = { vector: context?.vector.union(sibling.clock) ?? sibling.clock, stamp };
     }
     if (change?.body.length === 0) change = { ...change, state, body: this.node.states.encode(state) };
-    [this.#state, this.#change, this.#last] = [state, change, last];
+    this.#state = state;
+    this.#change = change;
+    this.#last = last;
     return ok(
       context &&
         last &&

@@ -172,7 +172,10 @@ export const risk = z.object({
   faults: z
     .array(
       z.object({
-        ...{ on: name, kind: z.enum(faultKinds), count, agoMs: age },
+        on: name,
+        kind: z.enum(faultKinds),
+        count,
+        agoMs: age,
         id: z.string().meta({ description: "Of the last one, in that member's log" }),
         isLasting: z.boolean().meta({ description: "The cause is still there" }),
       }),

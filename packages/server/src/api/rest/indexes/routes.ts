@@ -48,7 +48,8 @@ function find(exchange: Exchange, target: Target): void {
   const form = mergedFormOf(query);
   const { r, timeoutMs } = quorumsOf(exchange, query, bucket);
   // An empty parameter is one that a form has left out.
-  const [key, prefix] = [query.get("key") || undefined, query.get("prefix") || undefined];
+  const key = query.get("key") || undefined;
+  const prefix = query.get("prefix") || undefined;
   for (const right of rightsToFind({ key })) exchange.needs(right, bucket, FIND_PATH, keysToFind({ key }));
   const search = {
     bucket,

@@ -44,7 +44,10 @@ function described(version: Sibling, primitives: Primitives): NonNullable<Previe
   const { contentType, value, stamp, expiresAtMs } = version;
   const kind = contentKindOf([version], primitives.text);
   return {
-    ...{ kind, contentType, bytes: value.length, timestamp: stampMs(stamp) },
+    kind,
+    contentType,
+    bytes: value.length,
+    timestamp: stampMs(stamp),
     text: kind === "json" || kind === "text" ? beginningOf(value) : "",
     ...(expiresAtMs !== undefined && { expires: expiresAtMs }),
   };

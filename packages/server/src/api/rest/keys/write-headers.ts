@@ -35,7 +35,8 @@ const REFUSED: readonly (readonly [keyof IncomingHttpHeaders, string])[] = [
 ];
 
 export function writeHeadersOf(exchange: Exchange): WriteHeaders {
-  const [{ headers }, { limits }] = [exchange.request, exchange.api];
+  const { headers } = exchange.request;
+  const { limits } = exchange.api;
   for (const [name, advice] of REFUSED) {
     if (headers[name] !== undefined)
       throw new ProblemError("bad-parameter", `the header ${name} is not taken: ${advice}`);

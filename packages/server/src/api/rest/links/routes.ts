@@ -122,7 +122,8 @@ function requireBuckets(exchange: Exchange, buckets: readonly string[]): void {
 function denialOf({ caller, api, request }: Exchange, buckets: readonly string[]): string | undefined {
   const other = buckets.find((bucket) => caller.buckets?.some((entry) => entryCovers(entry, bucket)) === false);
   if (other === undefined) return undefined;
-  const [from, { method }] = [request.socket.remoteAddress, request];
+  const from = request.socket.remoteAddress;
+  const { method } = request;
   api.access.denied({ door: "http", by: caller.name, from, method, path: "/v1/links/:name", why: "forbidden" });
   return `the request's token has no permissions on the bucket ${quote(other)}, and so none on its links`;
 }

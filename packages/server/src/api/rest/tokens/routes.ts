@@ -61,14 +61,22 @@ function invitedLinks({ api }: Exchange): Pick<LinkView, "name" | "buckets">[] {
 
 function create(exchange: Exchange, target: Target): void {
   order(exchange, target, tokenOrder, ({ name, rights, buckets = [], ttl, dynamodb, grants }) => ({
-    ...{ kind: "access", name, rights, buckets, dynamodb, grants },
+    kind: "access",
+    name,
+    rights,
+    buckets,
+    dynamodb,
+    grants,
     expiresAtMs: ttl === undefined ? 0 : expiryAfter(exchange, ttl),
   }));
 }
 
 function admitMember(exchange: Exchange, target: Target): void {
   order(exchange, target, joinTokenOrder, ({ name, ttl = JOIN_SECONDS }) => ({
-    ...{ kind: "join", name, rights: [], buckets: [] },
+    kind: "join",
+    name,
+    rights: [],
+    buckets: [],
     expiresAtMs: expiryAfter(exchange, ttl),
   }));
 }

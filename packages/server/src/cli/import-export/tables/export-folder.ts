@@ -81,11 +81,18 @@ export async function writeExport(folder: string, lines: AsyncIterable<string>, 
   const key = `data/${randomBytes(13).toString("hex")}.json.gz`;
   await mkdir(join(folder, "data"), { recursive: true });
   await pipeline(lines, createGzip(), createWriteStream(join(folder, key), { flush: true }));
-  const [md5, itemCount] = [await md5Of(join(folder, key)), countOf()];
+  const md5 = await md5Of(join(folder, key));
+  const itemCount = countOf();
   const listed = { itemCount, md5Checksum: md5.toString("base64"), etag: md5.toString("hex"), dataFileS3Key: key };
   const summary = {
-    ...{ version: "2020-06-30", startTime, endTime: new Date().toISOString(), exportTime: startTime },
-    ...{ manifestFilesS3Key: FILES, itemCount, outputFormat: "DYNAMODB_JSON", exportType: "FULL_EXPORT" },
+    version: "2020-06-30",
+    startTime,
+    endTime: new Date().toISOString(),
+    exportTime: startTime,
+    manifestFilesS3Key: FILES,
+    itemCount,
+    outputFormat: "DYNAMODB_JSON",
+    exportType: "FULL_EXPORT",
   };
   await writeFile(join(folder, FILES), `${JSON.stringify(listed)}\n`, { flush: true });
   await writeFile(join(folder, SUMMARY), `${JSON.stringify(summary)}\n`, { flush: true });

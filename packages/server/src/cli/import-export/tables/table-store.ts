@@ -67,7 +67,8 @@ export class TableStore {
   }
 
   async #post(route: string, json: string): Promise<readonly Refused[]> {
-    const [headers, body] = [{ "content-type": "application/json" }, Buffer.from(json)];
+    const headers = { "content-type": "application/json" };
+    const body = Buffer.from(json);
     const reply = await this.api.http.send({ method: "POST", path: `${this.#path}/${route}`, headers, body });
     return jsonOf(expect(reply, 200))["refused"] as Refused[];
   }
@@ -90,12 +91,14 @@ export class TableStore {
 }
 
 export function* batchesOf<Item extends { readonly json: string }>(items: readonly Item[]): Generator<readonly Item[]> {
-  let [batch, chars] = [[] as Item[], 0];
+  let batch = [] as Item[];
+  let chars = 0;
   for (const item of items) {
     chars += item.json.length;
     if (batch.push(item) < BATCH_ITEMS && chars < BATCH_CHARS) continue;
     yield batch;
-    [batch, chars] = [[], 0];
+    batch = [];
+    chars = 0;
   }
   if (batch.length > 0) yield batch;
 }

@@ -33,11 +33,13 @@ export class DueTables {
   /** The buckets for which {@link isDue} may be true. */
   candidates(): string[] {
     const { node, catalog } = this.#context;
-    const [nowMs, { retryReasons }] = [node.functions.earliestMs(), node.indexes.own];
+    const nowMs = node.functions.earliestMs();
+    const { retryReasons } = node.indexes.own;
     // A clock that was years ahead has passed over items as too old to count.
     if (retryReasons !== this.#retryReasons || nowMs < this.#latestMs - STEP_BACK_MS)
       for (const { bucket } of catalog.all()) this.#doubt(bucket);
-    [this.#retryReasons, this.#latestMs] = [retryReasons, nowMs];
+    this.#retryReasons = retryReasons;
+    this.#latestMs = nowMs;
     const buckets: string[] = [];
     for (const [bucket, atMs] of this.#earliestMs) if (atMs <= nowMs) buckets.push(bucket);
     return buckets;

@@ -111,7 +111,8 @@ export async function writeTogether(
   const items = writes.map(({ given }) => given);
   const bytes = await oversizeOf(context, items, await mapInSteps(context, writes, expressionBytes));
   if (bytes !== undefined) throw invalid(`${TOO_LARGE} Payload Size: ${bytes}`);
-  const [invocation, first] = [name.id.toString(16), name.spareId?.toString(16)];
+  const invocation = name.id.toString(16);
+  const first = name.spareId?.toString(16);
   const meanings = await mapInSteps(context, writes, (write) => Buffer.from(canonicalJson(meaningOf(write) as Json)));
   const transaction = {
     token:

@@ -35,7 +35,8 @@ export function hasExpired(attribute: string, item: Item, nowMs: number): boolea
 
 export function expiredAt(attribute: string, nowMs: number): Expired {
   const now = Math.floor(nowMs / 1000);
-  const [from, to] = [{ N: String(now - IGNORED_AFTER_SECONDS) }, { N: String(now) }];
+  const from = { N: String(now - IGNORED_AFTER_SECONDS) };
+  const to = { N: String(now) };
   return {
     range: { equal: [ALL], start: keyText(from), end: keyText(to) },
     condition: { op: "BETWEEN", operands: [{ path: [attribute] }, { value: from }, { value: to }] },

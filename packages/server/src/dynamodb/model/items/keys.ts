@@ -82,7 +82,8 @@ export function namesOfTyped(
     checkKeyValue(name, value, role);
     return keyText(value);
   };
-  const [key, [sorted]] = [textOf(hash[0] as KeyAttribute, typed.key, "hash"), range];
+  const key = textOf(hash[0] as KeyAttribute, typed.key, "hash");
+  const [sorted] = range;
   if (sorted !== undefined)
     return { key, sort: typed.sort === undefined ? undefined : textOf(sorted, typed.sort, "range") };
   if (typed.sort !== undefined) throw invalid("The table has no sort key");

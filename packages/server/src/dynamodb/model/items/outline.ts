@@ -7,8 +7,14 @@ import { numberSize } from "../values/number.js";
 import { type AttributeValue, type Item, setAttribute } from "../values/value.js";
 import { decodeItem } from "./stored.js";
 
-const [QUOTE, BACKSLASH, OPEN_MAP, CLOSE_MAP, CLOSE_LIST, COMMA] = [0x22, 0x5c, 0x7b, 0x7d, 0x5d, 0x2c];
-const [LETTER_N, LETTER_S] = [0x4e, 0x53];
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const OPEN_MAP = 0x7b;
+const CLOSE_MAP = 0x7d;
+const CLOSE_LIST = 0x5d;
+const COMMA = 0x2c;
+const LETTER_N = 0x4e;
+const LETTER_S = 0x53;
 /** A shorter item is parsed at least as quickly. */
 const OUTLINED_FROM_BYTES = 4096;
 /** Behind so many bytes of a string, a native search for its end is quicker than a loop. */

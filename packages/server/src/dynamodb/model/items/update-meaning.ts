@@ -13,7 +13,8 @@ export interface UpdateMeaning {
 
 /** `has`: whether the item had this path before the update. */
 export function meaningOf(update: Update, has: (path: Path) => boolean): UpdateMeaning {
-  const [assigned, incremented] = [new Set<string>(), new Set<string>()];
+  const assigned = new Set<string>();
+  const incremented = new Set<string>();
   for (const action of update) {
     const { path } = action;
     // The merge takes no element of a list apart.
@@ -53,7 +54,8 @@ function editOf(action: Action): Edit | undefined {
     "op" in term ? ownPart(term) !== undefined : "path" in term && isSamePath(term.path, action.path);
   const ownPart = ({ op, left, right }: Extract<Term, { op: string }>): Term | undefined => {
     if (op === "if_not_exists") return isOwn(left) ? left : undefined;
-    const [isLeft, isRight] = [isOwn(left), isOwn(right)];
+    const isLeft = isOwn(left);
+    const isRight = isOwn(right);
     return isLeft === isRight ? undefined : isLeft ? left : op === "-" ? undefined : right;
   };
   const startsEmpty = (term: Term): boolean => {

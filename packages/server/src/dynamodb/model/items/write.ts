@@ -136,12 +136,14 @@ export function applyWrite({ rules, given }: ItemWrite, stored: Uint8Array | und
   let after: Item | undefined;
   let next: Uint8Array | undefined;
   if (action === "put") {
-    [after, next] = [isMetered === true ? decodeItem(given) : undefined, given];
+    after = isMetered === true ? decodeItem(given) : undefined;
+    next = given;
   } else if (action === "update") {
     after = updated(rules, before, given);
     next = after && storable(after);
   } else if (action === "check") {
-    [after, next] = [before, stored];
+    after = before;
+    next = stored;
   }
   const usage = isMetered === true && table ? writeUsage(table.key, table.indexes, before, after) : undefined;
   return { stored: next, written: { attributes: returned(rules, before, after), usage } };

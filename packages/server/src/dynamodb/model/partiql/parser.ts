@@ -44,7 +44,8 @@ class Parser extends Operands {
     if (this.take("EXISTS")) return this.exists();
     if (!this.take("FROM")) throw malformed("Expected data manipulation");
     // PartiQL's other way to write an update: FROM t WHERE … SET ….
-    const [table, where] = [this.table(), this.where()];
+    const table = this.table();
+    const where = this.where();
     return this.update(table, () => where);
   }
 
@@ -120,7 +121,9 @@ class Parser extends Operands {
   private delete(): Write {
     this.expect("FROM");
     if (!this.seesName()) throw malformed("Expected identifier for simple path");
-    const [table, where, returning] = [this.table(), this.where(), this.returning()];
+    const table = this.table();
+    const where = this.where();
+    const returning = this.returning();
     if (returning === undefined || returning === "ALL_OLD") return { kind: "delete", table, where, returning };
     const clause = `RETURNING ${returning.replace("UPDATED", "MODIFIED").replace("_", " ")} *`;
     throw invalid(`Invalid returning clause: ${clause}. Only RETURNING ALL OLD * is allowed in DELETE statements.`);

@@ -43,7 +43,8 @@ export function readsOf(
     const isReversed = role === "hash" ? isDescending([attribute]) : !isForward;
     if (role === "range" && where && branches.length * operandsOf(where).length > PLANNED_MAX.operands) break;
     const longer: Branch[] = [];
-    let [planned, areTooMany] = [0, false];
+    let planned = 0;
+    let areTooMany = false;
     let count = 0;
     for (const branch of branches) {
       const isOpen = branch.length === at && branch.every(isEquality);
@@ -88,7 +89,8 @@ const highOf = ({ operator, values }: KeyTerm): AttributeValue | undefined =>
 /** The terms in ascending order, each once. Undefined if two overlap, so that an item would be read twice. */
 function disjoint(terms: readonly KeyTerm[]): KeyTerm[] | undefined {
   const sorted = [...new Map(terms.map((term) => [JSON.stringify(term), term])).values()].sort((a, b) => {
-    const [one, two] = [lowOf(a), lowOf(b)];
+    const one = lowOf(a);
+    const two = lowOf(b);
     if (one === undefined || two === undefined) return one === undefined ? -1 : 1;
     return compareValues(one, two) || (a.operator === ">" ? 1 : -1);
   });
@@ -96,7 +98,8 @@ function disjoint(terms: readonly KeyTerm[]): KeyTerm[] | undefined {
 }
 
 function precedes(a: KeyTerm, b: KeyTerm): boolean {
-  const [high, low] = [highOf(a), lowOf(b)];
+  const high = highOf(a);
+  const low = lowOf(b);
   if (high === undefined || low === undefined) return false;
   if (a.operator === "begins_with" && holds({ op: a.operator, operands: [{ value: low }, { value: high }] }))
     return false;

@@ -21,7 +21,14 @@ export function newTable(request: CreateTable, { nowMs, unique }: Occasion): { t
   checkDefinitions(definitions);
   const tags = tagsOf(request.Tags ?? []);
   const table: Table = {
-    ...{ name: "", bucket: "", id: unique, createdAtMs: nowMs, revision: 0, key, capacity, streams: [] },
+    name: "",
+    bucket: "",
+    id: unique,
+    createdAtMs: nowMs,
+    revision: 0,
+    key,
+    capacity,
+    streams: [],
     isAvailable: saysAvailable(tags),
     localIndexes: local === undefined ? [] : localIndexesOf(local, definitions, key),
     globalIndexes: globalIndexesOf(request, isProvisioned),

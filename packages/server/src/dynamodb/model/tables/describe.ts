@@ -33,7 +33,8 @@ export function describeTable(table: Table, home: Providing, { status, size, del
     Backfilling: index.status === "CREATING" ? true : undefined,
     ...describeCapacity(index.capacity, status),
   });
-  const [enabled, latest] = [enabledStream(table), table.streams.at(-1)];
+  const enabled = enabledStream(table);
+  const latest = table.streams.at(-1);
   const globalIndexes = [
     ...table.globalIndexes.map((index) => ofGlobal(index, status === "CREATING" ? status : index.status)),
     ...deleted.map((index) => ofGlobal(index, "DELETING")),

@@ -61,7 +61,8 @@ export function localIndexesOf(all: readonly IndexMembers[], definitions: Defini
     const { IndexName: name } = members;
     const key = keySchemaOf(members.KeySchema, definitions);
     if (key.range.length === 0) throw invalidParameter(`Index KeySchema does not have a range key for index: ${name}`);
-    const [own, wanted] = [key.hash[0]?.name, table.hash[0]?.name];
+    const own = key.hash[0]?.name;
+    const wanted = table.hash[0]?.name;
     if (own !== wanted)
       throw invalidParameter(
         `Index KeySchema does not have the same leading hash key as table KeySchema for index: ${name}. ` +

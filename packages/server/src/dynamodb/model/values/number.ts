@@ -5,7 +5,8 @@ import { NUMBER_DIGITS_MAX, NUMBER_EXPONENT_MAX, NUMBER_EXPONENT_MIN } from "../
 
 const CANONICAL = /^(?:0|-?[1-9]\d*|-?(?:0|[1-9]\d*)\.\d*[1-9])$/;
 const DECIMAL = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
-const [MINUS, ZERO] = [45, 48];
+const MINUS = 45;
+const ZERO = 48;
 const OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range";
 const UNDERFLOW = "Number underflow. Attempting to store a number with magnitude smaller than supported range";
 

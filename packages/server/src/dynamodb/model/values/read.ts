@@ -64,7 +64,8 @@ export function readValue(json: unknown, allowance = new Allowance(), level = 1)
   if (level > NESTING_LEVELS_MAX) throw nestedTooDeeply();
   const members = asObject(json ?? {});
   let value: AttributeValue | undefined;
-  let [count, isSame] = [0, false];
+  let count = 0;
+  let isSame = false;
   for (const type in members) {
     count++;
     if (members[type] === null || !TYPES.has(type)) continue;
