@@ -1,5 +1,5 @@
 /**
- * Limits how many requests a client has in flight (decision 38). Further ones wait in the client, in their order: the cluster would not
+ * Limits how many requests a client has in flight (decision 80). Further ones wait in the client, in their order: the cluster would not
  * answer them sooner. The next step of a call that has begun passes them, so a call waits once, and what it has read stays fresh.
  */
 import { OverloadedError } from "../errors.js";

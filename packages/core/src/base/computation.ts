@@ -1,4 +1,4 @@
-/** Work on values that may take too long for a node's event loop, and can be done elsewhere (decision 78). */
+/** Work on values that may take too long for a node's event loop, and can be done elsewhere (decision 80). */
 import { InvariantError } from "./assert.js";
 import { fail, type Failure, type Outcome } from "./failure.js";
 import { limits } from "./limits.js";

@@ -1,7 +1,7 @@
 /**
  * Identifies a key: its name `bucket/key` in UTF-8, the name's 64-bit hash, and the partition, which is given by the
  * hash's top bits (Dynamo §4.2, §6.2). The id also says of which kind the key is, so that no replica needs a bucket's
- * settings to treat it correctly (decision 69).
+ * settings to treat it correctly (decision 68).
  */
 import { high32 } from "./bytes.js";
 import type { Primitives } from "./primitives.js";

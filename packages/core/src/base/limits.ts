@@ -172,7 +172,7 @@ export const sharedLimits = {
   /** The encoded size of a version vector above which a coordinator removes actors that write no more. */
   vectorBytesMax: 5_000,
   /**
-   * The receipts of increments in one version (decision 64), about 13 bytes each. Above the first size, a patch drops
+   * The receipts of increments in one version (decision 82), about 13 bytes each. Above the first size, a patch drops
    * those that all owners have. While an owner is away they grow up to the second.
    */
   receiptsBytesUsual: 8 * 1024,

@@ -114,7 +114,7 @@ export type Start = readonly [stored: Json, shown: Json];
 export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "mergeText"> {
   /** Default: `digests`. */
   readonly changes?: ChangesSetting | undefined;
-  /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 64). */
+  /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 82). */
   readonly receipt?: Uint8Array | undefined;
   /** Under the rule `attributes`: whether the write has added to the number, or edited the list, at these steps, instead of setting it. */
   readonly isIncremented?: ((steps: readonly PathStep[]) => boolean) | undefined;

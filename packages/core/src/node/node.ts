@@ -1,6 +1,6 @@
 /**
  * A node's entry points: it takes requests from the APIs and messages from the network, and gives each to the part that handles it. Clock, network and disk
- * are ports, so that the same node runs on Node.js and in the simulator (decision 2). lifecycle.ts starts and stops it.
+ * are ports, so that the same node runs on Node.js and in the simulator (decision 1). lifecycle.ts starts and stops it.
  */
 import type { MayList } from "../access/rights.js";
 import { FOUND_NOTHING } from "../versions/context.js";

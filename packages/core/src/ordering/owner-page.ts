@@ -8,7 +8,7 @@ import { compareIn, contains, firstCut, isBeforeCut, type Span } from "./span.js
 
 /**
  * - `value`: the state has values, which may have expired.
- * - `tombstone`: it has none. An owner may leave it out (decision 79), since an item that only some owners name is read alone.
+ * - `tombstone`: it has none. An owner may leave it out (decision 72), since an item that only some owners name is read alone.
  * - `doubt`: only a read of this item can tell, for example because its record is damaged.
  */
 const holdings = ["value", "tombstone", "doubt"] as const;

@@ -1,5 +1,5 @@
 /**
- * Where copies of each partition's states went from this member (I320, decision 66). A member that is away can hold a
+ * Where copies of each partition's states went from this member (I320, decision 23). A member that is away can hold a
  * version only if it created it, or if a chain of notes leads to it from the member that did. So reaping need not wait
  * for the others.
  *

@@ -1,6 +1,6 @@
 /**
  * The quiescence check: proves for some partitions that no state older than the check is still in flight on the members
- * that answer, and tells which of the others may hold one. Tombstones are removed only after it (decisions 23 and 66).
+ * that answer, and tells which of the others may hold one. Tombstones are removed only after it (decision 23).
  *
  * One round is not enough, because members are asked one after the other and an old copy may move from a member not yet
  * asked to one that was: a coordinator sends it, a fallback stores it with a hint, a reader finds it there and repairs

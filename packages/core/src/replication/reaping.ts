@@ -4,7 +4,7 @@
  * owner marks the record (`mark`), and then removes what it marked (`remove`), the asking owner last. Every step
  * compares digests again. If an owner had nothing, `ask` is repeated after the check, and it must still have nothing.
  * An owner that does not answer or holds another state stops the removal of that record, and so does any other member
- * that is away and may hold an older state (decision 66).
+ * that is away and may hold an older state (decision 23).
  */
 import { assert } from "../base/assert.js";
 import type { ReapStep, ReapAnswer } from "../base/reap-answers.js";

@@ -37,7 +37,7 @@ export interface LocalRecord {
   readonly voted?: boolean | undefined;
   /**
    * Ranges, scans and lists do not visit it: it is a register's tombstone that is known to be chosen, or its values have
-   * expired (decision 79). A change that says nothing keeps the flag as long as its reason holds.
+   * expired (decision 72). A change that says nothing keeps the flag as long as its reason holds.
    */
   readonly unlisted?: boolean | undefined;
   /** In a linked bucket: the number of this state in the member's feed, of 80 bits. */

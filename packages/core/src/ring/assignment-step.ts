@@ -1,5 +1,5 @@
 /**
- * The state machine by which a partition changes owners while R + W > N keeps holding (decisions 18 and 65; I57, I58,
+ * The state machine by which a partition changes owners while R + W > N keeps holding (decision 18; I57, I58,
  * I310). It derives the next assignment from the current one, the target owners, and what the participants have
  * answered. It is pure: node/rebalancing/assignment-driver.ts sends and stores.
  */

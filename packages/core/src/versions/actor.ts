@@ -45,7 +45,7 @@ export interface Dot {
 export const INSTANCE_MAX = 2 ** 48 - 1;
 export const COUNTER_MAX = INSTANCE_MAX;
 
-/** No member's instance. Its events stand for the history that copied versions had elsewhere (decision 63). */
+/** No member's instance. Its events stand for the history that copied versions had elsewhere (decision 62). */
 export const COPIED_INSTANCE = 0xc0c0c0c0c0c0;
 
 /** Whether the actor's only event is the one with which such a history begins. */

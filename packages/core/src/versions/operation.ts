@@ -40,7 +40,7 @@ export function isRestoring(operation: Operation | undefined): boolean {
 }
 
 /**
- * Release 0.2 marks an increment of an item so (decision 64). If it gets two dots, both versions stay: a
+ * Release 0.2 marks an increment of an item so (decision 82). If it gets two dots, both versions stay: a
  * merge counts the increment once, but only if each writer that covers one of the dots has also seen its receipt.
  */
 export function isCounting({ check }: Operation): boolean {

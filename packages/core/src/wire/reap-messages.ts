@@ -1,4 +1,4 @@
-/** Messages between members about the reaping of tombstones (decisions 23 and 66). */
+/** Messages between members about the reaping of tombstones (decision 23). */
 import { MalformedError } from "../base/bytes.js";
 import { reapAnswers, reapSteps } from "../base/reap-answers.js";
 import { BASE_PROTOCOL, declared, reply, request, type Described } from "./descriptor.js";

@@ -1,4 +1,4 @@
-/** Messages between members about the assignments of partitions (decisions 18, 19), which ring/assignment-codec.ts encodes. */
+/** Messages between members about the assignments of partitions (decision 18), which ring/assignment-codec.ts encodes. */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { declared, reply, request } from "./descriptor.js";
 import { blob, fields, flag, list, mapped, since, string, u16, u64, uvarint, type ValueOf } from "./fields.js";

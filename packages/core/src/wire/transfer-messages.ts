@@ -1,4 +1,4 @@
-/** Messages by which a member copies a partition from its owners, or forecasts how much would be copied (decision 19). */
+/** Messages by which a member copies a partition from its owners, or forecasts how much would be copied (decision 18). */
 import { declared, reply, request } from "./descriptor.js";
 import { blob, fields, flag, list, since, u16, u64, uvarint, type ValueOf } from "./fields.js";
 import { senderEpoch } from "./ring-messages.js";

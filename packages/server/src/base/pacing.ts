@@ -1,4 +1,4 @@
-/** Lets long work on the main thread pause, so that health checks, gossip and other requests go on (decision 78). */
+/** Lets long work on the main thread pause, so that health checks, gossip and other requests go on (decision 80). */
 import { setImmediate } from "node:timers";
 import { compute, type Computation, type Primitives, type Steps } from "@kvorum/core";
 import { asked } from "./node-failure.js";

@@ -205,7 +205,7 @@ describe("with ten times the data", { timeout: 120_000 }, () => {
     },
   );
 
-  // Keys do not come sorted by name (decision 79).
+  // Keys do not come sorted by name (decision 72).
   it.each(middling)("a page grows at most with the square root: %s", (read) => {
     expect(growthOf(read)).toBeLessThanOrEqual(Math.sqrt(10));
   });

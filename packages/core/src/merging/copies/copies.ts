@@ -1,5 +1,5 @@
 /**
- * Makes copies of a key's versions that merge as the originals did, for an import and for an undo (I638, decision 63).
+ * Makes copies of a key's versions that merge as the originals did, for an import and for an undo (I638, decision 62).
  * Copies are new writes with new dots, so without this a merge would not know their ancestor.
  *
  *     originals                        8 and 15, from a counter of 10   merge to 13

@@ -1,6 +1,6 @@
 /**
  * A receipt is the deduplication record of one increment in a total. If a retry applies the increment again through
- * another node, the merge finds two receipts with the same name, and counts only one (decision 64).
+ * another node, the merge finds two receipts with the same name, and counts only one (decision 82).
  *
  *     before   total of A: -1, receipts [x]     total of B: -3, receipts [x: -1, y: -2]
  *     after    total of A: -1, receipts [x]     total of B: -2, receipts [y: -2]

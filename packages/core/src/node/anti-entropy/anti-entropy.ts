@@ -1,5 +1,5 @@
 /**
- * Anti-entropy (Dynamo §4.7, decision 22): decides when this node compares its hash trees with which member. It
+ * Anti-entropy (Dynamo §4.7, decision 21): decides when this node compares its hash trees with which member. It
  * compares with every member that owns one of the same partitions: at an interval, on request, and soon after the
  * member has returned. There is one exchange at a time (exchange.ts).
  */

@@ -1,5 +1,5 @@
 /**
- * One exchange with another owner, on the side that begins it (Dynamo §4.7, decision 22). It compares one sum over all
+ * One exchange with another owner, on the side that begins it (Dynamo §4.7, decision 21). It compares one sum over all
  * partitions that both own, and descends to the keys that differ (merkle/descent.ts). After a pause it compares these
  * keys again, and repairs those that still differ.
  */

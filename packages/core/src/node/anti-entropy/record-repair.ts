@@ -1,5 +1,5 @@
 /**
- * Repairs damaged records from the other owners, also those that no request reads (I49, decision 22). It asks every
+ * Repairs damaged records from the other owners, also those that no request reads (I49, decision 21). It asks every
  * other owner for the key and merges their states. The record counts as complete when each of them has sent its state,
  * or has confirmed that it has none. Until then this node answers "don't know" for the key.
  *

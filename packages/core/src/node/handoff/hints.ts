@@ -1,5 +1,5 @@
 /**
- * The hints that this node stores for other members (Dynamo §4.6, decision 16). A hint is written in the same batch as
+ * The hints that this node stores for other members (Dynamo §4.6, decision 15). A hint is written in the same batch as
  * its state, and is read again at every start (I33). handoff.ts delivers it.
  */
 import type { KeyId } from "../../base/key-id.js";

@@ -1,4 +1,4 @@
-/** Names candidates from this node's indexes of its own records, which are a part of its order on disk (decision 73). */
+/** Names candidates from this node's indexes of its own records, which are a part of its order on disk (decision 72). */
 import { partitionOf } from "../../base/key-id.js";
 import { run } from "../../base/task.js";
 import { BITS_PER_LEVEL } from "../../merkle/prefix.js";

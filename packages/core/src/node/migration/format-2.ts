@@ -1,5 +1,5 @@
 /**
- * Converts the records of a data folder of format 2 (decision 60). There, a state ends with a list of past operations:
+ * Converts the records of a data folder of format 2 (decision 47). There, a state ends with a list of past operations:
  * a count, and 60 bytes for each. Everything before that list is a state of today, so a record shows by itself whether
  * it still has to be converted.
  */

@@ -1,5 +1,5 @@
 /**
- * Which records readers find in the order (decision 79). An owner may leave out a record that shows no value: if another
+ * Which records readers find in the order (decision 72). An owner may leave out a record that shows no value: if another
  * owner names the item, it is read alone. The space `dead` has the records for which that may change without a write.
  */
 import { Writer } from "../../base/bytes.js";

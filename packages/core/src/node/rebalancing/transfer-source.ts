@@ -1,6 +1,6 @@
 /**
  * Merges one partition from one member. It compares the member's index, page by page, with what is held here, and fetches only the states
- * that differ. So merging a partition from every owner costs little more than moving its data once (decision 19).
+ * that differ. So merging a partition from every owner costs little more than moving its data once (decision 18).
  */
 import { partitionOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";

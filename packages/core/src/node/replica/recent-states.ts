@@ -1,6 +1,6 @@
 /**
  * The states that versions with a change record have replaced lately, in memory only. A writer that brings no record may
- * have read one of them, and its coordinator needs it to tell what that writer has changed (decision 63).
+ * have read one of them, and its coordinator needs it to tell what that writer has changed (decision 62).
  */
 import { low32, Reader, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";

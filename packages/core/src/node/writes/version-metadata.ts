@@ -1,4 +1,4 @@
-/** Gives a new version its change record, and marks it as a touch (decision 63). */
+/** Gives a new version its change record, and marks it as a touch (decision 62). */
 import { computedHere, isOffloaded } from "../../base/computation.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { RECORD_CHANGES, type Recording } from "../../merging/write/patching.js";

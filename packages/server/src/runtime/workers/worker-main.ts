@@ -1,4 +1,4 @@
-/** A worker process: computes what its node sends, and ends when the node has gone (decision 78). */
+/** A worker process: computes what its node sends, and ends when the node has gone (decision 80). */
 import { createPrimitives, mergeText } from "@kvorum/client/internal";
 import { computedHere, VersionVector, type Computation } from "@kvorum/core";
 import { version } from "../../base/version.js";

@@ -1,5 +1,5 @@
 /**
- * Runs computations one after the other in a process of its own, which exists only while it is needed (decision 78).
+ * Runs computations one after the other in a process of its own, which exists only while it is needed (decision 80).
  * A thread would not do: one that runs out of memory may end its whole process.
  */
 import { fork, type ChildProcess } from "node:child_process";

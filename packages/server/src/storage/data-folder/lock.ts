@@ -1,5 +1,5 @@
 /**
- * Ensures that only one process uses a data folder (decision 31). The kernel's lock is on the file FORMAT, which is
+ * Ensures that only one process uses a data folder (decision 25). The kernel's lock is on the file FORMAT, which is
  * never replaced. So there is no lock file that an operator could delete by mistake.
  */
 import { rm } from "node:fs/promises";

@@ -1,4 +1,4 @@
-/** Brings a data folder of an earlier release to today's format, in place (decision 60). */
+/** Brings a data folder of an earlier release to today's format, in place (decision 47). */
 import { createPrimitives } from "@kvorum/client/internal";
 import { sharedExpiryMeta, type Log, type Primitives } from "@kvorum/core";
 import type { Engine } from "../../config/engine.js";

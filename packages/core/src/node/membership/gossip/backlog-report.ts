@@ -10,7 +10,7 @@ export type Backlog = Omit<BacklogFact, "reportedAtMs">;
 
 export const NO_BACKLOG: Backlog = { hints: 0, hintBytes: 0, oldestHintMs: 0, oldestTransferMs: 0 };
 
-/** When the member is away, its last report tells until when it had handed over all that it coordinated (decision 66). */
+/** When the member is away, its last report tells until when it had handed over all that it coordinated (decision 23). */
 const REPEATED_AFTER_MS = 60_000;
 
 export class BacklogReport {
