@@ -63,7 +63,8 @@ const circles = [
 /** Documents with one mistake of each kind. */
 const documents: Readonly<Record<string, string>> = {
   "SECURITY.md": "| an attack | its result | `packages/core/test/gone.test.ts`: holds |\n",
-  "SPEC.md": `- **I1** A. \`core/src/base/a.ts\`
+  "SPEC.md": "A promise that rests on I8.\n",
+  "docs/invariants.md": `- **I1** A. \`core/src/base/a.ts\`
 - **I4, I1** B, unlike I9. \`core/src/base/a.ts\`, \`core/src/base/gone.ts\`
 - **I2** C holds for \`core/src/base/a.ts\`, by hope.
 `,
@@ -79,7 +80,7 @@ const documents: Readonly<Record<string, string>> = {
   "docs/assertions.md": `| where | what must be true | watches |
 | \`core/src/quorum\` | two is one | I1 |
 `,
-  [`${core}/quorum/asserting.ts`]: `// See (I3), decision 4 and known disaster 5.\nassert(false, "one is two");\n`,
+  [`${core}/quorum/asserting.ts`]: `// See (I3), invariant I7, decision 4 and known disaster 5.\nassert(false, "one is two");\n`,
   "docs/decisions/0001-first.md": "# 1. Do it\n\n## Decision\n| a | b |\n|---|---|\n| 1 | 2 | 3 |\n",
   "docs/decisions/0001-second.md": "# 2. Do something else\n\n[There](nowhere.md)\n",
   "test/upgrade/versions.json": JSON.stringify([{ version: "0.1.0", release: "b8fd16d" }, { version: "0.2.0" }]),
@@ -142,12 +143,13 @@ describe("npm run structure", () => {
     ["packages/core must not need left-pad"],
     ["modules were read"],
     ["SECURITY.md names packages/core/test/gone.test.ts, which does not exist"],
-    ["SPEC.md: I1 is there twice"],
-    ["SPEC.md: I1 names packages/core/src/base/gone.ts, which does not exist"],
-    ["SPEC.md: I2 names no file that enforces it"],
+    ["invariants.md: I1 is there twice"],
+    ["invariants.md: I1 names packages/core/src/base/gone.ts, which does not exist"],
+    ["invariants.md: I2 names no file that enforces it"],
     ['assertions.md does not list the assertion "one is two"'],
     ['assertions.md lists an assertion that is gone: "two is one"'],
-    ["SPEC.md mentions I9, which is no invariant"],
+    ["invariants.md mentions I9, which is no invariant"],
+    ["SPEC.md mentions I8, which is no invariant"],
     ["README.md: two decisions answer for the number 1"],
     ["README.md links to #comment, but that page has no such heading"],
     ["README.md links to ../SPEC.md#gone, but that page has no such heading"],
@@ -156,7 +158,8 @@ describe("npm run structure", () => {
     ['0001-second.md has no section "Decision"'],
     ["0001-first.md:6: this row has 3 cells, and the head of its table 2"],
     ["0001-second.md links to nowhere.md, which does not exist"],
-    ["asserting.ts refers to the row of SPEC.md I3, which does not exist"],
+    ["asserting.ts refers to the invariant I3, which does not exist"],
+    ["asserting.ts refers to the invariant I7, which does not exist"],
     ["asserting.ts refers to the decision 4, which does not exist"],
     ["asserting.ts refers to the known disaster 5, which does not exist"],
     ['README.md:1 names an earlier release ("0.1.0")'],
@@ -167,7 +170,7 @@ describe("npm run structure", () => {
     expect(report).toContain(problem);
   });
 
-  it.each(["#the---tls-flag", "#twice-1", "row of SPEC.md I4", "decision 7", "today.md", "upgrading.md:"])(
+  it.each(["#the---tls-flag", "#twice-1", "invariant I4", "decision 7", "today.md", "upgrading.md:"])(
     "accepts: %s",
     (reference) => {
       expect(report).not.toContain(reference);
