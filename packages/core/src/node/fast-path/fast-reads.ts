@@ -1,8 +1,8 @@
 /**
- * The fast path of a GET (decision 36). This owner has the key's record in memory, and asks as many other owners as the
- * quorum needs for digests of theirs. If these are equal, that state is the answer. Otherwise (different digests, a
- * missing reply) it asks the remaining owners. If that does not help, the read starts again on the general path
- * (quorums/get-driver.ts), which merges and repairs.
+ * The fast path of a GET (decision 36). This owner has the key's record in memory, and asks just enough other owners
+ * for their digests to reach the quorum. If the digests equal its own, it responds with its own state. If they differ
+ * or a reply is missing, it asks the remaining owners. If there is still no quorum of equal digests, the read starts
+ * again on the general path (quorums/get-driver.ts), which merges and repairs.
  */
 import { CopyPool } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
@@ -52,16 +52,26 @@ export interface FastReadsOptions {
   readonly sharedService: SharedService;
 }
 
-/** At most this many keys with different owners are repaired in this way. Anti-entropy repairs the others. */
+/**
+ * The most keys that can wait for a second check after their replicas were found to differ. Further keys are left to
+ * anti-entropy.
+ */
 const DIFFERING_MAX = 4_096;
-/** A read asks all owners if none has done so for this long. So a node with few reads compares all owners each time. */
+/**
+ * A read normally asks only as many owners as its quorum needs. It asks all of them if no read has done so for this
+ * long. So on a node with few reads, every read compares all replicas.
+ */
 const ASK_ALL_AFTER_MS = 10;
-/** A node that had this many reads meanwhile waits longer: the further messages would cost a tenth of its speed. */
+/**
+ * After `reads` reads that did not ask all owners, a node counts as busy, and a read asks all owners only every
+ * `askAllAfterMs`. At the usual interval, the extra messages would cost a tenth of its throughput.
+ */
 const BUSY = { reads: 16, askAllAfterMs: 100 };
 const isAlive = (owner: OtherOwner): boolean => owner.isAlive;
 const NONE: readonly OtherOwner[] = [];
 /**
- * The time that must be left at the start, so that after waiting for a silent owner the general path can still answer.
+ * A read takes the fast path only if it has this much time until its deadline. After waiting for an unresponsive owner,
+ * there must still be time for the general path.
  */
 const TIME_MIN_MS = 2 * limits.fallbackAfterMs;
 
@@ -70,7 +80,7 @@ export class FastReads<O extends Order> {
   readonly general: GeneralReads<O>;
   readonly calls: SharedCalls<FastRead<O>, DigestSaid>;
   readonly copies = new CopyPool();
-  /** The hashes of keys whose owners differed, until they are checked again. */
+  /** The hashes of keys whose replicas had different states in a read, and that are waiting to be checked again. */
   readonly #differing = new Set<bigint>();
   /** When a read last asked all owners, and how many have begun since. */
   #askedAllAtMs = -Infinity;
@@ -89,7 +99,10 @@ export class FastReads<O extends Order> {
     });
   }
 
-  /** Returns false if the request must take the general path. `needed`: how many owners must have the same state. */
+  /**
+   * Starts the read on the fast path. Returns false if it must take the general path instead. `needed` is the number of
+   * owners that must have the same state.
+   */
   start(order: O, needed: number, done: AgreedDone): boolean {
     const { request } = order;
     const { clock, stableOwners, replica } = this.options;
@@ -106,8 +119,9 @@ export class FastReads<O extends Order> {
   }
 
   /**
-   * Chooses the owners that a read asks first: those that get a message in this turn anyway, then those with the fewest
-   * unanswered calls. So a message is shared by more reads, and an owner that pauses delays few.
+   * Chooses the `count` owners that a read asks first. It prefers owners to which a message is already being collected
+   * in this turn of the event loop, and then those with the fewest outstanding calls. So more reads share a message,
+   * and a stalled owner delays few reads. From time to time it returns all owners, so that stale replicas are noticed.
    */
   #firstOf(others: readonly OtherOwner[], count: number, nowMs: number): readonly OtherOwner[] {
     if (count >= others.length) return others;
@@ -121,7 +135,9 @@ export class FastReads<O extends Order> {
     const { calls } = this;
     if (count > 1) return others.toSorted((a, b) => calls.loadOf(a) - calls.loadOf(b)).slice(0, count);
     let [best] = others as readonly [OtherOwner];
-    // An owner that coordinates reads itself is awake, and sends to this node anyway. But while owners differ, none is preferred, so that all are repaired.
+    // A busy node prefers the owner that last asked it for digests: that process is awake, and is sending messages to
+    // this node anyway. While some replicas are known to differ, no owner is preferred, so that all get compared and
+    // repaired.
     const partner = isBusy && this.#differing.size === 0 ? this.options.sharedService.lastReader : undefined;
     for (const other of others) if (other.name === partner) best = other;
     for (const other of others) if (calls.loadOf(other) < calls.loadOf(best)) best = other;
@@ -129,8 +145,8 @@ export class FastReads<O extends Order> {
   }
 
   /**
-   * An owner had another state. Usually a write was just on its way to it. So the key is checked again after a pause,
-   * and repaired if it still differs.
+   * Called when a read has found that another owner has a different state of the key. Usually a write was just on its
+   * way to one of them. So the key is checked again after a pause, and repaired if the replicas still differ.
    */
   differs({ id, hash, partition }: KeyId): void {
     if (this.#differing.size >= DIFFERING_MAX || this.#differing.has(hash)) return;
@@ -150,7 +166,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   readonly epoch: number;
   readonly phase: KeyAsked["phase"];
   readonly calls: SharedCall<DigestSaid>[] = [];
-  /** The number of owners whose state is contained in this node's own, including itself. */
+  /** The number of owners, including this node, whose state is known to be contained in this node's state. */
   #agreeing = 1;
   /** The digest of this node's state when the read began. */
   readonly #first: bigint | undefined;
@@ -224,8 +240,9 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   }
 
   /**
-   * Whether this node's state contains the owner's. States only grow, so this is true for an equal state, and for the
-   * one that this node had when the read began.
+   * Whether this node's state includes everything in the other owner's state, judged by that owner's digest. A state
+   * only gains writes over time, so that is the case if the digest equals this node's current one, or the one that this
+   * node had when the read began.
    */
   #isContained({ status, digest }: DigestSaid): boolean {
     const theirs = status === "state" ? digest : undefined;
@@ -243,7 +260,12 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     if (this.#waiting === 0 && !this.#isOver) this.#end();
   }
 
-  /** An owner with another state, or with its record only on disk, counts on the general path. So that need not wait for a slow one. */
+  /**
+   * Whether the read should stop waiting for the owners that it has asked. That is the case if they cannot complete the
+   * quorum any more. It is also the case if some owner is slow, and another has responded with a different state or
+   * does not have the record in memory. The general path can count such an owner, and so need not wait for the slow
+   * one.
+   */
   #isStuck(): boolean {
     if (this.#agreeing + this.#waiting < this.needed || (this.#isSplit && this.#isSlow)) return true;
     return this.#hasUncached && this.others.some(({ promptness }) => promptness.rank > 0);
@@ -263,8 +285,9 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   }
 
   /**
-   * Answers to other machines are encoded immediately, so they may refer to the store's memory. A program in this
-   * process may keep the answer, and so may a write that has read first: they get a copy.
+   * Returns the record's state for the response. A response to a GET over the network is encoded immediately, so it may
+   * point into the store's memory. A caller in this process may keep the result, and so may a write that reads first,
+   * so these get a copy.
    */
   #copyOf(record: Uint8Array): Copy {
     const { via, operation } = this.order.request;
@@ -275,7 +298,8 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   #end(): void {
     const { request } = this.order;
     this.#isOver = true;
-    // Whether a write is slow is not known yet when it has only read.
+    // A GET records its calls only if its trace will be used. A read that is part of a write always records them,
+    // because it is not known yet whether the write will be slow enough to be logged.
     if (request.operation !== "get" || request.isTold(request.answeredAtMs)) this.#tell();
     if (this.#isSplit) this.reads.differs(request.key);
     request.leave();

@@ -1,7 +1,8 @@
 /**
- * Computes the state after a write without decoding the one before it (decision 36). That is possible if this owner has
- * the key's record in memory, with a single version that the write replaces, or knows that the key does not exist.
- * writes/put.ts computes all other states, and quorums/put-driver.ts brings both kinds to W disks.
+ * Computes the state after a write without decoding the previous state (decision 36). That is possible if this owner
+ * has the key's record in memory, with a single version that the write replaces, or knows that the key does not exist.
+ * All other cases take the general path in writes/. Either way, quorums/put-driver.ts then replicates the new state to
+ * W disks.
  */
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
@@ -33,7 +34,7 @@ export interface FastWritesOptions {
   readonly states: States;
 }
 
-/** What the new version has, apart from its expiry and its extension. */
+/** The fields of a write that determine its new version. The expiry and the change record are passed separately. */
 interface Version extends Pick<PutCommand, "value" | "contentType" | "writer" | "operation">, Receipting {
   readonly receipt?: OperationTag | undefined;
   readonly mode: ConflictMode;
@@ -42,7 +43,10 @@ interface Version extends Pick<PutCommand, "value" | "contentType" | "writer" | 
 }
 
 export interface FastWrite extends Replacement {
-  /** For the client. It covers the whole version vector, because the write has replaced everything (I7). */
+  /**
+   * The causal context that is returned to the client. It covers the whole version vector, because the write has
+   * replaced every earlier version (I7).
+   */
   readonly context: Uint8Array;
   readonly hasValue: boolean;
   readonly expiresAtMs: number | undefined;
@@ -75,7 +79,7 @@ export class FastWrites {
     if (record === undefined || !this.#readReplaced(record, version, context)) return undefined;
     const before = this.#held;
     const { operation, receipt, passedOnMax } = version;
-    // Even a first attempt may arrive twice.
+    // Every write is checked for an earlier attempt, because even a first attempt may be delivered twice.
     if (this.#mayBeDone(key, operation) || this.#mayBeDone(key, receipt)) return undefined;
     const known = record === "absent" ? undefined : actors.inForce(lifetimeIn(record));
     const lifetime = known ?? actors.next;
@@ -110,14 +114,20 @@ export class FastWrites {
     return { record, body, lifetime, receipts, context: sealed, hasValue, expiresAtMs };
   }
 
-  /** Whether the state that was just read, or the journal, may have a receipt of this write. */
+  /**
+   * Whether this write may have been applied before: the key's stored state (in `#held`) or the journal may have a
+   * deduplication record for its idempotency key.
+   */
   #mayBeDone(key: KeyId, name: OperationTag | undefined): boolean {
     if (name === undefined) return false;
     const isInState = this.#held.names(name.id) || (name.alias !== undefined && this.#held.names(name.alias.id));
     return isInState || this.#options.dotSearch.mayHave(key, name);
   }
 
-  /** Reads the record's state, and returns whether it is plain and the write replaces all of it. */
+  /**
+   * Parses the record's state into `#held`. Returns whether the fast path can handle that state, and the write replaces
+   * all of it.
+   */
   #readReplaced(
     record: Uint8Array | "absent",
     { replacesOwn, operation, mode }: Version,
@@ -130,7 +140,8 @@ export class FastWrites {
     }
     switch (mode) {
       case "lww":
-        // The write replaces everything that its coordinator has, also what its context does not cover.
+        // With last-write-wins, the write replaces everything that its coordinator has, even a version that its context
+        // does not cover.
         return before.readToReplace(bodyIn(record)) && before.hasSeen(vector);
       case "siblings":
         if (!before.read(bodyIn(record))) return false;

@@ -1,6 +1,7 @@
 /**
- * Answers combined calls of a coordinator (wire/shared/shared-messages.ts). Digests are answered only if the record is
- * in memory. States are merged like those of a single `store` message.
+ * Handles the messages in which a coordinator combines the calls of several requests (wire/shared/shared-messages.ts).
+ * A request for a digest gets "unknown" unless the record is in memory. States are merged in the same way as that of a
+ * single `store` message.
  */
 import { digestIn } from "../../replication/record.js";
 import type { Message } from "../../wire/messages.js";
@@ -23,7 +24,7 @@ export interface SharedServiceOptions {
 
 export class SharedService {
   readonly #options: SharedServiceOptions;
-  /** The member that has last asked for digests. */
+  /** The member that most recently asked this node for digests. */
   lastReader: string | undefined;
 
   constructor(options: SharedServiceOptions) {
@@ -45,7 +46,10 @@ export class SharedService {
     return record === "absent" ? ABSENT : { status: "state", digest: digestIn(record) };
   }
 
-  /** All states are flushed together, so one reply for all costs no time. */
+  /**
+   * Merges and stores the states, and sends one reply for all of them. Waiting for all costs no time, because they
+   * share an fsync.
+   */
   #store(states: readonly StateGiven[], from: string, answer: (message: Message) => void): void {
     const statuses: StoredStatus[] = states.map(() => "refused");
     let left = states.length;

@@ -1,4 +1,7 @@
-/** Sends the new states of one turn's writes to each other owner in one message, and tells each write its own reply. */
+/**
+ * Combines the new states of all writes from one turn of the event loop into one message for each other owner, and
+ * passes each write its own part of the reply.
+ */
 import { limits } from "../../base/limits.js";
 import type { TracedAnswer } from "../../base/trace.js";
 import type { Clock } from "../../ports/clock.js";
@@ -11,7 +14,11 @@ import { SharedCalls, type Asker, type OtherOwner } from "../rpc/shared-calls.js
 
 type Said = StoredStatus | "busy";
 
-/** `again`: a shared message can't settle it. The owner has another assignment, or takes longer than such a message is waited for. */
+/**
+ * What a write learns from one owner about its state in a shared message. `again` means that the write must send the
+ * state again in a message of its own: the owner has refused it because it has a different assignment of the partition,
+ * or has not replied before the shared message timed out.
+ */
 export type SharedReply = Exclude<Said, "refused"> | "unreachable" | "again";
 
 export interface StoreListener {
@@ -48,13 +55,16 @@ export class SharedStore implements Asker<Said>, StateGiven, CallRecord {
     request.calls.push(this);
   }
 
-  /** The reply will not be passed on. The state is sent all the same. */
+  /** Stops the reply from being passed to the listener. The state is still sent to the owner. */
   cancel(): void {
     if (this.listener !== undefined) this.endedAtMs = this.clock.monotonicMs();
     this.listener = undefined;
   }
 
-  /** A silent owner is waited for much longer than its message needs the state. */
+  /**
+   * Called when the message has been encoded. Releases the state's bytes, which would otherwise stay in memory for as
+   * long as an unresponsive owner is waited for.
+   */
   sent(): void {
     this.body = NOTHING;
   }
@@ -64,8 +74,10 @@ export class SharedStore implements Asker<Said>, StateGiven, CallRecord {
   }
 
   /**
-   * Whether a large state may still wait behind others, which its owner has been confirming since `sinceMs`. A copy for a
-   * fallback would only lengthen the queues. About half of the write's time is left for the fallbacks.
+   * Whether this state is probably just queued behind others on its way to a healthy owner: the owner has confirmed
+   * some write since `sinceMs`, and the wait so far is plausible for the state's size. Sending a copy to a fallback
+   * would then only lengthen the queues. The result is false once half of the write's time has passed, so that the
+   * fallbacks get the other half.
    */
   isQueued(sinceMs: number, deadlineAtMs: number): boolean {
     const mostMs = Math.min(this.#bytes / limits.queuedBytesPerMs, (deadlineAtMs - this.askedAtMs) / 2);

@@ -17,8 +17,8 @@ interface Known {
 }
 
 /**
- * How long the result of a liveness check is used. If a member dies in this time, its reply is missing, which the
- * request handles.
+ * For how long the result of checking whether another owner is alive is cached. If that owner dies meanwhile, a request
+ * merely gets no reply from it, which it must handle anyway.
  */
 const VALID_MS = 50;
 
@@ -40,7 +40,10 @@ export class StableOwners {
     this.#isOpen = options.environment.settings.fastPath;
   }
 
-  /** Returns the key's other owners, also those that seem down; undefined if the request must ask each by itself. */
+  /**
+   * Returns the key's other owners, including those that seem down. Returns undefined if the request cannot use shared
+   * messages, and must send each owner a message of its own.
+   */
   othersOf({ key, placement }: Pick<Request, "key" | "placement">, nowMs: number): readonly OtherOwner[] | undefined {
     const { partition } = key;
     // The request may have waited since it was created, and the owners may have changed.

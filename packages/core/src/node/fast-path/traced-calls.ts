@@ -3,7 +3,10 @@ import type { TracedAnswer, TracedQuestion } from "../../base/trace.js";
 import type { CallRecord, Request } from "../api/request.js";
 import type { Asker } from "../rpc/shared-calls.js";
 
-/** `own`: this node's own part. */
+/**
+ * Adds the calls of a request on the fast path to its trace. `own` describes this node's access to its own replica, and
+ * `asker` has the calls to other owners.
+ */
 export function traceCalls<Answer>(
   request: Request,
   own: CallRecord,
@@ -11,7 +14,8 @@ export function traceCalls<Answer>(
   asked: TracedQuestion,
   traced: (answer: Answer) => TracedAnswer,
 ): void {
-  // After a change to the general path there is no answer yet, and that way counts the replies.
+  // A reply counts toward the quorum if it arrived before the response to the client. If the request is switching to
+  // the general path, there is no response yet, so nothing is counted here: the general path counts its own replies.
   const isInTime = ({ endedAtMs }: CallRecord): boolean => endedAtMs > 0 && endedAtMs <= request.answeredAtMs;
   if (isInTime(own)) own.isCounted = true;
   request.calls.push(own);

@@ -1,6 +1,7 @@
 /**
- * Finds the receipts of an SDK's write whose table was deleted after its first attempt (I955). No state covers them any more,
- * and the item has another id now, because a new table has a new bucket.
+ * Recognizes the retry of a DynamoDB write whose table was deleted, and created again, after the first attempt (I955).
+ * The usual search would miss that attempt: the new table has a new bucket, so the item has a different id, and the old
+ * item's state is gone. So this class searches the journals under the item's ids in earlier tables of the same name.
  */
 import { fail, ok } from "../../base/failure.js";
 import { idOf, isOrderedKind, isRegister, keyKinds, namesOf } from "../../base/key-id.js";
@@ -26,9 +27,15 @@ export interface DeletedTablesOptions {
   readonly receiptService: ReceiptService;
 }
 
-/** A suite of tests may create one table hundreds of times in ten minutes. */
+/**
+ * The most deleted tables of the same name that a retry searches. A limit is needed because a test suite may recreate
+ * one table hundreds of times in ten minutes.
+ */
 const PREDECESSORS_MAX = 16;
-/** The write needs the rest of its time. */
+/**
+ * The fraction of a request's remaining time that the search of deleted tables may take. The write itself needs the
+ * rest.
+ */
 const SHARE_OF_TIME = 1 / 4;
 
 const TABLE_DELETED = fail("kind-fixed", "an earlier attempt of this write has run in a table that was deleted since");
@@ -36,7 +43,10 @@ const TABLE_DELETED = fail("kind-fixed", "an earlier attempt of this write has r
 export class DeletedTables {
   constructor(private readonly options: DeletedTablesOptions) {}
 
-  /** For a retry of a function. It fails if an attempt has run in a deleted table of the same name. */
+  /**
+   * Checks a retried write before it runs. `reply` gets a failure if an earlier attempt has run in a deleted table of
+   * the same name.
+   */
   search(request: Request, name: OperationName, reply: Reply<unknown>): void {
     const { environment, buckets } = this.options;
     const { primitives, clock } = environment;
@@ -58,7 +68,10 @@ export class DeletedTables {
     );
   }
 
-  /** Asks the owners that seem alive. */
+  /**
+   * Asks the key's owners that seem alive for the deduplication records in `question`, and tells `done` whether any of
+   * them has one.
+   */
   #ask(question: FindReceipts, untilMs: number, done: (isFound: boolean) => void): void {
     const { environment, peers, membership, placements, receiptService } = this.options;
     const { all } = placements.of(placements.keyOf(question.id).partition);

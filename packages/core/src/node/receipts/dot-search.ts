@@ -1,4 +1,8 @@
-/** Finds out whether a write of an available key was done already (I13). A retry asks the owners, a first attempt only this node. */
+/**
+ * Finds out whether a write to an eventually consistent key was already applied, by searching for its deduplication
+ * records (receipts), so that a retry does not create a second version (I13). A retry asks all owners. A first attempt
+ * searches only on this node.
+ */
 import { equalBytes, low32 } from "../../base/bytes.js";
 import { isFirstAttempt } from "../../base/call-check.js";
 import { fail, type Outcome } from "../../base/failure.js";
@@ -44,16 +48,22 @@ type Named = Pick<OperationTag, "id" | "check" | "alias">;
 
 export interface Searched {
   readonly receipts: readonly PastOperation[];
-  /** False if too few owners have answered that have lost no recent receipt. */
+  /**
+   * Whether finding no receipt rules out an earlier attempt. That needs responses from a majority of the owners, each
+   * of which has lost no recent receipts.
+   */
   readonly isComplete: boolean;
-  /** Set if fewer owners have answered than for the read. A strict retry must then fail, unless its receipt was found. */
+  /**
+   * Set if the search is incomplete, and fewer owners have responded to it than to the preceding read. A retry that
+   * demands a strict quorum must then fail with this error, unless its receipt was found.
+   */
   readonly failure?: Outcome<never> | undefined;
 }
 
 export const NOT_SEARCHED: Searched = { receipts: [], isComplete: true };
 
 export class DotSearch {
-  /** How many possible retries have run although their first attempt could not be ruled out. */
+  /** How many writes that may have been retries were applied although an earlier attempt could not be ruled out. */
   uncertainRetries = 0;
   readonly #options: DotSearchOptions;
 
@@ -67,7 +77,11 @@ export class DotSearch {
     return dot.mayHave(key, operation.id) || (alias !== undefined && dot.mayHave(key, alias.id));
   }
 
-  /** Whether another member may have applied an attempt that has not reached this node, and may never. */
+  /**
+   * Whether another member may have applied an attempt of this write whose version has not reached this node, and may
+   * never reach it. The signs are a receipt of such an attempt, or another member's recent search for this write's
+   * receipts.
+   */
   hasBegunElsewhere(key: KeyId, { id }: Named, { receipts }: Searched): boolean {
     const isApplied = (each: PastOperation): boolean => equalBytes(each.operation.id, id) && !hadNoEffect(each);
     return receipts.some(isApplied) || this.#options.receiptService.searches.has(key, id);
@@ -83,7 +97,11 @@ export class DotSearch {
     return alias !== undefined && this.#options.releases.isUpgrading ? alias : undefined;
   }
 
-  /** Even a first attempt may arrive twice, or after its own retry. It does so soon, and must not wait for a search of the archive. */
+  /**
+   * Searches only this node's journal for the receipts with these ids. This is done for first attempts, because even
+   * they may be delivered twice, or after their own retry. Such a duplicate comes soon, so only the journal's recent,
+   * indexed part is searched, and not its slower archive.
+   */
   searchHere(key: KeyId, ids: readonly Uint8Array[], done: (searched: Searched) => void): void {
     const receipts: PastOperation[] = [];
     const search = (id: Uint8Array, next: () => void): void =>
@@ -100,9 +118,12 @@ export class DotSearch {
   }
 
   /**
-   * Asks all owners. `reached` of them have just answered a read, and so many are awaited for half of the request's time:
-   * the write needs the rest. The others get `fallbackAfterMs`, if they seem alive. A slow one is awaited only if the
-   * others cannot rule out an earlier attempt.
+   * Asks all owners of the key for the receipts with these ids.
+   *
+   * `reached` is the number of owners that have just responded to a read of the key. The search waits for that many
+   * responses for up to half of the request's remaining time, because the write needs the rest. It waits for further
+   * owners only if they seem alive, and only for `fallbackAfterMs`. It does not wait for an owner that is known to be
+   * slow, if the other responses are enough to rule out an earlier attempt.
    */
   searchOwners(
     request: Request,
@@ -139,7 +160,7 @@ export class DotSearch {
         change();
         endIfDue();
       });
-    // This node's own disk may hang too.
+    // The second timer also ends the wait for this node's own search, because the local disk may hang too.
     const timers = [after(limits.fallbackAfterMs, () => (isPatient = false)), after(waitMs, () => open.clear())];
     for (const name of Array.from(open)) {
       this.#ask(name, { kind: "find-receipts", id: key.id, of: "dot", ids }, waitMs, (reply) => {
@@ -155,8 +176,12 @@ export class DotSearch {
   }
 
   /**
-   * An attempt that the state does not cover is on too few disks, so the write must run again. That does not hold for
-   * one that had no effect. Receipts may have left this node's state since the search; those are still in memory.
+   * Decides whether the write was already applied, from the receipts in `state`, in `searched` and in this node's
+   * journal. The journal's part in memory is searched again, because receipts may have moved there from the state since
+   * the search.
+   *
+   * An earlier attempt counts only if `state` covers its dot. Otherwise it has reached too few disks, and the write
+   * must run again. The exception is an attempt that created no version, which always counts.
    */
   earlier(key: KeyId, named: Named, state: KeyState, searched: Searched): EarlierAttempt<PastOperation> {
     const { clock } = this.#options.environment;
@@ -169,17 +194,18 @@ export class DotSearch {
     const isInState = ({ dot }: PastOperation): boolean => state.vector.covers(dot);
     const deletedAt = this.#options.buckets.recentDeletionOf(key.id);
     const receipts = [...operationsOf(state), ...own, ...searched.receipts]
-      // An idempotency key belongs to one life of a bucket (I1145).
+      // Ignore receipts from before the bucket's last deletion: an idempotency key can be used again after it (I1145).
       .filter((receipt) => receipt.stamp > deletedAt || isInState(receipt))
       .filter(({ operation }) => ids.some((id) => equalBytes(operation.id, id)))
-      // A client may correct a refused write, and send it under the same key.
+      // Ignore the refusal of a different request: a client may correct a refused write, and send it again with the
+      // same idempotency key.
       .filter((receipt) => refusalIn(receipt) === undefined || isSame(receipt))
       .sort((a, b) => Number(isInState(b)) - Number(isInState(a)) || compareDots(a.dot, b.dot));
     return earlierAttempt(receipts, {
       isSame,
       isFirstOfCall: isFirstAttempt(Number(named.check)),
       checkOf: ({ operation }) => low32(operation.check),
-      // A write that had no effect is final although no state covers it (I954).
+      // An attempt that created no version has no dot that a state could cover, but its result is still final (I954).
       isCovered: (receipt) => isInState(receipt) || hadNoEffect(receipt),
       isRecent: ({ stamp }) => stampMs(stamp) >= clock.wallMs() - limits.operationMemoryMs,
       isComplete: () => searched.isComplete,

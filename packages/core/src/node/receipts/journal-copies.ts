@@ -1,4 +1,8 @@
-/** Moves receipts with their data (I590): a new owner pulls them from every source, and a fallback sends them ahead of its states. */
+/**
+ * Copies deduplication records (receipts) between journals when their data moves, so that retries are still recognized
+ * afterwards (I590). A new owner pulls them from every node from which it receives the partition. A fallback sends them
+ * to an owner before it hands off its states. They travel in *excerpts*, each a few pages of the journal.
+ */
 import { MalformedError } from "../../base/bytes.js";
 import { partitionOf } from "../../base/key-id.js";
 import { inSeries } from "../../base/repeat.js";
@@ -29,12 +33,15 @@ export interface JournalCopiesOptions {
 
 type Done = (isCopied: boolean) => void;
 
-/** How far one member has got a partition's receipts. */
+/** How much of a partition's deduplication records this node has sent to one member. */
 interface Sent {
-  /** The last page, and the partition's count of changes when the last excerpt was read. */
+  /**
+   * `after` is the number of the last journal page that was sent. `changes` is the journal's count of changes in the
+   * partition at the time when the final pages were read.
+   */
   after: number;
   changes: number;
-  /** Set while excerpts are on their way: the calls that came meanwhile. */
+  /** Set while a copy to the member is in progress. It collects the callbacks of `send` calls that arrive meanwhile. */
   waiting: Done[] | undefined;
 }
 
@@ -59,8 +66,10 @@ export class JournalCopies {
   }
 
   /**
-   * Call it after the states are merged: until a state is read, its receipts may move to the source's journal. The copy is a
-   * task of its own, and goes on if the transfer is cancelled.
+   * Copies a partition's deduplication records from the member `from`, and returns whether that succeeded. Call it
+   * after the partition's states have been transferred: until a state is read, records can still move from it to the
+   * source's journal, and an earlier copy would miss them. The copy runs as a separate task, and continues if the
+   * transfer is cancelled.
    */
   pull(from: string, partition: number): Task<boolean> {
     const { scope } = this.#options;
@@ -79,7 +88,11 @@ export class JournalCopies {
     }
   }
 
-  /** Brings the partition's receipts to the member's disk. Call it after a state is read, and before it is sent. */
+  /**
+   * Sends a partition's deduplication records to the member `to`, and returns whether they are on its disk. Call it
+   * after reading a state and before sending it, so that the member also has every record that has moved from that
+   * state to the journal.
+   */
   *send(to: string, partition: number): Task<boolean> {
     const { scope, memberTable, journal } = this.#options;
     const changes = journal.dot.changesIn(partition);
@@ -94,7 +107,10 @@ export class JournalCopies {
     });
   }
 
-  /** An excerpt that cannot be read is not kept. */
+  /**
+   * Adds an excerpt of another journal to this node's, and removes the duplicate versions that its records reveal.
+   * `done` gets false if the excerpt is malformed or could not be stored.
+   */
   add(partition: number, excerpt: Excerpt, done: Done): void {
     const { journal, secondDots } = this.#options;
     if (!this.#isSound(partition, excerpt)) return done(false);
@@ -108,7 +124,11 @@ export class JournalCopies {
     });
   }
 
-  /** All hand-overs of the partition to this member share one copy. Those that come meanwhile need another if receipts were added. */
+  /**
+   * Sends the partition's deduplication records to the member, once for all `callers`. Callers that arrive meanwhile
+   * get the same result, unless records were added to the journal in that time. In that case a further copy is started
+   * for them.
+   */
   *#sendFor(callers: readonly Done[], to: string, partition: number, sent: Sent): Task {
     const { scope, journal } = this.#options;
     const waiting: Done[] = (sent.waiting = []);
@@ -124,7 +144,8 @@ export class JournalCopies {
     for (;;) {
       const changes = journal.dot.changesIn(partition);
       const excerpt = yield* wait<Excerpt>((done) => readExcerpt(journal, partition, sent.after, done));
-      // A fallback has no part in registers, so the owner's horizons for them stay as they are.
+      // A horizon says up to when this node may have lost receipts, and the receiver adopts it. A fallback never stores
+      // registers, so it sends only its horizon for eventually consistent keys.
       const horizons = excerpt.horizons.filter(({ of }) => of === "dot");
       yield* spend(budget, "hints", bytesOf(excerpt));
       const reply = yield* ask(peers, to, { kind: "store-excerpt", partition, ...excerpt, horizons }, TIMEOUT_MS);

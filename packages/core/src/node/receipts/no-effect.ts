@@ -1,6 +1,7 @@
 /**
- * Receipts of writes that have made no version of their available key: a delete that found nothing, or a write that was refused
- * for what the key held (I954). No state can carry them, so they go straight to the owners' journals.
+ * Deduplication records (receipts) for writes to eventually consistent keys that created no version: a delete that
+ * found nothing, or a write that was refused because of the key's contents. A retry of such a write must have no effect
+ * either (I954). There is no new state that could carry the receipt, so it is written directly to the owners' journals.
  */
 import { Writer } from "../../base/bytes.js";
 import { failureCodes, type FailureCode } from "../../base/failure.js";
@@ -27,9 +28,15 @@ export interface NoEffectOptions {
   readonly journalCopies: JournalCopies;
 }
 
-/** No member has the instance 0, so no state covers such a dot, and release 0.3 ignores its receipt. */
+/**
+ * The actor in the placeholder dot of a receipt for a write that created no version. No member has the instance id 0,
+ * so no state covers such a dot, and release 0.3 ignores the receipt.
+ */
 const NO_ACTOR = new ChainActor(0, 0, 0, 0);
-/** The dot's counter. Higher ones stand for the codes of refusals. */
+/**
+ * The counter of the placeholder dot encodes the write's result. This value means success, and each higher one stands
+ * for the error code of a refusal.
+ */
 const DONE = 1;
 
 export function hadNoEffect({ dot }: PastOperation): boolean {
@@ -43,7 +50,10 @@ export function refusalIn(receipt: PastOperation): FailureCode | undefined {
 export class NoEffect {
   constructor(private readonly options: NoEffectOptions) {}
 
-  /** None for a write that its client has not named, and so cannot repeat. */
+  /**
+   * Returns the receipt that records that this write created no version, with the error code if it was refused. Returns
+   * none if the client sent no idempotency key, since it cannot retry the write then.
+   */
   receiptsOf({ id }: KeyId, operation: Operation | undefined, refusal?: FailureCode): PastOperation[] {
     if (operation === undefined || forwarderOf(operation) !== undefined) return [];
     const n = refusal === undefined ? DONE : DONE + 1 + failureCodes.indexOf(refusal);
@@ -52,8 +62,9 @@ export class NoEffect {
   }
 
   /**
-   * Calls `done` when `copies` owners have the receipts on disk, or all that seem alive have answered, or half of the request's
-   * time is over. The write's answer is true without them, so it is given in any case.
+   * Stores the receipts in the journals of this node and the key's owners. Calls `done` when `copies` owners have them
+   * on disk, when all owners that seem alive have responded, or when half of the request's remaining time has passed.
+   * No failure is reported, because the write's result is correct even without the receipts.
    */
   keep(request: Request, receipts: readonly PastOperation[], copies: number, done: () => void): void {
     if (receipts.length === 0) return done();

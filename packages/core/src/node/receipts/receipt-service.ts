@@ -1,4 +1,7 @@
-/** An owner's side of the search for an earlier attempt: it looks into the key's state, and into its journal. */
+/**
+ * Responds to a search for the earlier attempts of a write, with the deduplication records (receipts) that this replica
+ * has in the key's state and in its journal.
+ */
 import { equalBytes, u64At } from "../../base/bytes.js";
 import { inSeries } from "../../base/repeat.js";
 import { findReceipt, isJournalForm, journalFormOf } from "../../consensus/receipts.js";
@@ -39,13 +42,20 @@ export class ReceiptService {
     this.searches = new RecentSearches(options.environment.primitives);
   }
 
-  /** As {@link find}, for the question of another member. */
+  /**
+   * Like {@link find}, for a request from another member. Also remembers that this member has searched for the write,
+   * since it may be about to apply it.
+   */
   findFor(member: string, question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
     if (question.of === "dot") this.searches.note(member, this.#options.placements.keyOf(question.id), question.ids);
     this.find(question, answer);
   }
 
-  /** The state comes first, because a receipt may move from it to the journal meanwhile. That of a deleted bucket has them until it is swept. */
+  /**
+   * Finds the requested deduplication records on this node. The key's state is read before the journal, because a
+   * record may move from the state to the journal between the two reads. The state is read even if its bucket was
+   * deleted, because its records stay there until the state is removed.
+   */
   find(question: FindReceipts, answer: (reply: ReceiptsReply) => void): void {
     const { environment, placements, replica, votingRights, journal } = this.#options;
     const key = placements.keyOf(question.id);

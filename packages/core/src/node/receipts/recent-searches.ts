@@ -6,7 +6,10 @@
 import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
 
-/** Each member has a ring of its own, so the last searches of one that has failed stay until it is back. */
+/**
+ * How many searches are remembered for each member. Each member has its own ring buffer, so the last searches of a
+ * member that has failed are not overwritten while it is down.
+ */
 const SEARCHES_KEPT = 1_024;
 
 interface Ring {

@@ -1,6 +1,10 @@
 /**
- * A write may get a second dot where its first is unknown. If a client has replaced the first, the second must go too (I13).
- * Every merge sees to that with the receipts in memory. This class merges a key again when further receipts turn up.
+ * Removes the duplicate versions of retried writes. A retry that reaches a node that does not know the first attempt
+ * creates the same version again, with a second dot. If a client has since replaced the first version, the duplicate
+ * must be removed too (I13).
+ *
+ * Every merge does that, but only with the deduplication records that are in memory. This class checks a key again when
+ * further records turn up.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { inSeries } from "../../base/repeat.js";
@@ -30,12 +34,18 @@ export class SecondDots {
     this.#options = options;
   }
 
-  /** For a merge, which cannot wait for the disk. */
+  /**
+   * Returns a write's deduplication records as far as they are in memory, because the merge that needs them cannot wait
+   * for the disk. If there may be more on disk, the key is checked again afterwards.
+   */
   receiptsAtHand(key: KeyId, id: Uint8Array): readonly PastOperation[] {
     return this.#options.journal.dot.atHand(key, id, () => this.#later(key)).flatMap((receipt) => decodePast(receipt));
   }
 
-  /** Removes the second dots of the keys with this hash. */
+  /**
+   * Checks the keys with this hash against the journal, and removes the duplicate versions that retried writes have
+   * left.
+   */
   recheck({ partition, hash }: Pick<KeyId, "partition" | "hash">, done: () => void): void {
     const { replica } = this.#options;
     const keys: KeyId[] = [];

@@ -1,14 +1,16 @@
 /**
- * Decides which actors of this node may still create dots (I5, decision 4). An actor is (instance, boot, birth) and
- * belongs to one lifetime of one key on this node.
+ * Decides which actors of this node may still create dots, so that no dot is ever created twice (I5, decision 4). An
+ * actor belongs to one *lifetime* of one key on this node. It consists of the node's `instance`, the number of the
+ * node's start (`boot`), and a number that is unique within that start (`birth`).
  *
- * A dot may be sent to other members before its write is flushed. So after a crash, a damaged record or a failed flush,
- * this node may not know all dots that it has created. All earlier actors are then retired, because they could create
- * the same dot twice. This needs no additional flush.
+ * A dot may be sent to other members before its write is on disk. So after a crash, a damaged record or a failed fsync,
+ * this node may not know all dots that it has created. All earlier actors are then *retired*: they create no more dots.
+ * This needs no additional fsync.
  *
- * All members may also run on copies of their folders, and confirm each other. A link can bring the writes of such twins
- * together. So each later start counts its births from a random number, and continues earlier lifetimes only if another
- * member's process has run all the time (I659).
+ * A whole cluster may also be started from copies of its data directories, and its members then cannot tell that they
+ * are copies. Cross-cluster replication can later bring together the writes of a node and of its copy (its *twin*). So
+ * every start but the first counts its births from a random number. It continues the lifetimes of earlier starts only
+ * if some other member's process has been running since before this node stopped (I659).
  */
 import { assert } from "../../base/assert.js";
 import { Reader, Writer } from "../../base/bytes.js";
@@ -21,23 +23,33 @@ import type { StartMark } from "../../wire/start-messages.js";
 
 const META_NAME = "boot";
 
-/** What one start stores for the next one. */
+/** What each start of the node stores in the data directory for the next start. */
 export interface BootRecord {
   /** How often this data folder was started, including this start. */
   readonly boot: number;
-  /** Whether the node was stopped cleanly after this start, so that every dot that it had sent was flushed. */
+  /** Whether the node was stopped cleanly after this start, so that every dot that it had sent was on disk. */
   readonly clean: boolean;
-  /** Earlier lifetimes than this one are retired. */
+  /** The oldest lifetime whose actors may still create dots. All earlier lifetimes are retired. */
   readonly floor: LifetimeMark;
-  /** This start and earlier ones of which no other member has confirmed yet that the folder was not an old copy. */
+  /**
+   * The starts, up to this one, for which the other members have not yet confirmed that the data directory is not an
+   * old copy.
+   */
   readonly unproven: readonly StartMark[];
   /**
-   * The folder's own key, which proves that a process runs on it or on a copy; undefined in records of older versions.
+   * The data directory's secret key, with which a process proves that it runs on this directory or on a copy of it.
+   * Undefined in the records of older releases.
    */
   readonly key?: Uint8Array | undefined;
-  /** Processes of other members that were heard from before the last clean stop. */
+  /**
+   * The process ids of other members that this node heard from before its last clean stop. If one of them still runs
+   * after the restart, the cluster has not been copied as a whole.
+   */
   readonly witnesses?: readonly number[];
-  /** The folder was started before it had a key. So marks of its later starts can't be recognised. Not stored. */
+  /**
+   * Whether the previous start had no `key` yet. A later start of another copy of the directory then has a different
+   * key, so its signature cannot be verified. This field is not stored.
+   */
   readonly isKeyNew?: boolean;
 }
 
@@ -73,7 +85,7 @@ export function decodeBoot(primitives: Primitives, outcome: ReadOutcome): BootRe
     boot: reader.u32(),
     clean: reader.u8() === 1,
     floor: { boot: reader.u32(), birth: reader.u48() },
-    // Records of older versions end here.
+    // The records of older releases end before this field.
     unproven: Array.from({ length: reader.remaining > 0 ? reader.u8() : 0 }, () => ({
       boot: reader.u32(),
       start: reader.u48(),
@@ -86,7 +98,10 @@ export function decodeBoot(primitives: Primitives, outcome: ReadOutcome): BootRe
   return { ...record, key, witnesses };
 }
 
-/** The record of a start that follows `last` and drew `start`. A folder's first start follows nothing. */
+/**
+ * Returns the record for a new start of the node. `last` is the record of the previous start, or undefined for a new
+ * data directory. `start` is the random number that identifies the new start.
+ */
 export function nextBoot(last: BootRecord | undefined, start: number, key?: Uint8Array): BootRecord {
   const boot = (last?.boot ?? 0) + 1;
   const floor = last?.clean === true ? last.floor : { boot, birth: 0 };
@@ -96,21 +111,27 @@ export function nextBoot(last: BootRecord | undefined, start: number, key?: Uint
   return { boot, clean: false, floor, unproven, witnesses, key: last?.key ?? key, ...(isKeyNew && { isKeyNew }) };
 }
 
-/** Births have 48 bits in records and dots. */
+/** The largest `birth` of an actor. The field has 48 bits in records and dots. */
 const BIRTH_MAX = 2 ** 48 - 1;
 /**
- * As long as a start is not confirmed, its births are counted from a random number above this one. So they differ from
- * those of every other start.
+ * Until the other members have confirmed that the data directory is not an old copy, the `birth` numbers of new actors
+ * are counted from a random number above this one. So they differ from those of every other start.
  */
 const PROVISIONAL_FROM = 2 ** 40;
 const PROVISIONAL_PLACES = 2 ** 47 - PROVISIONAL_FROM;
 
-/** `draw` is a random number from 0 to 1. */
+/**
+ * Returns the number from which `birth` is counted while the data directory may be an old copy. `draw` is a random
+ * number from 0 to 1.
+ */
 export function provisionalBirth(draw: number): number {
   return PROVISIONAL_FROM + Math.floor(draw * PROVISIONAL_PLACES);
 }
 
-/** For a confirmed start. Its births stay among V8's small integers, which have 31 bits. */
+/**
+ * Returns the number from which `birth` is counted once the data directory is known to be current. It is small, so that
+ * V8 can keep births as 31-bit integers. `draw` is a random number from 0 to 1.
+ */
 export function smallBirth(draw: number): number {
   return Math.floor(draw * 2 ** 30);
 }
@@ -118,10 +139,16 @@ export function smallBirth(draw: number): number {
 export class Actors {
   #births = 0;
   #floor: LifetimeMark;
-  /** Set while this start is not confirmed: only lifetimes with higher births may create dots. */
+  /**
+   * Set while the data directory may be an old copy. Only lifetimes of this start with a higher `birth` may then create
+   * dots.
+   */
   #provisionalFrom: number | undefined;
   #highestBirth = 0;
-  /** Whether a twin may continue the lifetimes of earlier starts. */
+  /**
+   * Whether another process may be running on a copy of this data directory, and creating dots with the actors of
+   * earlier starts.
+   */
   #mayHaveTwin = false;
 
   constructor(
@@ -133,8 +160,9 @@ export class Actors {
   }
 
   /**
-   * The data folder may be an old copy, with an old record of its actors. So earlier actors create no dots until
-   * `proven` and `witnessed` are called.
+   * Called at a start when the data directory may be an old copy, which would not know all dots of its actors. The
+   * actors of earlier starts create no dots until both `proven` and `witnessed` are called. New actors count their
+   * births from `provisionalFrom`.
    */
   doubt(provisionalFrom: number): void {
     this.#provisionalFrom = provisionalFrom;
@@ -142,15 +170,22 @@ export class Actors {
     this.#mayHaveTwin = true;
   }
 
-  /** Other members know of no later start. `from`: a smaller number from which the births go on. */
+  /**
+   * Called when the other members have confirmed that they know no later start of this node, so the data directory is
+   * not an old copy. If `from` is given, births are counted on from this smaller number.
+   */
   proven(from: number | undefined): void {
     if (this.#provisionalFrom === undefined) return;
     this.#provisionalFrom = undefined;
-    // After `retireAll`, smaller births would be retired from their beginning.
+    // If `retireAll` was called during this start, lifetimes with smaller births count as retired, so the count must
+    // not go back.
     if (from !== undefined && (this.#floor.boot < this.boot || this.#floor.birth === 0)) this.#births = from;
   }
 
-  /** Another member has been running since before the last stop. So the cluster was not copied as a whole meanwhile. */
+  /**
+   * Called when another member's process is found to have been running since before this node's last stop. The cluster
+   * was then not copied as a whole, so no copy of this node continues its earlier lifetimes.
+   */
   witnessed(): void {
     this.#mayHaveTwin = false;
   }
@@ -166,7 +201,7 @@ export class Actors {
     return this.next;
   }
 
-  /** Must be called when a key has received the next lifetime. */
+  /** Moves on to a new value of `next`. Must be called when a key has been given the lifetime `next`. */
   take(): void {
     this.#births++;
     assert(this.#births <= BIRTH_MAX, "a lifetime has a number of its own");
@@ -183,13 +218,16 @@ export class Actors {
     return retired ? undefined : mark;
   }
 
-  /** Records were lost whose keys are unknown. So no existing actor may create another dot. */
+  /**
+   * Retires all existing actors, so that none creates another dot. Called when records were lost, because this node may
+   * then have forgotten dots that it has created.
+   */
   retireAll(): void {
     this.#births = Math.max(this.#births, this.#highestBirth);
     this.#floor = { boot: this.boot, birth: this.#births + 1 };
   }
 
-  /** What a clean stop leaves behind. */
+  /** Returns the fields that the node writes to its boot record when it stops. */
   closing(clean: boolean): Pick<BootRecord, "boot" | "clean" | "floor"> {
     const { boot } = this;
     return { boot, clean, floor: this.#mayHaveTwin && this.#floor.boot < boot ? { boot, birth: 0 } : this.#floor };

@@ -1,6 +1,7 @@
 /**
- * Short numbers for the buckets that this node has keys of. The store's index has them beside each key, so that keys
- * are counted by bucket without being read. Each kind of key has a number of its own (`countedAs`).
+ * Assigns a small number, a *tag*, to each bucket of which this node has keys. The store's index has the tag next to
+ * each key, so that keys can be counted by bucket without being read. A bucket has a separate tag for each kind of key
+ * (`countedAs`).
  */
 import { BucketNames, SLASH } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -9,22 +10,25 @@ import { TAG_MAX, type MetaWrite, type ScanFilter, type Storage } from "../../po
 
 const PREFIX = "bucket-tag/";
 /**
- * For buckets without a number, because all numbers are used or the record of the number is damaged. Their keys must be
- * read to be counted.
+ * The tag for keys whose bucket has no tag, because all tags are in use or the tag's metadata is damaged. Such keys
+ * must be read to be counted.
  */
 export const NO_TAG = 0;
 
 export class BucketTags {
   readonly #tags = new Map<string, number>();
   readonly #names = new Map<number, string>();
-  /** Numbers that may not be on disk yet. Each record that uses one writes it again. */
+  /**
+   * The tags whose mapping to a bucket may not be on disk yet. Every record that is written with such a tag also writes
+   * the mapping.
+   */
   readonly #unproven = new Set<number>();
   /**
-   * The highest number that was ever used. It is not used again even if its record is damaged, because keys may have
-   * it.
+   * The highest tag that was ever assigned. A tag whose stored mapping is damaged is not assigned again, because keys
+   * may still have it.
    */
   #last = NO_TAG;
-  /** The numbers of deleted buckets. Their records on disk have an empty name. */
+  /** The tags of deleted buckets, which can be assigned again. Their stored mapping has an empty bucket name. */
   readonly #free: number[] = [];
 
   readonly #buckets: BucketNames;
@@ -48,14 +52,14 @@ export class BucketTags {
     );
   }
 
-  /** Returns undefined if it is unknown which bucket the number belongs to. */
+  /** Returns the bucket that has this tag, or undefined if that is not known. */
   bucketOf(tag: number): string | undefined {
     return this.#names.get(tag);
   }
 
   /**
-   * The number of the bucket that a key's id names. It may be given here and now: {@link factFor} then goes with the
-   * record.
+   * Returns the tag of the key's bucket, and assigns one if the bucket has none. The caller must write the result of
+   * {@link factFor} in the same batch as the key's record.
    */
   tagFor(id: Uint8Array): number {
     const bucket = this.#buckets.countedAs(id);
@@ -68,10 +72,13 @@ export class BucketTags {
     return tag;
   }
 
-  /** Lets another bucket have this one's number, if no record has it now, nor when that is on disk. */
+  /**
+   * Frees the bucket's tag for use by another bucket. `isUnused` must confirm that no record has the tag, both now and
+   * when the release has reached the disk.
+   */
   release(bucket: string, storage: Storage, isUnused: () => boolean): void {
     const tag = this.#tags.get(bucket);
-    // With a record of the number that is not on disk yet, a key may be on its way there too.
+    // If the tag's mapping is not on disk yet, a record with that tag may still be waiting for the disk too.
     if (tag === undefined || this.#unproven.has(tag) || !isUnused()) return;
     this.#unproven.add(tag);
     const name = PREFIX + tag;
@@ -83,14 +90,18 @@ export class BucketTags {
     });
   }
 
-  /** Which records a scan of these buckets needs. The caller must check their names, as with {@link filterFor}. */
+  /**
+   * Returns a filter with which a scan skips the records of other buckets. Records with an unknown tag pass it, so the
+   * caller must still check each key's bucket.
+   */
   filterOf(buckets: ReadonlySet<string>): ScanFilter {
     return { tag: (tag) => !this.#names.has(tag) || buckets.has(this.#names.get(tag) as string) };
   }
 
   /**
-   * Which records a scan for keys that begin with `prefix` needs. If it contains a slash, it names a bucket. If the record of a bucket's number was damaged, only
-   * a key's name can tell, and the caller must look at it.
+   * Returns a filter for a scan of the keys that begin with `prefix`. If the prefix contains a whole bucket name and
+   * its slash, the filter skips the records of other buckets. Records with an unknown tag pass it, so the caller must
+   * still check each key.
    */
   filterFor(prefix: Uint8Array): ScanFilter {
     const slash = prefix.indexOf(SLASH);
@@ -99,7 +110,10 @@ export class BucketTags {
     return { tag: (tag) => tag === own || !this.#names.has(tag) };
   }
 
-  /** What must be written in one batch with a record that carries the number; undefined where that is on disk. */
+  /**
+   * Returns the metadata that maps the tag to its bucket, which must be written in the same batch as a record with that
+   * tag. Returns undefined if the mapping is already on disk.
+   */
   factFor(tag: number): MetaWrite | undefined {
     if (!this.#unproven.has(tag)) return undefined;
     const bucket = this.#names.get(tag);
@@ -110,7 +124,7 @@ export class BucketTags {
     return { name, value: seal(this.primitives, name, room.slice(0, size)) };
   }
 
-  /** The number's fact is on disk. */
+  /** Called when the tag's mapping to its bucket has reached the disk. */
   proven(tag: number): void {
     this.#unproven.delete(tag);
   }

@@ -1,23 +1,28 @@
-/** Describes bytes by the stretches that they share with other bytes, so that many states of a large key take little memory. */
+/**
+ * Binary deltas: encodes a byte string by the ranges that it shares with another one (the *base*), so that many states
+ * of a large key take little memory.
+ */
 import { Reader, type Writer } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
 
-/** The shortest stretch that is looked for. */
+/** The length in bytes of the shortest match with the base that is searched for. */
 const BLOCK = 16;
-/** Bounds the index, and the time to make it. */
+/** The most blocks of the base that are indexed. This limits the size of the index, and the time to build it. */
 const BLOCKS_MAX = 2 ** 19;
-/** How far from its expected place a stretch is looked for, if the index does not know it. */
+/** If a block is not in the index, the base is searched for it up to this many bytes around the expected offset. */
 const NEAR = 48;
 /**
- * The elements of a list resemble each other, so the search may follow the wrong ones. After every few stretches it
- * checks so many bytes against the index.
+ * The elements of a list resemble each other, so the search may keep matching the target with the wrong elements of the
+ * base. After every `STRETCHES_UNCHECKED` matches, it therefore looks up this many of the next bytes in the index, and
+ * corrects its offset.
  */
 const AHEAD = 256;
 const STRETCHES_UNCHECKED = 16;
 
 /**
- * Appends steps that make `target` of `base`: new bytes (blob), then the length and the start of a stretch of `base`
- * (varints). Takes linear time. False if the writer would get more than `bytesMax`.
+ * Appends a delta to `writer` that rebuilds `target` from `base`. The delta alternates between literal bytes (a blob)
+ * and a range to copy from `base` (its length and start, as varints). Takes linear time. Returns false if the writer
+ * would grow beyond `bytesMax`.
  */
 export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array, bytesMax: number): boolean {
   const words = wordsOf(target);
@@ -28,7 +33,8 @@ export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array,
   for (let at = 0; at + BLOCK <= target.length;) {
     const found = finder.find(words, at, at + shift, at - done);
     if (found < 0) {
-      // Bytes that have nothing in common are passed ever faster. An odd step still meets the blocks of the index.
+      // The longer no match is found, the larger the steps get. They are always odd, so that the search still lands on
+      // the start of an indexed block.
       at += 1 + 2 * ((at - done) >>> 9);
       continue;
     }
@@ -53,7 +59,7 @@ export function writeDelta(writer: Writer, target: Uint8Array, base: Uint8Array,
 
 class Finder {
   readonly words: DataView;
-  /** By the hash of a block, its place; -1 if several blocks have that hash. */
+  /** Maps the hash of a block to the block's offset in the base, or to -1 if several blocks have that hash. */
   readonly #index: Int32Array;
 
   constructor(base: Uint8Array) {
@@ -61,7 +67,10 @@ class Finder {
     this.#index = this.#indexed();
   }
 
-  /** Where the base has the block at `at`, or -1. `missed`: how many bytes before it were not found. */
+  /**
+   * Returns the offset in the base of the block that `target` has at `at`, or -1. `expected` is the likeliest offset,
+   * and `missed` is the number of bytes since the last match.
+   */
   find(target: DataView, at: number, expected: number, missed: number): number {
     const place = this.#index[hashAt(target, at) & (this.#index.length - 1)] as number;
     if (this.#has(place, target, at)) return place;
@@ -73,7 +82,10 @@ class Finder {
     return -1;
   }
 
-  /** How far the next block that the index knows has moved. */
+  /**
+   * Finds the first block of `target` from `from` on that is in the index, and returns its offset in the base minus its
+   * offset in `target`.
+   */
   shiftAhead(target: DataView, from: number): number | undefined {
     for (let at = from; at < from + AHEAD && at + BLOCK <= target.byteLength; at++) {
       const place = this.#index[hashAt(target, at) & (this.#index.length - 1)] as number;
@@ -116,15 +128,20 @@ function hashAt(words: DataView, at: number): number {
   return hash;
 }
 
-/** Bytes as stretches: where each ends, and where it starts in the base, or as `~start` in the memory of the deltas. */
+/**
+ * Describes a byte string as a sequence of pieces. `ends[i]` is where piece `i` ends in the string. `starts[i]` is
+ * where its bytes begin: an offset in the base or, if negative, the complement (`~`) of an offset in the buffer that
+ * holds the deltas.
+ */
 interface Pieces {
   readonly ends: number[];
   readonly starts: number[];
 }
 
 /**
- * Applies the deltas, which are slices of `memory`, one after the other. They are joined in pairs, so the bytes are copied
- * only once. With another base than theirs, the result is wrong, but nothing is thrown.
+ * Applies the deltas, which are slices of `memory`, to `base` one after the other. The deltas are first combined in
+ * pairs into a single one, so that the bytes are copied only once. If they were made for a different base, the result
+ * is wrong, but nothing is thrown.
  */
 export function applyDeltas(base: Uint8Array, deltas: readonly Uint8Array[], memory: Uint8Array): Uint8Array {
   const joined = (from: number, end: number): Pieces => {
@@ -159,7 +176,10 @@ function add({ ends, starts }: Pieces, length: number, start: number): void {
   starts.push(start);
 }
 
-/** `second`, whose base is the result of `first`, in terms of the base of `first`. */
+/**
+ * Combines two consecutive deltas into one. `second` applies to the result of `first`. The combined delta gives the
+ * same bytes directly from the base of `first`.
+ */
 function through(first: Pieces, second: Pieces): Pieces {
   const pieces: Pieces = { ends: [], starts: [] };
   second.starts.forEach((start, at) => {

@@ -1,10 +1,16 @@
-/** The numbers of one partition's records, by the name under which their bucket is counted (`countedAs`). */
+/**
+ * Counts the records of one partition by bucket. A bucket is counted separately for each kind of key, under the name
+ * that `countedAs` gives.
+ */
 
-/** Beside `records`, these are the traits of ordering/due-entries.ts. */
+/**
+ * What is counted for each bucket. `records` is the number of all records. The others count the records with the
+ * property of that name, as `traits` in ordering/due-entries.ts defines them.
+ */
 export type Counted = "records" | "dead" | "conflict" | "disputed" | "hidden" | "stale";
 
 export class Counts {
-  /** Only buckets with a number other than 0. */
+  /** The counts of each bucket. A bucket is removed from the map when all its counts are 0. */
   readonly buckets = new Map<string, Record<Counted, number>>();
 
   add(bucket: string, what: Counted, by: number): void {
@@ -18,7 +24,10 @@ export class Counts {
     if (numbers[what] === 0 && Object.values(numbers).every((each) => each === 0)) this.buckets.delete(bucket);
   }
 
-  /** After a full disk has undone changes, the numbers are wrong until the next count, but never negative. */
+  /**
+   * Adds up one kind of count over the wanted buckets. Negative counts are left out: they can occur after a full disk
+   * has rolled back writes, until the partition is counted again.
+   */
   sum(what: Counted, isWanted?: (bucket: string) => boolean): number {
     let total = 0;
     for (const [bucket, numbers] of this.buckets)

@@ -1,21 +1,26 @@
 /**
- * The keys whose records were found damaged, so that each damage is reported once. A scan reports at its end, and by
- * then a record that it could not read may have been written anew. So a key is remembered beyond its repair.
+ * Remembers the keys whose records were found damaged, so that each damage is reported once. A scan reports damage only
+ * when it ends, and by then the record may have been rewritten. So a key is remembered even after its repair.
  */
 
-/** If there are more keys than this, some are reported twice. */
+/** The most damaged keys that are remembered. Beyond that all are forgotten, so some may be reported twice. */
 const KEYS_MAX = 65_536;
 const NOT_YET = Number.POSITIVE_INFINITY;
 
 export class DamagedKeys {
-  /** By hash: the value of `now` after the damaged record was written anew. */
+  /** For each damaged key, by hash, the value of `now` just after its record was rewritten, or `NOT_YET`. */
   readonly #writtenAt = new Map<bigint, number>();
-  /** Counts the damaged records that were written anew. It orders those writes and the starts of scans. */
+  /**
+   * A logical clock that advances whenever a damaged record is rewritten. A scan notes its value at the start, so that
+   * `found` can tell whether a record was rewritten during the scan.
+   */
   now = 0;
 
   /**
-   * Notes a damaged record, which a read or scan has met that began at `began`. `known`: it was reported, and is still
-   * damaged. `over`: it was reported, and has been written since.
+   * Registers a damaged record. `began` is the value that `now` had at the start of the read or scan that found it.
+   *
+   * Returns `new` if the damage must be reported, `known` if it was reported and the record is still damaged, and
+   * `over` if it was reported and the record has been rewritten since.
    */
   found(hash: bigint, began: number): "new" | "known" | "over" {
     const writtenAt = this.#writtenAt.get(hash) ?? 0;
@@ -25,7 +30,7 @@ export class DamagedKeys {
     return "new";
   }
 
-  /** The key's record is being written or removed. */
+  /** Called when a key's record is written or removed, which ends any damage of that record. */
   written(hash: bigint): void {
     if (this.#writtenAt.size > 0 && this.#writtenAt.get(hash) === NOT_YET) this.#writtenAt.set(hash, ++this.now);
   }

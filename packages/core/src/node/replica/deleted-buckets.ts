@@ -1,6 +1,7 @@
 /**
- * Tells which versions the deletion of a bucket covers (I233): those of its keys with a stamp up to the deletion's, and
- * documents about them in the system's bucket. A replica neither shows nor stores these, from whichever member they come.
+ * Decides which versions were deleted along with a bucket: the versions of its keys with a timestamp up to that of the
+ * deletion, and the documents about the bucket in the system bucket. A replica neither returns nor stores such
+ * versions, whichever member sends them (I233).
  */
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { BucketNames, isRegister, type KeyId } from "../../base/key-id.js";
@@ -11,11 +12,17 @@ import { recordOf, type Held } from "./held.js";
 import type { Copy, States } from "./states.js";
 
 export interface Deletions {
-  /** Versions of the bucket with a stamp up to this one are deleted. */
+  /** The timestamp of the bucket's last deletion. Its versions with a timestamp up to this one are deleted. */
   deletedAt(bucket: string): Stamp;
-  /** No deletion covers a version of this key with a higher stamp. */
+  /**
+   * The highest timestamp up to which a bucket's deletion may cover versions of this key. Later versions are not
+   * deleted.
+   */
   floorOf(id: Uint8Array): Stamp;
-  /** Then all versions of the key are deleted, also those that a member has written before it heard of that. */
+  /**
+   * Whether the key belongs to a deleted DynamoDB table, whose bucket is never used again. All versions of such a key
+   * are deleted, even later ones from a member that had not yet learned of the deletion.
+   */
   isDropped(id: Uint8Array): boolean;
 }
 
@@ -40,20 +47,26 @@ export class DeletedBuckets {
     return bucket === SYSTEM_BUCKET || this.unswept.has(bucket);
   }
 
-  /** Whether a register with this stamp went with its bucket. A transaction's record never does: it may also decide about keys of other buckets. */
+  /**
+   * Whether a register whose state has this timestamp was deleted along with its bucket. That is never true for a
+   * transaction's record, because the transaction may also have written keys of other buckets.
+   */
   covers(id: Uint8Array, stamp: Stamp): boolean {
     const floor = this.deletions.floorOf(id);
     if (stamp <= floor && this.#names.of(id) !== SYSTEM_BUCKET) return true;
     return floor !== NO_STAMP && this.deletions.isDropped(id);
   }
 
-  /** The state without deleted versions: the same bytes if it has none, and undefined if it has no others. */
+  /**
+   * Returns the state without the versions that a bucket's deletion covers. That is `body` itself if there are none,
+   * and undefined if no version remains.
+   */
   remainsOf(id: Uint8Array, body: Uint8Array): Uint8Array | undefined {
     const floor = this.deletions.floorOf(id);
     if (floor === NO_STAMP) return body;
     if (this.deletions.isDropped(id)) return undefined;
     const isSystem = this.#names.of(id) === SYSTEM_BUCKET;
-    // The record of a transaction may also decide about keys of other buckets.
+    // A transaction's record is kept, because the transaction may also have written keys of other buckets.
     if (isSystem && isRegister(id)) return body;
     const { siblings, vector } = this.states.decode(body);
     const left = siblings.filter((each) => valueStamp(each) > floor || (isSystem && !this.#isAboutDeleted(each)));
@@ -68,7 +81,7 @@ export class DeletedBuckets {
     return body === copy.body ? copy : { ...copy, ...this.states.copyOf(key, body) };
   }
 
-  /** What a replica holds, as if the deleted versions were removed already. */
+  /** Returns the result of a read as it would be if the versions of deleted buckets had already been removed. */
   heldLeft(key: KeyId, held: Held): Held {
     const stored = recordOf(held);
     const record = this.isUnswept(key.id) ? this.copyLeft<LocalRecord>(key, stored) : stored;
@@ -77,7 +90,10 @@ export class DeletedBuckets {
     return record === undefined ? { kind: "absent" } : { kind: "state", record };
   }
 
-  /** A document belongs to a bucket if its first line is a JSON object that names it as `bucket`. */
+  /**
+   * Whether a version in the system bucket is about a bucket that was deleted after the version was written. A version
+   * is about a bucket if its first line is a JSON object that names the bucket in the field `bucket`.
+   */
   #isAboutDeleted({ value, stamp }: Sibling): boolean {
     const end = value.indexOf(LINE_BREAK);
     try {

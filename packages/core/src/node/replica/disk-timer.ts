@@ -1,7 +1,13 @@
-/** Measures how long one kind of disk operation takes. It times one at a time, so that the others read no clock. */
+/**
+ * Measures how long one kind of disk operation takes. Only one operation is timed at a time, so that concurrent
+ * operations need not read the clock.
+ */
 import type { Clock } from "../../ports/clock.js";
 
-/** The time of the last operation fades. A disk that has recovered may get no further one, and must not hide another that is slow. */
+/**
+ * The measured duration of the last operation is halved after each interval of this length. A disk that has recovered
+ * may get no further operations. Its old measurement must then fade, or another node's slow disk would not stand out.
+ */
 const HALF_LIFE_MS = 500;
 
 export class DiskTimer {
@@ -11,7 +17,10 @@ export class DiskTimer {
 
   constructor(private readonly clock: Pick<Clock, "monotonicMs">) {}
 
-  /** The time of the last operation, or of the present one if that is longer already. */
+  /**
+   * The disk's current latency: the fading duration of the last timed operation, or the time that the running one has
+   * taken so far, whichever is longer.
+   */
   get delayMs(): number {
     const nowMs = this.clock.monotonicMs();
     return Math.max(this.#tookMs / 2 ** ((nowMs - this.#endedAtMs) / HALF_LIFE_MS), nowMs - (this.#begunAtMs ?? nowMs));
@@ -24,7 +33,10 @@ export class DiskTimer {
     return true;
   }
 
-  /** `hasWaited` is false for an operation that has ended at once, and so says nothing about the disk. */
+  /**
+   * Ends the timing of an operation. `hasWaited` is false if the operation has completed synchronously. Its duration is
+   * then ignored, because it says nothing about the disk.
+   */
   end(hasWaited: boolean): void {
     if (hasWaited) {
       this.#endedAtMs = this.clock.monotonicMs();

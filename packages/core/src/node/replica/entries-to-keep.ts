@@ -1,16 +1,22 @@
-/** What a replica needs of the order, which is built on top of it. */
+/**
+ * The interface through which a replica keeps the sorted index up to date. The index itself is in a higher layer
+ * (node/order).
+ */
 import type { KeyId } from "../../base/key-id.js";
 import type { EntryChanges } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
 
-/** The fields of a record on which its entries depend. */
+/** The fields of a record that determine its entries in the sorted index. */
 export type EnteredRecord = Pick<LocalRecord, "body" | "reaped" | "unlisted" | "number"> &
   Partial<Pick<LocalRecord, "incomplete" | "digest">>;
 
 export interface EntriesToKeep {
   /**
-   * Undefined if nothing changes, as with most overwrites. `before` is undefined if no record could be read.
-   * `isAlike`: the caller knows that both records have one value that stays, so only indexes can differ.
+   * Returns the entries to add to and remove from the sorted index when a key's record changes. Returns undefined if
+   * there are none, as with most overwrites. `before` is undefined if no record could be read.
+   *
+   * `isAlike` is true if both records are known to have a single value that never expires. Only the entries of
+   * secondary indexes can then differ.
    */
   changes(
     key: KeyId,

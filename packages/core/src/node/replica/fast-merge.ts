@@ -15,7 +15,10 @@ export class FastMerge {
 
   constructor(readonly actors: Actors) {}
 
-  /** `record`: what `Replica.glance` has just shown. Returns undefined if the general path must decide. */
+  /**
+   * Decides whether the arrived state `body` simply replaces the stored `record`, which `Replica.glance` has just
+   * returned. Returns undefined if the general path must merge them.
+   */
   merge(record: Uint8Array | "absent", body: Uint8Array): Replacement | undefined {
     const before = this.#held;
     const after = this.#arrived;
@@ -23,8 +26,8 @@ export class FastMerge {
     if (record === "absent") return { record, body, lifetime: undefined, receipts: NO_RECEIPTS };
     if (!before.readToReplace(bodyIn(record)) || !after.replaces(before)) return undefined;
     const lifetime = this.actors.inForce(lifetimeIn(record));
-    // The arrived state has seen an event of this lifetime that this node has forgotten. Then the lifetime must end
-    // (I5).
+    // If the arrived state has seen a dot of this node's lifetime of the key that the stored state lacks, this node has
+    // forgotten one of its own writes. The lifetime must then end, or that dot could be created again (I5).
     const goesOn = lifetime !== undefined && after.agreesOn(before, this.actors.instance, lifetime);
     return { record, body, lifetime: goesOn ? lifetime : undefined, receipts: before.leavingFor(after) };
   }

@@ -1,4 +1,7 @@
-/** Gives each new state of a linked bucket its number in this member's feed, also if a repair or a link has brought it (I645). */
+/**
+ * Gives each new state of a linked bucket its sequence number in this node's change feed, even if the state came from a
+ * repair or from another site (I645).
+ */
 import { BucketNames } from "../../base/key-id.js";
 import { firstNumberOf, type FeedEntry, type FeedNumber } from "../../links/feed.js";
 import type { Environment } from "../environment.js";
@@ -6,11 +9,18 @@ import type { LinkFacts } from "../membership/link-facts.js";
 
 export class FeedNumbers {
   readonly #names: BucketNames;
-  /** The last number that was given. */
+  /** The last sequence number that was assigned. */
   end: FeedNumber;
-  /** When this member last gave up a copy, on the monotonic clock. It may have just before its start. */
+  /**
+   * When this node last removed a record from its change feed other than by reaping, for example after the partition
+   * had moved away. The time is on the monotonic clock. It begins as the time of the node's start, because a removal
+   * may have happened just before.
+   */
   gaveUpAtMs: number;
-  /** They hear of each entry just before it is applied. Its id is valid only during the call. */
+  /**
+   * Callbacks that get each new entry of the change feed just before it is written. The entry's `id` is valid only
+   * during the call.
+   */
   readonly listeners = new Set<(bucket: string, entry: FeedEntry) => void>();
 
   constructor(
@@ -23,7 +33,10 @@ export class FeedNumbers {
     this.gaveUpAtMs = environment.clock.monotonicMs();
   }
 
-  /** Undefined if the key's bucket is not linked. */
+  /**
+   * Assigns the next sequence number to a new state of the key `id`. Returns undefined if the key's bucket is not
+   * linked to another site.
+   */
   next(id: Uint8Array, digest: bigint, bytes: number): FeedNumber | undefined {
     if (this.links.isEmpty) return undefined;
     const bucket = this.#names.of(id);

@@ -1,4 +1,4 @@
-/** Types for what a replica has of a key, and for changes of it. */
+/** Types for what a replica has stored for a key, and for changes to that record. */
 import type { Replacing } from "../../merging/write/discards.js";
 import type { MetaWrite } from "../../ports/storage.js";
 import type { LifetimeMark, LocalRecord } from "../../replication/record.js";
@@ -6,9 +6,9 @@ import type { KeyState } from "../../versions/key-state.js";
 import type { Sibling } from "../../versions/sibling.js";
 
 /**
- * What a replica holds of a key. `unknown`: it may lack writes, because the record is damaged or because the partition
- * was not merged from every other owner yet. A record that is there can be trusted; a missing one does not prove that
- * the key is absent (I17).
+ * The result of reading a key on this replica. `unknown` means that the replica may lack writes, because the record is
+ * damaged or because the partition has not been merged from every other owner yet. The versions in `record` are then
+ * still valid, but a missing record does not prove that the key is absent (I17).
  */
 export type Held =
   | { readonly kind: "state"; readonly record: LocalRecord }
@@ -20,17 +20,26 @@ export type Held =
       readonly damaged: boolean;
     };
 
-/** The record to write, with facts that are written in the same batch. */
+/** The record to write, with metadata that is written in the same batch. */
 export interface Change extends Omit<LocalRecord, "digest"> {
-  /** The body, decoded, if that was done already. */
+  /** The decoded form of `body`, if the caller already has it. */
   readonly state?: KeyState | undefined;
-  /** The states that went into it. Their receipts must not get lost. The stored one need not be named. */
+  /**
+   * The states that were merged into `body`. Deduplication records that they have and `body` lacks are moved to the
+   * journal. The currently stored state need not be listed.
+   */
   readonly merged?: readonly { readonly body: Uint8Array; readonly state: KeyState }[] | undefined;
-  /** For the same reason: a register's state that has arrived, and is no higher than the stored one. */
+  /**
+   * A register's state that has arrived but is not stored, because its ballot is no higher than that of the stored
+   * state. Its deduplication records must still reach the journal.
+   */
   readonly outranked?: Uint8Array | undefined;
-  /** The record goes to the end of the feed, although its state stays. */
+  /**
+   * Gives the record a new number in the change feed although its state is unchanged, so that it is offered to linked
+   * sites again.
+   */
   readonly isOfferedAgain?: boolean;
-  /** The writes in it that may have discarded candidates. */
+  /** The writes in this change that may have dropped conflicting values. Such values are saved in the key's history. */
   readonly discardings?: readonly Discarding[] | undefined;
   readonly meta?: readonly MetaWrite[];
 }
@@ -41,19 +50,25 @@ export interface Discarding extends Replacing {
   readonly by: Sibling;
 }
 
-/** Removes the record and the key's lifetime on this node (I5). For a copy that other members have on disk. */
+/**
+ * A decision to remove the key's record from this node, and with it the key's lifetime, so that a later write gets a
+ * new actor (I5). It is meant for a copy that other members have on disk.
+ */
 export interface Removal {
   readonly remove: true;
   readonly meta?: readonly MetaWrite[];
 }
 
-/** The merged state, and whether it differs from this node's earlier one. */
+/** The result of a merge: the merged state, and whether it differs from the state that this node had before. */
 export interface Kept {
   readonly body: Uint8Array;
   readonly changed: boolean;
 }
 
-/** Undefined: nothing is written and `done` is not called, because the deciding function has already answered. */
+/**
+ * What the `decide` function of `Replica.modify` returns. Undefined means that nothing is written, and that `modify`
+ * does not call `done`: `decide` must then have responded itself.
+ */
 export type Decided = Change | Removal | undefined;
 
 /** Returns the record if it can be read. */
@@ -61,7 +76,7 @@ export function recordOf(held: Held): LocalRecord | undefined {
   return held.kind === "absent" ? undefined : held.record;
 }
 
-/** Whether the change contains only a new body. */
+/** Whether `change` leaves the record's flags and lifetime as they are in `before`. The bodies are not compared. */
 export function isSameBeside(before: LocalRecord, change: Change): boolean {
   if (change.unlisted !== undefined && change.unlisted !== (before.unlisted === true)) return false;
   const sameReaped = (before.reaped === true) === (change.reaped === true);
@@ -75,12 +90,21 @@ function isSameMark(a: LifetimeMark | undefined, b: LifetimeMark | undefined): b
   return a?.boot === b?.boot && a?.birth === b?.birth;
 }
 
-/** A state with one version that the fast path has computed, or accepted from another member, in place of such a state or of nothing. */
+/**
+ * A write on the fast path: a state with one version, computed here or received from another member, which replaces a
+ * state with one version or creates the key.
+ */
 export interface Replacement {
-  /** What `Replica.glance` has just shown; valid until the store is used again. */
+  /**
+   * The record that is replaced, as `Replica.glance` has just returned it. It is valid only until the store is used
+   * again.
+   */
   readonly record: Uint8Array | "absent";
   readonly body: Uint8Array;
   readonly lifetime: LifetimeMark | undefined;
-  /** The receipts that `record` has and `body` lacks; valid as long as `record`. */
+  /**
+   * The deduplication records that `record` has and `body` lacks, which must go to the journal. They are valid only as
+   * long as `record` is.
+   */
   readonly receipts: readonly Uint8Array[];
 }

@@ -1,24 +1,36 @@
 /**
- * How a member asks another one for the overwritten values of a key (decision 56): with a `peek` for a key that never exists, and whose name says which key is meant.
- * A member of an earlier release has no such key and answers so; it would close the connection for a new kind of message.
+ * Encodes a request to another member for the overwritten values of a key (decision 56). The request is an ordinary
+ * `peek` message for a made-up key, whose name identifies the real key.
+ *
+ * A member of an earlier release simply responds that the made-up key does not exist. A new kind of message would make
+ * it close the connection.
  */
 import { kindOfId, type KeyId } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { States } from "./states.js";
 
-/** Members of release 0.3 ask only for overwritten values, so they never take a candidate for a whole value. */
+/**
+ * The kinds of earlier values that can be requested: whole values that last-write-wins has overwritten, and conflicting
+ * values that a write has discarded. Members of release 0.3 only ask for the first kind, so they never mistake a
+ * conflicting value for a whole value.
+ */
 export const PAST_KINDS = ["overwritten", "discarded"] as const;
 export type PastKind = (typeof PAST_KINDS)[number];
 
-/** The key that is meant: its hash, and a keyed hash of its id, because ids are too long for the name, and keys may share a hash. */
+/**
+ * Identifies the key whose earlier values are requested. The key's id is too long to fit into the request, and two keys
+ * may have the same `hash`, so `check` is a second, keyed hash of the id.
+ */
 export interface PastOf {
   readonly kind: PastKind;
   readonly hash: bigint;
-  /** 32 hex digits. */
+  /** The keyed hash of the key's id, as 32 hex digits. */
   readonly check: string;
 }
 
-/** Both have the same length. */
+/**
+ * How the made-up id of a request for earlier values begins. The parser relies on both prefixes having the same length.
+ */
 const PREFIXES = { overwritten: `${SYSTEM_BUCKET}/overwritten/`, discarded: `${SYSTEM_BUCKET}/discardedby/` };
 const HASH_DIGITS = 16;
 const CHECK_DIGITS = 32;
@@ -31,7 +43,7 @@ export function historyRequest(states: States, { hash, id }: KeyId, kind: PastKi
   return bytes;
 }
 
-/** Undefined if the id is that of an ordinary key. */
+/** Decodes the made-up id that {@link historyRequest} creates. Returns undefined for the id of an ordinary key. */
 export function historyAskedBy({ primitives }: States, id: Uint8Array): PastOf | undefined {
   if (id.length !== SIZE || kindOfId(id) !== "plain") return undefined;
   const name = primitives.text.decode(id, 0, id.length);

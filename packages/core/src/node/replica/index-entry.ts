@@ -4,14 +4,18 @@ import { MARK_MAX } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";
 import type { StateSummary } from "./partition-stats.js";
 
-/** The digest under which a record counts in the hash tree, and lies in the store's index. */
+/**
+ * The digest that represents a record in the Merkle tree and in the store's index. A tombstone that is about to be
+ * removed has none.
+ */
 export function treeDigest(record: LocalRecord): bigint {
   return record.reaped === true ? NO_DIGEST : record.digest;
 }
 
 /**
- * The number of values, for the index; MARK_MAX when some expire, one raced a delete or a register needs upkeep.
- * Counts only ask whether it is 0.
+ * Returns the small number (`mark`) that the store's index keeps for a record. It is the number of values, or MARK_MAX
+ * if a value expires, a value is concurrent with a delete, or a register has unfinished work. The key counts only check
+ * whether it is 0, which means a tombstone.
  */
 export function markOf({ valued, expiries, versions, needsUpkeep }: StateSummary): number {
   return expiries.length > 0 || needsUpkeep === true || versions.length > valued

@@ -1,6 +1,7 @@
 /**
- * Counts the records and tombstones in the store's index, partition by partition, while the node serves requests. It reads
- * only the records of buckets without a number, for their names (I568).
+ * Counts the records and tombstones in the store's index, partition by partition, while the node serves requests. The
+ * index normally tells a record's bucket by a tag (bucket-tags.ts). Only records without a known tag are read, to find
+ * their bucket (I568).
  */
 import { BucketNames } from "../../base/key-id.js";
 import { IDLE, Signal, wait, type Task } from "../../base/task.js";
@@ -77,7 +78,8 @@ export class KeyCount {
     for (let step; (step = yield* walk.next());) {
       const { next, damage } = step;
       if (damage.damaged > (damage.hashes?.length ?? 0)) onUnreadable(partition);
-      // Of two keys with one hash, both are read, and neither must be counted twice.
+      // Records without a known tag are read by their hash, which also finds any other key with that hash. Such a key
+      // must not be counted twice.
       if (unnamed.size > 0) found = found.filter(({ hash }) => !unnamed.has(hash));
       for (const hash of unnamed) yield* wait((done) => replica.scan(partition, hash, hash, take, done));
       stats.endStep(partition, found, next, damage.damaged > 0);

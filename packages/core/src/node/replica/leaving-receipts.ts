@@ -1,4 +1,7 @@
-/** Finds the receipts that a change takes out of a key's state. They go to the journal in the same batch (I588). */
+/**
+ * Finds the deduplication records (receipts) that a change removes from a key's state. They are added to the journal in
+ * the same batch, so that a retry can still be recognized (I588).
+ */
 import { equalBytes } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -15,7 +18,11 @@ import type { Change } from "./held.js";
 import type { States } from "./states.js";
 
 const NO_ADDITIONS: readonly Addition[] = [];
-/** Each search of the journal may read all receipts of a large state. After so many finds, the others are added without a search. */
+/**
+ * Limits the cost of checking whether receipts are already in the journal, since each lookup may read all receipts of a
+ * large state. Once the lookups for one change have returned this many receipts, the remaining ones are added
+ * unchecked.
+ */
 const SEARCHED_MAX = 1_024;
 
 export class LeavingReceipts {
@@ -25,7 +32,10 @@ export class LeavingReceipts {
     readonly deleted: Pick<DeletedBuckets, "remainsOf" | "isUnswept" | "deletions">,
   ) {}
 
-  /** The fast path knows the receipts already, because it has read both states. */
+  /**
+   * Returns the journal writes for a change on the fast path. The caller has read both states, and passes the receipts
+   * that the change removes.
+   */
   ofPlain(key: KeyId, receipts: readonly Uint8Array[]): readonly Addition[] {
     return this.#add(this.journal.dot, key, receipts);
   }
@@ -35,7 +45,11 @@ export class LeavingReceipts {
     return this.#add(this.journal.ballot, key, this.#between(before, after));
   }
 
-  /** For a record that goes. Only if it goes with its table, a retry needs receipts that no other member keeps (I955). */
+  /**
+   * Returns the journal writes for a record that is being removed. Its receipts are saved only if the record is removed
+   * because its DynamoDB table was deleted. No replica keeps the state then, and a retry must still not repeat the
+   * write (I955).
+   */
   ofDeleted(key: KeyId, body: Uint8Array | undefined): readonly Addition[] {
     if (body === undefined || !this.deleted.deletions.isDropped(key.id) || !this.#isDeleted(key, body))
       return NO_ADDITIONS;
@@ -51,7 +65,8 @@ export class LeavingReceipts {
         ];
     if (receipts.length === 0) return NO_ADDITIONS;
     if (journal.records.hasRoom) return this.#addNew(volume, key, receipts);
-    // Deleting a table is the way out of a full disk, and must need no space.
+    // The disk is full, so the receipts are recorded as lost. Deleting a table is how an operator frees space, and must
+    // not need any.
     journal.loseForSpace(volume);
     return NO_ADDITIONS;
   }
@@ -60,7 +75,10 @@ export class LeavingReceipts {
     return this.deleted.isUnswept(id) && this.deleted.remainsOf(id, body) === undefined;
   }
 
-  /** For any change. It includes the receipts of arriving states that have lost the merge. */
+  /**
+   * Returns the journal writes for any change of a key's state. They include the receipts of arriving states that were
+   * merged away and never stored.
+   */
   of(key: KeyId, before: Uint8Array | undefined, { body, state, merged = [], outranked }: Change): readonly Addition[] {
     if (isRegisterBody(body)) {
       if (before !== undefined && this.#isDeleted(key, before)) return this.ofDeleted(key, before);
@@ -83,7 +101,10 @@ export class LeavingReceipts {
     return receiptsLeaving(decodeRegister(text, lower), decodeRegister(text, higher));
   }
 
-  /** An old state may arrive many times. */
+  /**
+   * Like `#add`, but skips receipts that the journal already has in memory, because the same old state may arrive many
+   * times.
+   */
   #addNew(volume: Volume, key: KeyId, receipts: readonly Uint8Array[]): readonly Addition[] {
     let left = SEARCHED_MAX;
     const news = receipts.filter((receipt) => {

@@ -1,10 +1,13 @@
 /**
- * Keeps what last-write-wins buckets overwrite, so that a person can view and restore it (decision 56; bytes in docs/formats/data-folder.md). The node that
- * has taken a value from a client writes it again in the batch that replaces it, into a partition of the store that the ring doesn't have.
+ * Keeps the values that are overwritten in last-write-wins buckets, so that a person can view and restore them
+ * (decision 56; the format is in docs/formats/data-folder.md). The node that accepted a value from a client saves a
+ * copy of it in the batch that replaces the value. The copies are in an extra partition of the store, which is not part
+ * of the ring.
  *
- * In other available buckets, the coordinator of a write keeps there the candidates that the write has discarded (I924).
+ * In other eventually consistent buckets, the coordinator of a write uses the same partition for the conflicting values
+ * that the write has discarded (I924).
  *
- * These values belong to this node alone: they are in no hash tree, and no transfer, read or repair uses them.
+ * These values belong to this node alone: they are in no Merkle tree, and no transfer, read or repair uses them.
  */
 import { high32, joined, low32, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { compute, isOffloaded } from "../../base/computation.js";
@@ -39,12 +42,15 @@ export interface OverwrittenOptions {
   readonly placements: Pick<Placements, "actsFor">;
 }
 
-/** The first byte of a stored value. */
+/** The first byte of a saved value, which tells its kind. */
 const TAGS: Readonly<Record<PastKind, number>> = { overwritten: 1, discarded: 2 };
 const KIB = 1_024;
-/** Partitions have 16 bits in the store, so the largest possible ring leaves no number for this one. */
+/**
+ * Saved values are stored under the first partition number that the ring does not use. The store has 16 bits for that
+ * number, so a ring with more partitions than this leaves none, and no values are saved.
+ */
 const PARTITIONS_MAX = limits.partitionsMax - 1;
-/** How often values are removed that are too old, and how many at once. */
+/** How often saved values are checked for their age. `REMOVE_AT_ONCE` limits how many are removed in one batch. */
 const REMOVE_EVERY_MS = 60_000;
 const REMOVE_AT_ONCE = 1_024;
 const NOTHING: readonly RecordWrite[] = [];
@@ -62,12 +68,18 @@ export class OverwrittenValues {
   readonly #encoder: RecordEncoder;
   readonly #plain = new PlainState();
   readonly #partition: number;
-  /** False before {@link start} has read which values are on disk, after a stop, and if none are kept. */
+  /**
+   * Whether values are being saved. False until {@link start} has read which values are on disk, after a stop, and if
+   * the feature is turned off.
+   */
   #isOpen = false;
   readonly #refused: RecordWrite[] = [];
   readonly #scope: Scope;
   readonly #pacing: Pacing;
-  /** The searches for discarded candidates that run elsewhere, with the reads that wait for them. */
+  /**
+   * The searches for discarded conflicting values that are running in a worker, each with the reads of the key's
+   * history that wait for its result.
+   */
   readonly #searches = new Set<{ readonly hash: bigint; readonly reads: (() => void)[] }>();
 
   constructor(options: OverwrittenOptions, scope: Scope) {
@@ -112,8 +124,8 @@ export class OverwrittenValues {
   }
 
   /**
-   * Returns what must be written in the batch that replaces the only version of a key. `record`: the key's record until
-   * then. The result is valid until the next call.
+   * Returns the writes that save a key's only version, for the batch that overwrites it. `record` is the key's record
+   * before that batch. The result is empty if the value need not be saved, and is valid only until the next call.
    */
   keep(key: KeyId, record: Uint8Array): readonly RecordWrite[] {
     const { modeOf, placements } = this.#options;
@@ -123,7 +135,10 @@ export class OverwrittenValues {
     return placements.actsFor(key.partition, this.#plain.instance) ? this.#write(key, record) : NOTHING;
   }
 
-  /** Like {@link keep}, for any change of a key's state. Nothing is kept unless a value that still stood is missing in `after`. */
+  /**
+   * Like {@link keep}, but for a state with any number of versions. Saves the record `before` only if `after` lacks one
+   * of its unexpired values, and this node is responsible for saving that value.
+   */
   keepMissing(key: KeyId, before: LocalRecord, after: Uint8Array): readonly RecordWrite[] {
     const { states, environment, modeOf, placements } = this.#options;
     if (!this.#isOpen || modeOf(key.id) !== "lww") return NOTHING;
@@ -135,7 +150,10 @@ export class OverwrittenValues {
     return this.#write(key, this.#encoder.encode(key.hash, before));
   }
 
-  /** Like {@link keep}, for writes that may have discarded candidates. Those of large values are found later, and get a batch of their own. */
+  /**
+   * Like {@link keep}, but saves the conflicting values that these writes have discarded. Large documents are searched
+   * for such values in a worker, and the result is then saved later, in a batch of its own.
+   */
   keepDiscarded(key: KeyId, discardings: readonly Discarding[]): readonly RecordWrite[] {
     if (!this.#isOpen) return NOTHING;
     const { primitives } = this.#options.environment;
@@ -159,7 +177,11 @@ export class OverwrittenValues {
     });
   }
 
-  /** Gives the write's version with the discarded candidates as its value, unless there are none. They expire with their document. */
+  /**
+   * Finds the conflicting values that a write has discarded. `done` gets nothing if there are none. Otherwise it gets
+   * one version, which has the write's dot and contains the discarded values. That version expires when the document
+   * would have.
+   */
   #search(discarding: Discarding, done: (discards: readonly Sibling[]) => void): void {
     const { by, before } = discarding;
     const { dot, clock, stamp, origin } = by;
@@ -180,7 +202,10 @@ export class OverwrittenValues {
     return this.#write(key, record, "discarded");
   }
 
-  /** Reads what this node has kept of a key, and what has not expired since. */
+  /**
+   * Reads the unexpired earlier values that this node has saved for a key. If a worker is still searching a write of
+   * the key for discarded values, the read waits for it.
+   */
   read(past: PastOf, done: (versions: readonly Sibling[]) => void): void {
     const search = [...this.#searches].findLast(({ hash }) => hash === past.hash);
     if (search !== undefined) return void search.reads.push(() => this.#readStored(past, done));
@@ -197,7 +222,7 @@ export class OverwrittenValues {
       try {
         versions.push(...this.#versionsIn(past, value.slice(), nowMs));
       } catch (error) {
-        // A damaged value is left out: no other member has to repair it.
+        // A damaged value is skipped. It is not reported for repair, because saved values are not replicated.
         if (!(error instanceof MalformedError)) throw error;
       }
       return true;
@@ -206,7 +231,8 @@ export class OverwrittenValues {
   }
 
   #write({ hash: keyHash, id }: KeyId, record: Uint8Array, kind: PastKind = "overwritten"): readonly RecordWrite[] {
-    // These values take at most half of the free space. They must not make a full disk refuse a delete, or refill what it frees.
+    // Saved values take at most half of the free space. Otherwise they could make a full disk refuse a delete, or fill
+    // the space that the delete frees.
     if (this.#options.storage.hasRoom?.(record.length + (this.#list.kiB * KIB) / 2) === false) return NOTHING;
     const hash = storedHash(keyHash);
     const partition = this.#partition;
@@ -236,7 +262,8 @@ export class OverwrittenValues {
   }
 
   /**
-   * The versions in a stored value. Another key may have the same hash, so each value contains its key's id.
+   * Decodes the versions in a saved value. Returns none if the value is of another kind, is too old, or belongs to
+   * another key with the same hash.
    *
    * @throws MalformedError
    */
@@ -310,13 +337,19 @@ export class OverwrittenValues {
     return records.length;
   }
 
-  /** The list has forgotten these values. If a full disk refuses their removal, it is repeated, unless a slot has a new value by then. */
+  /**
+   * Removes saved values from the disk that are already gone from the list in memory. If a full disk refuses that,
+   * `#removeOld` tries again, unless a new value has been saved under the same storage key by then.
+   */
   #removeForgotten(records: readonly RecordWrite[]): void {
     this.#options.storage.apply({ records }, (error) => error === "full" && this.#refused.push(...records));
   }
 }
 
-/** The bytes of versions may be parts of frames, which are used again after the write. */
+/**
+ * Copies the bytes of the versions, for use after the write has ended. They may point into a network buffer, which is
+ * then reused.
+ */
 function copied(discarding: Discarding): Discarding {
   const copy = <Version extends MergeVersion>(version: Version): Version => ({
     ...version,
@@ -335,8 +368,9 @@ function copied(discarding: Discarding): Discarding {
 }
 
 /**
- * A key's hash with its halves exchanged. The store's index needs hashes that are spread evenly. The upper bits of these
- * keys are not: they name the few partitions whose writes this node coordinates.
+ * Returns the hash under which a key's saved values are stored: the key's hash with its halves swapped. The store's
+ * index needs evenly spread hashes. The upper bits of the original hashes are not evenly spread, because they are the
+ * numbers of the few partitions whose writes this node coordinates.
  */
 function storedHash(keyHash: bigint): bigint {
   return joined(low32(keyHash), high32(keyHash));

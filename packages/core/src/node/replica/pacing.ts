@@ -5,9 +5,12 @@ import type { Clock } from "../../ports/clock.js";
 import type { Scanned, Storage } from "../../ports/storage.js";
 import { scanStep, STEP, type HashStep, type ScanPace, type Visited } from "./scan-step.js";
 
-/** `for (let step; (step = yield* walk.next()); ) …` visits all steps. The pause after a step comes before the next. */
+/**
+ * A scan in steps, used as `for (let step; (step = yield* walk.next()); ) …`. Each call of `next` first takes the pause
+ * that is due after the previous step.
+ */
 export interface Steps<Step> {
-  /** Undefined at the end. */
+  /** Runs the next step of the scan, and returns its result. Returns undefined when the scan is finished. */
   next(): Task<Step | undefined>;
   /** Ends the walk early, after the pause for its last step. */
   end(): Task;
@@ -15,16 +18,25 @@ export interface Steps<Step> {
 
 export interface EntryStep {
   readonly entries: readonly Uint8Array[];
-  /** The cut at which the next step begins. */
+  /** The position in the sorted index at which the next step begins. */
   readonly next: Uint8Array;
 }
 
-/** A store may answer within the call, and a walk of many small steps would then never let a request in. */
+/**
+ * The most steps that a scan takes without yielding to the event loop. A store may respond synchronously, and a scan
+ * with many small steps would otherwise block all requests.
+ */
 const STEPS_AT_ONCE = 64;
-/** Reads of entries begin small, also after a skip, and grow while all that they find is wanted. */
+/**
+ * How many entries of the sorted index a scan reads in its first step, and after it has skipped ahead. Each further
+ * step reads more.
+ */
 const FIRST_ENTRIES = 8;
 
-/** The walks of one job. They share their pauses, so a job may begin its next walk when one ends. */
+/**
+ * Runs the scans of one background job in steps with pauses. The work since the last pause is counted across all scans,
+ * so the job can begin one scan directly after another without blocking requests.
+ */
 export class Pacing {
   #records = 0;
   #steps = 0;
@@ -34,13 +46,18 @@ export class Pacing {
     private readonly pace: ScanPace = STEP,
   ) {}
 
-  /** A sleep, which also counts as a pause. */
+  /**
+   * Sleeps for `delayMs`, and resets the count of work since the last pause. `what` says what the job is waiting for.
+   */
   *rest(delayMs: number, what: string | undefined): Task {
     yield* sleep(this.clock, delayMs, what);
     this.#records = this.#steps = 0;
   }
 
-  /** Walks over records, or over the store's index. `visit` is called during each step, with borrowed bytes. */
+  /**
+   * Scans records, or the store's index, in the order of their hashes. `visit` is called for each one, and must copy
+   * any bytes that it wants to keep.
+   */
   byHash<T extends Visited>(
     scan: (from: bigint, visit: (each: T) => boolean, done: (result: Scanned) => void) => void,
     visit: (each: T) => void,
@@ -71,8 +88,9 @@ export class Pacing {
   }
 
   /**
-   * Walks forward over the order. Afterwards `isRead` is false if a part of it could not be read. `skip` gets a step's last entry,
-   * and gives a cut behind it if the entries up to there are of no interest.
+   * Scans a range of the sorted index in ascending order. Afterwards, `isRead` is false if a part of the range could
+   * not be read. `skip` gets the last entry of each step, and may return a later position at which to continue, if the
+   * entries before that position are of no interest.
    */
   inOrder(
     whole: Span,
@@ -99,7 +117,10 @@ export class Pacing {
     return Object.assign(state, steps);
   }
 
-  /** `read` says with `count` how much work its step was. */
+  /**
+   * Makes a scan with pauses out of `read`, which runs one step. `read` reports the step's work, in records, by calling
+   * `count`.
+   */
   #stepsOf<Step>(read: (count: (records: number) => void) => Task<Step | undefined>): Steps<Step> {
     let work: number | undefined;
     const end = (): Task => {

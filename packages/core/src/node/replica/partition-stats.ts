@@ -1,6 +1,7 @@
 /**
- * The numbers of keys on this node, by partition and bucket. Records and tombstones are counted in the store's index
- * (key-count.ts), expired keys and conflicts in the order (expiry/entry-count.ts). Each write updates both.
+ * The numbers of keys on this node, by partition and bucket. Records and tombstones are counted from the store's hash
+ * index (key-count.ts), and expired keys and conflicts from the sorted index (expiry/entry-count.ts). Each write
+ * updates both counts.
  */
 import type { Primitives } from "../../base/primitives.js";
 import { high32 } from "../../base/bytes.js";
@@ -12,42 +13,58 @@ import { Counts } from "./counts.js";
 
 /** What is known of a state without decoding it. */
 export interface StateOutline extends LiveHeader {
-  /** Whether it has a value and any other version. */
+  /** Whether the state has a value and at least one other version. */
   readonly mayConflict: boolean;
-  /** Whether it is a register with an intent or an outbox. */
+  /**
+   * Whether the state is a register with unfinished work: a transaction's intent, or an outbox of changes for a stream.
+   */
   readonly needsUpkeep?: boolean;
 }
 
-/** What is counted of a state. */
+/** What the key counts and the indexes need to know about a state. */
 export interface StateSummary extends StateOutline {
-  /** Its values, and deletes that raced an update, in the order of their writing; empty for fewer than two. */
+  /**
+   * The conflicting versions, oldest first: the values, and deletes that were concurrent with an update. Empty if there
+   * are fewer than two.
+   */
   readonly versions: readonly VersionSummary[];
-  /** Whether it is an item of a table, and a delete hides its values. */
+  /**
+   * Whether the key is an item of a DynamoDB table whose newest version is a delete, which hides its concurrent values.
+   */
   readonly isHidden?: boolean;
 }
 
 export const NO_VERSIONS: readonly VersionSummary[] = [];
 
-/** A record as a count of the index finds it. */
+/** What a scan of the store's index learns about a record, in order to count it. */
 export interface CountedKey {
   readonly hash: bigint;
   readonly bucket: string;
   readonly isTombstone: boolean;
 }
 
-/** Whether the record has the mark 0 in the store's index. */
+/**
+ * Whether the record counts as a tombstone: it has no value and no unfinished work. Exactly these records have a `mark`
+ * of 0 in the store's index.
+ */
 export function isTombstone({ valued, needsUpkeep }: StateOutline): boolean {
   return valued === 0 && needsUpkeep !== true;
 }
 
-/** The cluster's own records, such as those of transactions and the positions of links, are no keys to users. */
+/**
+ * The names under which the system bucket is counted. Its records, such as those of transactions and the positions of
+ * links, are left out of the key counts that users see.
+ */
 const OWN_RECORDS = allCountedAs(SYSTEM_BUCKET);
 
-/** What the store's index tells of one partition. */
+/** The counts of one partition that come from the store's index. */
 class Tally extends Counts {
-  /** The number of items that are no tombstones, by the first 16 bits of their hashes. */
+  /**
+   * The number of items (records with a sort key) that are not tombstones, grouped by the first 16 bits of their
+   * hashes.
+   */
   readonly items = new Map<number, number>();
-  /** Damaged records are in no number, and may be of any bucket. */
+  /** Whether the partition has damaged records. They are not counted, and may belong to any bucket. */
   hasDamage = false;
 
   count(key: CountedKey | undefined, by: number): void {
@@ -60,14 +77,15 @@ class Tally extends Counts {
   }
 }
 
-/** A running count of a partition. */
+/** A count of a partition that is in progress. It scans the store's index in steps, in the order of the hashes. */
 interface Counting {
-  /** Of the records before `reached`. */
+  /** The counts so far, which cover the records with a hash below `reached`. */
   readonly tally: Tally;
   reached: bigint;
   /**
-   * The keys that have changed during the step, which may find their old state. Of two keys with one hash only the later
-   * change is kept, so that a number may be off by one until the next count.
+   * The keys that were written during the current step of the scan, by hash. They are counted from here, because the
+   * scan may have seen their old state. Of two keys with the same hash only the later change is kept, so a number may
+   * be off by one until the next count.
    */
   readonly changed: Map<bigint, CountedKey | undefined>;
 }
@@ -75,14 +93,19 @@ interface Counting {
 type Owned = (partition: number) => boolean;
 
 export class PartitionStats {
-  /** By partition, once it has been counted. */
+  /** The counts of each partition whose first count has finished. */
   readonly #tallies = new Map<number, Tally>();
   readonly #counting = new Map<number, Counting>();
-  /** What the order adds to the tallies. It is not whole until the order is built and counted. */
+  /**
+   * The counts that come from the sorted index, such as expired keys and conflicts. `isWhole` is false until that index
+   * has been built and counted.
+   */
   ofEntries = { partitions: new Map<number, Counts>(), isWhole: (): boolean => false };
   readonly #buckets: BucketNames;
 
-  /** `hidden`: deleted buckets whose records are still being removed. Lists leave them out. */
+  /**
+   * `hidden` contains the deleted buckets whose records are still being removed. The counts by bucket leave them out.
+   */
   constructor(
     readonly primitives: Primitives,
     readonly hidden: ReadonlySet<string> = new Set(),
@@ -102,14 +125,17 @@ export class PartitionStats {
     return false;
   }
 
-  /** A count is about to read the next part of the partition's index, or the first. */
+  /** Called before each step of the scan that counts a partition's records. The first call begins the count. */
   beginStep(partition: number): void {
     const counting = this.#counting.get(partition);
     if (counting === undefined) this.#counting.set(partition, { tally: new Tally(), reached: 0n, changed: new Map() });
     else counting.changed.clear();
   }
 
-  /** `next`: the hash at which the next step begins; undefined ends the count. */
+  /**
+   * Adds the records that a step of the scan has `found` to the partition's count. `next` is the hash at which the next
+   * step begins, or undefined if the count is finished.
+   */
   endStep(partition: number, found: readonly CountedKey[], next: bigint | undefined, hasDamage = false): void {
     const counting = this.#counting.get(partition) as Counting;
     const { tally, changed } = counting;
@@ -153,7 +179,10 @@ export class PartitionStats {
     return total;
   }
 
-  /** Each kind of key is under a name of its own (`countedAs`). Items that a delete hides are not counted. */
+  /**
+   * The number of live keys in each bucket. A bucket has a separate entry for each kind of key, under the name that
+   * `countedAs` gives. Items whose values are hidden by a concurrent delete are not counted.
+   */
   liveByBucket(owned: Owned): Map<string, number> {
     const totals = this.#live(owned, false);
     for (const bucket of this.hidden) for (const name of allCountedAs(bucket)) totals.delete(name);
@@ -170,7 +199,11 @@ export class PartitionStats {
     return false;
   }
 
-  /** How many items with a value there are among the hashes that begin like `hash` (`hashesBeside`), the most first. */
+  /**
+   * Returns the `count` blocks of hashes that have the most items, the fullest first. A block consists of the hashes
+   * with the same first 16 bits, so all items of one key are in the same block (`hashesBeside`). `hash` is the block's
+   * first hash.
+   */
   fullestBlocks(owned: (partition: number) => boolean, count: number): { hash: bigint; items: number }[] {
     let fullest: [block: number, items: number][] = [];
     for (const [, { items }] of this.#owned(owned)) {
@@ -180,7 +213,7 @@ export class PartitionStats {
     return fullest.map(([block, items]) => ({ hash: BigInt(block) << 48n, items }));
   }
 
-  /** All records of the partition, dead or alive. */
+  /** The number of records in the partition, including tombstones and expired values. */
   recordsIn(partition: number): number {
     return this.#tallies.get(partition)?.sum("records") ?? 0;
   }
@@ -191,7 +224,10 @@ export class PartitionStats {
     return tombstones + (this.ofEntries.partitions.get(partition)?.sum("dead") ?? 0);
   }
 
-  /** Whether the reaper may have work: dead records, or expired values beside live ones. */
+  /**
+   * Whether garbage collection may have work in the partition: tombstones, expired records, or expired values in
+   * records that must otherwise stay.
+   */
   hasGarbage(partition: number): boolean {
     return this.deadIn(partition) > 0 || (this.ofEntries.partitions.get(partition)?.sum("stale") ?? 0) > 0;
   }
@@ -203,12 +239,15 @@ export class PartitionStats {
     return [...found];
   }
 
-  /** Whether the bucket's keys with several versions are conflicts to users. */
+  /** Whether the bucket's keys with several versions are reported to users as conflicts. */
   showsConflicts(bucket: string): boolean {
     return bucket !== SYSTEM_BUCKET && !this.hidden.has(bucket);
   }
 
-  /** By partition, the keys with several values, and with `deletes` also those with one that raced a delete. `only`: a bucket. */
+  /**
+   * Returns, for each partition, the number of keys with several concurrent values. With `deletes`, keys whose value is
+   * concurrent with a delete count too. `only` restricts the count to one bucket.
+   */
   conflicts(owned: Owned, deletes = false, only = ""): Map<number, number> {
     const isWanted = (name: string): boolean => {
       const bucket = name.split("/")[0] as string;

@@ -1,6 +1,7 @@
 /**
- * The states that versions with a change record have replaced lately, in memory only. A writer that brings no record may
- * have read one of them, and its coordinator needs it to tell what that writer has changed (decision 62).
+ * An in-memory cache of recently replaced states, for keys whose versions have change records. If a client writes such
+ * a key without a change record, the coordinator computes one. For that it needs the state that the client had read,
+ * which may have been replaced since (decision 62).
  */
 import { low32, Reader, Writer } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
@@ -13,18 +14,27 @@ import { applyDeltas, writeDelta } from "./byte-deltas.js";
 
 /** A state that was replaced. */
 export interface RecentState {
-  /** Only its vector and its dots are to be used. */
+  /** A possibly reduced form of the state, of which only the version vector and the dots are valid. */
   readonly outline: KeyState;
-  /** The state, in memory of its own. Undefined if a later state, on which it depends, was not kept. */
+  /**
+   * Returns a copy of the full state. Returns undefined if the state is stored as a delta against a later state that
+   * was not kept.
+   */
   readonly restore: () => KeyState | undefined;
 }
 
-/** A larger state is kept as this byte, its hash, its outline, and a delta against the state that has replaced it. */
+/**
+ * States up to this size are kept whole. A larger one is kept as the byte `AS_DELTA`, its hash, its vector and dots,
+ * and a delta against the state that replaced it.
+ */
 const WHOLE_BYTES_MAX = 4096;
 const AS_DELTA = 0;
 const NO_VALUE = new Uint8Array();
 
-/** An entry has its key's tag, its state's length and the place of the slot's entry before it, and then the state. */
+/**
+ * The offsets in an entry's header: the low 32 bits of the key's hash, the length of the state, and the position of the
+ * previous entry in the same hash slot. The state follows the header.
+ */
 const TAG_AT = 0;
 const LENGTH_AT = 4;
 const EARLIER_AT = 8;
@@ -32,13 +42,14 @@ const HEADER_BYTES = 16;
 const SLOTS = 4096;
 
 /**
- * A ring of bytes, because every replica does this for every update, and objects that live for a second are the most
- * expensive ones for the garbage collector. Places count all bytes ever written, from 1.
+ * Keeps recently replaced states in a ring buffer of bytes. Every replica adds a state for every update, and objects
+ * that live for about a second are the most expensive ones for the garbage collector. A position (`place`) counts all
+ * bytes ever written, from 1, so it also shows whether its entry has been overwritten.
  */
 export class RecentStates {
   #ring = new Uint8Array();
   #view = new DataView(this.#ring.buffer);
-  /** By slot, the place of its newest entry. */
+  /** For each hash slot, the position of its newest entry in the ring buffer. */
   #newest = new Float64Array();
   #end = 1;
 
@@ -51,11 +62,14 @@ export class RecentStates {
     return this.#ring.length;
   }
 
-  /** Keys whose writes have no records cost two comparisons. */
+  /**
+   * Remembers the state `before`, which `after` has replaced. Returns at once if neither state has the extended format,
+   * which change records need.
+   */
   replaced(hash: bigint, before: Uint8Array, after: Uint8Array): void {
     const { EXTENDED } = stateLayout.FORMAT;
     if (after[0] !== EXTENDED && before[0] !== EXTENDED) return;
-    // A state without records may never be kept, so no delta depends on one.
+    // A state without change records may never be added to this cache, so it must not be the base of a delta.
     const isWhole = before.length <= WHOLE_BYTES_MAX || after[0] !== EXTENDED;
     const kept = (isWhole ? undefined : this.#asDelta(hash, before, after)) ?? before;
     if (HEADER_BYTES + kept.length >= this.bytesMax) return;
@@ -70,8 +84,11 @@ export class RecentStates {
   }
 
   /**
-   * The newest first, each valid until the next one is taken. `stored` returns the key's state on this node. States of other
-   * keys may be among them; no context of this key covers their dots.
+   * Yields the key's recently replaced states, the newest first. Each is valid only until the next one is taken.
+   * `stored` returns the key's current state on this node, which is the base of the newest delta.
+   *
+   * States of other keys with a similar hash may be among them. That is harmless, because no context of this key covers
+   * their dots.
    */
   *of(hash: bigint, stored: () => Uint8Array | undefined): Iterable<RecentState> {
     const { text } = this.primitives;
@@ -101,7 +118,10 @@ export class RecentStates {
     }
   }
 
-  /** Undefined if that would save little. */
+  /**
+   * Encodes the state `before` as a delta against `after`. Returns undefined if that would save less than a quarter of
+   * its size.
+   */
   #asDelta(hash: bigint, before: Uint8Array, after: Uint8Array): Uint8Array | undefined {
     const { text } = this.primitives;
     const { vector, siblings: all } = this.#decode(before);
@@ -137,7 +157,10 @@ export class RecentStates {
     }
   }
 
-  /** The place for an entry. None goes round the ring's end, and the ring has its full size only when that is needed. */
+  /**
+   * Allocates room for an entry, and returns its position. An entry never wraps around the end of the buffer. The
+   * buffer grows on demand, up to `bytesMax`.
+   */
   #take(bytes: number): number {
     const size = this.bytesMax;
     const left = size - (this.#end % size);

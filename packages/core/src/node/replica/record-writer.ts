@@ -1,4 +1,7 @@
-/** Stores or removes a key's record, and updates what is derived from it: the hash tree, the statistics, the order and the journal. */
+/**
+ * Stores or removes a key's record, and updates what is derived from it: the Merkle tree, the key counts, the sorted
+ * index and the journal of deduplication records.
+ */
 import { assert } from "../../base/assert.js";
 import { startsWith } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -50,7 +53,10 @@ export interface RecordWriterOptions {
   readonly overwritten: Pick<OverwrittenValues, "keep" | "keepMissing" | "keepDiscarded">;
   /** Called before a state of this partition is stored. */
   readonly onWrite: (partition: number) => void;
-  /** Called before a new state is stored. Returns what to call after the flush, in place of `done`. `before`: only of a register. */
+  /**
+   * Called before a new state is stored. Returns a callback that wraps `done`, and is called in its place after the
+   * fsync. `before` is the previous state. It is only needed for registers, so the fast path for other keys omits it.
+   */
   readonly onChange: (
     key: KeyId,
     before: Uint8Array | undefined,
@@ -60,7 +66,10 @@ export interface RecordWriterOptions {
   ) => Stored;
   /** Called when the disk had no space for a change in this partition. The change was undone. */
   readonly onFull: (partition: number) => void;
-  /** Called when a record goes that could not be read. What it has added to the counts and the order is unknown. */
+  /**
+   * Called when an unreadable record is replaced or removed. Its contribution to the key counts and the sorted index is
+   * unknown, and so cannot be subtracted.
+   */
   readonly onDamageReplaced: (key: KeyId) => void;
 }
 
@@ -76,9 +85,16 @@ export class RecordWriter {
   readonly #leaving: LeavingReceipts;
   readonly #encoder: RecordEncoder;
   readonly #tablePrefix: Uint8Array;
-  /** Called when a register's tombstone is stored that readers will meet. */
+  /**
+   * Called when the tombstone of a register is stored and is not yet flagged `unlisted`, so that range queries and
+   * scans still have to visit it.
+   */
   onTombstone: () => void = () => {};
-  /** How often the store went back to earlier states, because the disk was full. Otherwise a state only grows. */
+  /**
+   * How often the store has rolled back a write because the disk was full. Apart from such rollbacks, a key's state
+   * never returns to an earlier one. Callers compare this number before and after their work, and retry if it has
+   * changed.
+   */
   retryReasons = 0;
 
   constructor(options: RecordWriterOptions, recent: RecentStates, damaged: DamagedKeys) {
@@ -95,7 +111,7 @@ export class RecordWriter {
     const { primitives, trees, states, stats, overwritten } = this.#options;
     const digest = digestOf(primitives, key.hash, body);
     const summary = states.outlineOfOne(body);
-    // The record is only valid until the store is used.
+    // `before` points into the store's memory, so everything must be read from it before the store is used again.
     const bodyBefore = before === "absent" ? undefined : bodyIn(before);
     const summaryBefore = bodyBefore && states.outlineOfOne(bodyBefore);
     if (bodyBefore !== undefined) this.#recent.replaced(key.hash, bodyBefore, body);
@@ -111,7 +127,10 @@ export class RecordWriter {
     this.#apply(key, record, summary, entries, kept, receipts, meta, stored);
   }
 
-  /** Writes a register's state as this node's vote, in place of what `Replica.glance` has just shown. */
+  /**
+   * Stores a register's state as this node's vote in consensus. `before` is the record that it replaces, as
+   * `Replica.glance` has just returned it.
+   */
   replaceByVote(
     key: KeyId,
     before: Uint8Array | "absent",
@@ -153,8 +172,11 @@ export class RecordWriter {
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
     const number = this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
     if (sameBody && isSameBeside(before, change) && number === before.number) {
-      // The record is the same, but may not be flushed yet. An empty batch becomes durable after it.
-      // There can be a hint for each key, so hints must leave the room of facts.
+      // The record is unchanged, but may not be on disk yet. A batch without the record becomes durable only after all
+      // earlier batches, so `done` still waits for the record's fsync.
+      //
+      // `meta` may contain hints, and there can be one for every key. On a nearly full disk they therefore get the
+      // lower priority `tombstone`, and cannot use up the space that is reserved for cluster metadata.
       const reserve = meta.some(({ value }) => value !== undefined) ? "tombstone" : undefined;
       storage.apply({ records: receipts.map(({ write }) => write), meta, reserve }, (error) => {
         for (const added of receipts) added.settle(error);
@@ -162,8 +184,8 @@ export class RecordWriter {
       });
       return;
     }
-    // Field by field, as on every path that each write takes: a spread with more fields after it costs a microsecond,
-    // and its object outlives the write.
+    // The record is built field by field, as everywhere on the path of a write. An object spread with further fields
+    // after it costs a microsecond, and its object stays in memory longer than the write takes.
     const { body, incomplete, lifetime, reaped, voted } = change;
     const staysUnlisted = before?.unlisted === true && (sameBody || isSameDelete(before.body, body));
     const unlisted = sameBody ? (change.unlisted ?? staysUnlisted) : staysUnlisted;
@@ -171,20 +193,23 @@ export class RecordWriter {
     this.#damaged.written(key.hash);
     this.#tellTree(key, held, treeDigest(record));
     const summary = states.summary(key.id, body, change.state);
-    // Nothing is merged with a register's earlier values, and it loses none to a concurrent write.
+    // Replaced values are not kept for registers: they have no three-way merge that needs an earlier value, and never
+    // lose a value to a concurrent write.
     const isReplaced = !sameBody && before !== undefined && !isRegisterBody(body);
     if (isReplaced) this.#recent.replaced(key.hash, before.body, body);
     let kept = isReplaced ? overwritten.keepMissing(key, before, body) : NO_RECORDS;
     if (change.discardings !== undefined) kept = overwritten.keepDiscarded(key, change.discardings);
     const entries = this.#options.entries.changes(key, before, record);
-    // Emptying changes nothing for watchers, and a full disk must take it, whether this node does it or learns of it.
+    // "Emptying" drops the bytes of an expired value to free space. Watchers see no difference, so they are not
+    // notified. A full disk must accept the write, whether this node has emptied the value or has received the result.
     const isEmptying =
       isReplaced &&
       change.state?.siblings.some(isEmptied) === true &&
       isOnlyEmptied(change.state, states.vectorOf(before.body));
     const stored = sameBody || isEmptying ? done : this.#options.onChange(key, before?.body, body, digest, done);
     if (!sameBody) stats.changed(key, before && states.outline(before.body), summary);
-    // The reaper's mark adds nothing, and an expired value goes only after it (I940).
+    // Setting the flag `reaped` adds no data, and an expired value can only be removed after the flag is set. So this
+    // write gets the priority of a removal, which a full disk still accepts (I940).
     const isMark = sameBody && reaped === true && meta.length === 0;
     this.#apply(
       key,
@@ -209,7 +234,7 @@ export class RecordWriter {
     const entries = this.#options.entries.changes(key, before, undefined);
     stats.changed(key, before && states.outline(before.body), undefined);
     const receipts = this.#leaving.ofDeleted(key, before?.body);
-    // They must leave the reserve of a full disk to the removals.
+    // The deduplication records get no access to the reserve of a full disk, because removals need that space.
     const kept = receipts.map(({ write }) => ({ ...write, reserve: undefined }));
     storage.apply({ records: [{ partition, hash, key: id, value: undefined }, ...kept], entries, meta }, (error) => {
       for (const added of receipts) added.settle(error);
@@ -218,7 +243,10 @@ export class RecordWriter {
     });
   }
 
-  /** A state that stays keeps its number. Otherwise two sites would send it back and forth. */
+  /**
+   * Returns the record's sequence number in this node's change feed. An unchanged state keeps its number. With a new
+   * number it would be offered to linked sites again, and two sites would send it back and forth forever.
+   */
   #numberOf(key: KeyId, before: EnteredRecord | undefined, body: Uint8Array, digest: bigint): bigint | undefined {
     const isSame = before?.number !== undefined && before.digest === digest;
     if (isSame) return before.number;
@@ -243,7 +271,8 @@ export class RecordWriter {
     const tag = tags.tagFor(id);
     const fact = tags.factFor(tag);
     const value = this.#encoder.encode(hash, record);
-    // A full disk must still take deletes: a state without a value, and the register that DeleteTable changes (I488).
+    // A full disk must still accept deletes, so two kinds of write may use its reserve: a state without a value, and
+    // the register with a table's definition, which DeleteTable changes (I488).
     const mark = markOf(summary);
     const reserve = summary.valued === 0 ? "tombstone" : startsWith(id, this.#tablePrefix) ? "fact" : undefined;
     const write: RecordWrite = { partition, hash, key: id, value, digest: treeDigest(record), mark, tag, reserve };
@@ -264,7 +293,8 @@ export class RecordWriter {
     const { actors, trees, onFull } = this.#options;
     if (error !== "full") return;
     this.retryReasons++;
-    // The store went back to the earlier record. Other members may have a dot already that it does not know (I5).
+    // The disk was full, so the store has rolled back to the earlier record. Other members may already have received a
+    // dot from the lost write. This node no longer knows that dot, and its actors could create it again (I5).
     actors.retireAll();
     trees.doubt(key.partition);
     onFull(key.partition);
@@ -280,7 +310,8 @@ export class RecordWriter {
     const counted = before === undefined ? NO_DIGEST : treeDigest(before);
     trees.changed(key.partition, key.hash, counted, digest);
     if (held.kind !== "unknown" || !held.damaged || before !== undefined) return;
-    // The tree has the digest of the damaged record from the index; it is not known here.
+    // The Merkle tree still includes the damaged record's digest, which it took from the store's index. That digest is
+    // not known here and cannot be subtracted, so the tree is reported as unreliable.
     trees.doubt(key.partition);
     this.#options.onDamageReplaced(key);
   }

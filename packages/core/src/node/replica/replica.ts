@@ -27,14 +27,17 @@ export interface ReplicaOptions extends RecordWriterOptions {
   readonly hasFastPath: boolean;
   readonly epochs: InFlightEpochs;
   readonly recentStatesBytesMax: number;
-  /** `isSyncing`: this node owns the partition and has not merged it from every other owner yet. */
+  /** `isSyncing` is true while this node owns the partition but has not yet merged the data of every other owner. */
   readonly placements: { isOwner(partition: number): boolean; isSyncing(partition: number): boolean };
-  /** Raises this node's promise to the term of a register's state, and returns what must be stored with that state. */
+  /**
+   * Raises the consensus promise that this node has made for the partition to `term`, the proposer's term in which an
+   * arriving register state was written. Returns the metadata that must be stored in the same batch as that state.
+   */
   readonly raiseWith: (partition: number, term: Term) => readonly MetaWrite[];
   readonly modeOf: (id: Uint8Array) => ConflictMode;
   /** Called once for each damaged record. If a scan has found it, only the key's hash is known, and its id is empty. */
   readonly onDamage: (key: KeyId) => void;
-  /** Called when a record is read that may lack writes. */
+  /** Called when a record is read that may lack writes because of earlier damage, so that the key can be repaired. */
   readonly onDoubtful: (key: KeyId) => void;
 }
 
@@ -44,19 +47,27 @@ const NO_FACTS = (): readonly MetaWrite[] => NO_META;
 const ABSENT: Held = { kind: "absent" };
 
 export class Replica {
-  /** The keys that are being changed, by hash, with the changes that wait for their turn. */
+  /** For each key that is being changed, by hash, the queue of further changes that wait for that change to end. */
   readonly #busy = new BusyKeys<Turn[]>();
-  /** The lines whose current turn was begun by a call that has not returned. */
+  /**
+   * The queues whose current change `#nextTurn` has started with a call that has not returned yet. A change that ends
+   * synchronously removes its queue from this set, which tells the loop in `#nextTurn` to start the next change.
+   */
   readonly #isPassing = new Set<Turn[]>();
   readonly #damaged = new DamagedKeys();
   readonly #options: ReplicaOptions;
   readonly #fast: FastMerge;
   readonly #writer: RecordWriter;
-  /** Without the methods that may only be called in a key's turn. */
+  /**
+   * The record writer for other classes. It lacks `keep` and `remove`, which may only be called by the change that is
+   * at the head of its key's queue.
+   */
   readonly writer: Omit<RecordWriter, "keep" | "remove">;
   readonly recent: RecentStates;
   damagedRecords = 0;
-  /** Gets the result when a state has arrived that the fast path could not merge. */
+  /**
+   * Called with the merged state whenever a state from another node was merged with a stored one on the general path.
+   */
   onJoined: ((key: KeyId, state: KeyState) => void) | undefined;
 
   constructor(options: ReplicaOptions) {
@@ -68,8 +79,11 @@ export class Replica {
   }
 
   /**
-   * The key's record, if it lies in memory, lacks nothing and is not being changed; valid until the store is used
-   * again. Undefined where only {@link read} and {@link modify} can tell what this replica holds.
+   * Returns the key's encoded record synchronously, or "absent" if the key does not exist. The bytes belong to the
+   * store, and are valid only until the store is used again.
+   *
+   * Returns undefined if the caller must use {@link read} or {@link modify} instead: the record is not in memory, is
+   * being changed, may lack writes, or needs special handling, as after the deletion of its bucket.
    */
   glance(key: KeyId): Uint8Array | "absent" | undefined {
     const { storage, placements } = this.#options;
@@ -89,7 +103,7 @@ export class Replica {
     this.readStored(key, (held) => done(this.#options.deleted.heldLeft(key, held)));
   }
 
-  /** Also returns the versions of a deleted bucket. */
+  /** Like {@link readRaw}, but also returns versions that belong to a deleted bucket and have not been removed yet. */
   readStored(key: KeyId, done: (held: Held) => void): void {
     this.#options.storage.get(addressOf(key), (outcome) => done(this.#understand(key, outcome)));
   }
@@ -102,7 +116,10 @@ export class Replica {
     return record;
   }
 
-  /** Scans the store, and reports the damage that the scan meets. `prefix`: keys that begin otherwise need not be visited. */
+  /**
+   * Scans a range of hashes in the store, and reports damaged records. If `prefix` is given, the scan may skip keys
+   * that do not begin with it.
+   */
   scan(
     partition: number,
     fromHash: bigint,
@@ -115,7 +132,10 @@ export class Replica {
     storage.scan(partition, fromHash, toHash, visit, this.reporting(partition, done), prefix && tags.filterFor(prefix));
   }
 
-  /** Returns the end of a scan that begins now: it reports the records that the scan could not read, and calls `done`. */
+  /**
+   * Wraps `done`, the completion callback of a scan, so that the records that the scan could not read are reported as
+   * damaged. Call this when the scan begins: a record that is rewritten during the scan is then not reported again.
+   */
   reporting<Result extends Scanned>(partition: number, done: (result: Result) => void): (result: Result) => void {
     const began = this.#damaged.now;
     return (result) => {
@@ -142,7 +162,10 @@ export class Replica {
     this.#inTurn(key, turn);
   }
 
-  /** Shows the key's record, and lets its further changes wait until `release` is called. Reads go on. */
+  /**
+   * Locks the key and passes its record to `work`. Further changes of the key wait until `release` is called. Reads do
+   * not wait.
+   */
   hold(key: KeyId, work: (held: Held, release: () => void) => void): void {
     this.#inTurn(key, () =>
       this.readStored(key, (held) => work(this.#options.deleted.heldLeft(key, held), () => this.#nextTurn(key.hash))),
@@ -167,9 +190,13 @@ export class Replica {
   }
 
   /**
-   * Merges a state that another member has sent. `complete`: it includes the states of all other owners, so that a
-   * damaged record on this node is complete again. `meta` returns facts to write in the same batch, or undefined if the
-   * state must not be stored. `link` is for a state from another site: `mayGrow` is asked if the merge is neither of the two.
+   * Merges a state that another member has sent into this node's record of the key, and stores the result.
+   *
+   * @param complete Whether `arrived` includes the states of all other owners. If so, a damaged record on this node no
+   * longer counts as incomplete afterwards.
+   * @param meta Gets the merged state. Returns metadata to write in the same batch, or undefined to refuse the state.
+   * @param link Set if the state comes from another site. If the merged state differs from both the stored and the
+   * arrived state, `mayGrow` can refuse it.
    */
   merge(
     key: KeyId,
@@ -209,12 +236,19 @@ export class Replica {
     );
   }
 
-  /** A site that sends an older state may have reaped this one, and then got the older one back by `--merge`. */
+  /**
+   * Whether the other site needs this node's state again: that site has sent an older state, and the state here is one
+   * that gets garbage-collected, such as a tombstone. The site may have collected the tombstone already, and then got
+   * the older value back when it was linked with `--merge`.
+   */
   #isMissed(held: Uint8Array, arrived: Parsed): boolean {
     return !equalBytes(held, arrived.body) && this.#options.states.reapableFromMs(held) !== Infinity;
   }
 
-  /** The fast path of a merge (fast-merge.ts): false where the general one must be taken. */
+  /**
+   * Tries to merge and store the state without decoding it (fast-merge.ts). Returns false if the general path must do
+   * the merge.
+   */
   #mergeAtOnce(key: KeyId, { body }: Parsed, done: (status: StoredStatus) => void): boolean {
     const record = this.#options.hasFastPath ? this.glance(key) : undefined;
     if (record === undefined || this.#options.deleted.remainsOf(key.id, body) !== body) return false;
@@ -233,12 +267,17 @@ export class Replica {
     const merged = states.join(key, mine, arrived, modeOf(key.id));
     this.onJoined?.(key, merged.state);
     const lifetime = this.lifetimeAfter(record.lifetime, mine.state, merged.state);
-    // The mark stays if a member offers the same state. One that offers an older state needs this one, which a mark would hide.
+    // A tombstone that is flagged `reaped` (about to be removed) keeps the flag only if the sender has the same state.
+    // A sender with an older state still needs the tombstone, and the flag would hide it from reads and repair.
     const reaped = record.reaped === true && merged.body === record.body && equalBytes(arrived.body, record.body);
     return { body: merged.body, state: merged.state, merged: [mine, arrived], incomplete, lifetime, reaped };
   }
 
-  /** Returns the key's lifetime here, unless the merged state contains dots of it that this node has forgotten (I5). */
+  /**
+   * Returns the lifetime (the identity under which this node creates dots for the key) that the key has after a merge.
+   * Returns undefined if the lifetime is retired, or if `merged` contains dots of it that `mine` lacks: this node has
+   * then forgotten some of its own writes, and could create the same dot twice (I5).
+   */
   lifetimeAfter(mark: LifetimeMark | undefined, mine: KeyState, merged: KeyState): LifetimeMark | undefined {
     const { actors } = this.#options;
     const inForce = actors.inForce(mark);
@@ -262,8 +301,9 @@ export class Replica {
   }
 
   /**
-   * Reports each damaged key once, because each report retires all actors. If the key was already reported by a scan, a
-   * read now tells its id, so that it can be repaired.
+   * Reports a damaged record through `onDamage`, but only once, because each report retires all of this node's actors.
+   * A scan reports only the key's hash. If a read later finds the same damage, `onDoubtful` passes on the key's id,
+   * which the repair needs.
    */
   #foundDamage(key: KeyId, began = this.#damaged.now): void {
     const damage = this.#damaged.found(key.hash, began);
@@ -276,7 +316,9 @@ export class Replica {
   #nextTurn(hash: bigint): void {
     const waiting = this.#busy.get(hash);
     assert(waiting !== undefined, "changes of one key run one after the other");
-    // A turn that ends at once only says so. As nested calls, thousands that have waited for a held key would overflow the stack.
+    // If the change that has just ended was started by the loop below and has ended synchronously, return to that loop,
+    // which starts the next change. Starting it here would nest the calls, and thousands of queued changes would
+    // overflow the stack.
     if (this.#isPassing.size > 0 && this.#isPassing.delete(waiting)) return;
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       this.#isPassing.add(waiting);
@@ -292,7 +334,10 @@ export class Replica {
   }
 }
 
-/** The record of a register after a merge. The vote and the mark of reaping are for one state, and end with it. */
+/**
+ * Returns a register's record after a merge: whichever of the stored and the arrived state has the higher ballot. The
+ * flags `voted` and `reaped` describe the stored state, so they are dropped if the arrived state replaces it.
+ */
 function copied(held: Held, arrived: Uint8Array, complete: boolean): Change {
   const record = recordOf(held);
   const incomplete = held.kind === "unknown" && held.damaged && !complete;

@@ -11,7 +11,10 @@ export type Scan<T> = (visit: (each: T) => boolean, done: (result: Scanned) => v
 
 export const STEP = { records: 1_024, bytes: 1024 * 1024 };
 
-/** Visits the beginning of a scan. `next`: the hash at which the next step begins; undefined at the scan's end. */
+/**
+ * Runs `scan` until it has visited the number of records or bytes that `most` allows. `done` gets the hash at which the
+ * next step must begin, or undefined if the scan has reached its end.
+ */
 export function scanStep<T extends Visited>(
   scan: Scan<T>,
   visit: (each: T) => void,
@@ -23,7 +26,7 @@ export function scanStep<T extends Visited>(
   let last: bigint | undefined;
   let next: bigint | undefined;
   const take = (each: T): boolean => {
-    // Keys with one hash stay in one step.
+    // Keys with the same hash are visited in the same step, because the next step can only begin at a new hash.
     if ((++records > most.records || bytes > most.bytes) && each.hash !== last) next = each.hash;
     else visit(each);
     last = each.hash;
@@ -34,19 +37,22 @@ export function scanStep<T extends Visited>(
 }
 
 export interface ScanPace {
-  /** The size of a step. Entries count as records. */
+  /** The most records in one step. For a scan of an index, the most entries. */
   readonly records: number;
   readonly bytes: number;
-  /** After each step that has found something. Without it, small steps follow each other at once. */
+  /**
+   * The pause after each step that has found something. If it is not set, small steps follow each other without a
+   * pause.
+   */
   readonly pauseMs?: number;
 }
 
-/** For the store's index, which lies in memory. */
+/** The step size for scans of the store's index. It is larger than for records, because the index is in memory. */
 export const INDEX_PACE: ScanPace = { records: 4_096, bytes: Infinity };
 
 export interface HashStep {
   readonly from: bigint;
-  /** Undefined in the last step. */
+  /** The hash at which the next step begins; undefined in the last step. */
   readonly next: bigint | undefined;
   readonly damage: Scanned;
 }

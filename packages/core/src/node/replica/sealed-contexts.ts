@@ -1,12 +1,16 @@
 /**
- * The contexts of the states that were read last. A key is usually read several times between two writes, and sealing its
- * context costs more than the rest of the answer. They are kept as bytes, so that the garbage collector has no work with them.
+ * A cache of the signed causal contexts of recently read states. A key is usually read several times between two
+ * writes, and signing its context costs more than the rest of the response. The cache is one byte array, so that it
+ * causes no work for the garbage collector.
  */
 import { high32, low32 } from "../../base/bytes.js";
 
-/** Longer contexts are not kept: they are rare. */
+/** The longest context that is cached. Longer ones are rare. */
 const CONTEXT_BYTES_MAX = 79;
-/** A place has the key's hash, the state's digest, the context's length (0 if it is free) and the context. */
+/**
+ * A slot of the cache holds the key's hash (8 bytes), the state's digest (8 bytes), the context's length (0 if the slot
+ * is free) and the context.
+ */
 const LENGTH_AT = 16;
 const PLACE_BYTES = LENGTH_AT + 1 + CONTEXT_BYTES_MAX;
 const PLACES_FIRST = 256;
@@ -18,7 +22,7 @@ export class SealedContexts {
   #view = new DataView(this.#bytes.buffer);
   #sealed = 0;
 
-  /** `digest`: that of the state that the context covers. */
+  /** Returns the cached context for the key's state with this digest, or undefined. */
   get(keyHash: bigint, digest: bigint): Uint8Array | undefined {
     const at = this.#placeOf(keyHash);
     const length = this.#bytes[at + LENGTH_AT] as number;
@@ -26,7 +30,7 @@ export class SealedContexts {
     return this.#bytes.slice(at + LENGTH_AT + 1, at + LENGTH_AT + 1 + length);
   }
 
-  /** The context takes the place of an older one. */
+  /** Caches the context, and evicts whichever context was in the key's slot. */
   set(keyHash: bigint, digest: bigint, context: Uint8Array): void {
     if (context.length > CONTEXT_BYTES_MAX) return;
     if (this.#places < PLACES_MAX && ++this.#sealed > this.#places) this.#grow();
@@ -37,7 +41,10 @@ export class SealedContexts {
     this.#bytes.set(context, at + LENGTH_AT + 1);
   }
 
-  /** Compares the halves, because reading a bigint would allocate it. */
+  /**
+   * Whether the 8 bytes at `at` equal `hash`. They are compared as two 32-bit halves, because reading a bigint would
+   * allocate memory.
+   */
   #has(at: number, hash: bigint): boolean {
     return this.#view.getUint32(at) === high32(hash) && this.#view.getUint32(at + 4) === low32(hash);
   }
@@ -46,13 +53,14 @@ export class SealedContexts {
     return (low32(keyHash) & (this.#places - 1)) * PLACE_BYTES;
   }
 
-  /** Moves the contexts to a table with more places. So only a node with many reads needs the memory. */
+  /** Makes the cache four times as large. It starts small, so that only a node with many reads needs the memory. */
   #grow(): void {
     const before = this.#bytes;
     this.#places *= 4;
     this.#bytes = new Uint8Array(this.#places * PLACE_BYTES);
     this.#view = new DataView(this.#bytes.buffer);
-    // A key's new place is its old one in one of the four quarters. In the other three, no read finds the copy.
+    // A key's new slot has the same offset as its old one, in one of the four quarters of the new table. So the old
+    // table is copied into each quarter. No read looks for the key in the other three copies.
     for (let at = 0; at < this.#bytes.length; at += before.length) this.#bytes.set(before, at);
   }
 }

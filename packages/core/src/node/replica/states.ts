@@ -56,7 +56,10 @@ export interface Copy {
   readonly digest: bigint;
 }
 
-/** A state that was seen to be one, and is decoded when that is asked for: the fast paths do not ask. */
+/**
+ * An encoded state that is known to be valid. It is decoded only when `state` is first read, which the fast paths never
+ * do.
+ */
 class EncodedState implements Parsed {
   #state: KeyState | undefined;
 
@@ -70,16 +73,19 @@ class EncodedState implements Parsed {
   }
 }
 
-/** What is counted of a state with one value that stays. */
+/** The summary of the most common kind of state: a single value that never expires. */
 export const ONE_VALUE: StateSummary = { valued: 1, expiries: [], mayConflict: false, versions: NO_VERSIONS };
 
-/** A larger state is not kept beyond its use. */
+/** The size limit for a state in the cache of recently decoded states. */
 const REMEMBERED_BYTES_MAX = 64 * 1024;
 
 export class States {
   readonly #plain = new PlainState();
   readonly #copies = new CopyPool();
-  /** The two states that were decoded last. The steps of a write each ask for the old one and the new one. */
+  /**
+   * A cache of the two states that were decoded last, because several steps of a write each decode the old and the new
+   * state.
+   */
   #last: Parsed | undefined;
   #beforeLast: Parsed | undefined;
   readonly #sealed = new SealedContexts();
@@ -90,9 +96,15 @@ export class States {
   constructor(
     readonly primitives: Primitives,
     readonly secret: Uint8Array,
-    /** From the journal. Every join asks, so that a read shows no duplicate that a repair would remove. */
+    /**
+     * Looks up a write's deduplication records in the journal. Every merge uses them to drop the duplicate version of a
+     * retried write, so that a read does not return a duplicate that a repair would remove.
+     */
     readonly receiptsOf: (key: KeyId, id: Uint8Array) => readonly PastOperation[] = () => [],
-    /** See {@link withSharedExpiry}. */
+    /**
+     * Returns the time from which concurrent edits of a document expire together, and no longer each by itself. See
+     * {@link withSharedExpiry}.
+     */
     readonly sharedFromMs: () => number = () => 0,
   ) {
     this.#writer = new Writer(primitives.text, 4096);
@@ -104,7 +116,11 @@ export class States {
     return this.#copies.copy(this.#writer.view());
   }
 
-  /** A register is decoded to one sibling, which may be shown and counted, but not stored. @throws MalformedError */
+  /**
+   * Decodes a state. A register is decoded as a state with one sibling, which is good for showing and counting, but
+   * must not be stored.
+   * @throws MalformedError
+   */
   decode(body: Uint8Array): KeyState {
     if (isRegisterBody(body)) return asKeyState(decodeRegister(this.primitives.text, body));
     if (body === this.#last?.body) return this.#last.state;
@@ -124,7 +140,7 @@ export class States {
     return { body, state: this.decode(body) };
   }
 
-  /** Checks bytes that another member sent; undefined when they are no state. */
+  /** Validates a state that another member has sent. Returns undefined if the bytes are malformed. */
   receive(body: Uint8Array): Parsed | undefined {
     if (this.#plain.read(body)) return new EncodedState(this, body);
     try {
@@ -137,13 +153,14 @@ export class States {
     }
   }
 
-  /** The join of two states of a key: `a` itself when `b` adds nothing to it, and `b` when `a` adds nothing. */
+  /** Merges two states of a key. Returns `a` itself if `b` adds nothing to it, and `b` itself if `a` adds nothing. */
   join(key: KeyId, a: Parsed, b: Parsed, mode: ConflictMode): Parsed {
     if (isRegisterBody(a.body) && isRegisterBody(b.body)) return laterOf(a.body, b.body) === a.body ? a : b;
     const merged = merge(a.state, b.state, mode);
-    // A retried write may have two dots, one in each state. If the other state has replaced one of them, this merge is
-    // the first to see both, and the last:
-    // replicas with equal states do not merge again.
+    // A retried write may have got two dots, one in each state. If a later write has replaced one of the two versions,
+    // the duplicate must be dropped too. `gone` has the deduplication records of the versions that this merge drops, by
+    // which `normalize` finds such duplicates. This is the only chance, because replicas with equal states do not merge
+    // again.
     const gone = merged.siblings.length < 2 ? [] : operationsLeaving([a.state, b.state], merged);
     const state = normalize(merged, mode, ({ id }) => {
       const journaled = this.receiptsOf(key, id);
@@ -172,7 +189,10 @@ export class States {
     return held === undefined ? EMPTY_STATE : this.decode(held.body);
   }
 
-  /** Of a state that is no register. @throws MalformedError */
+  /**
+   * Decodes only the version vector of a state. The state must not be that of a register.
+   * @throws MalformedError
+   */
   vectorOf(body: Uint8Array): VersionVector {
     const reader = new Reader(this.primitives.text, body);
     peekLive(reader);
@@ -189,7 +209,10 @@ export class States {
     return withoutExpired(state, nowMs, this.sharedFromMs());
   }
 
-  /** The least number of values that are shown at `nowMs` (milliseconds since the epoch); 0 only if none is. */
+  /**
+   * A lower bound on the number of unexpired values at `nowMs` (milliseconds since the epoch), read from the state's
+   * header. It is 0 only if the state has no unexpired value.
+   */
   liveCount(body: Uint8Array, nowMs: number): number {
     return liveAt(peekLive(new Reader(this.primitives.text, body)), nowMs);
   }
@@ -200,7 +223,10 @@ export class States {
     return reapableFromMs(this.decode(body));
   }
 
-  /** A summary without versions. It is the same object for all states with one value that stays. */
+  /**
+   * Summarises a state from its header alone, so `versions` is empty. Returns the shared object `ONE_VALUE` for every
+   * state with a single value that never expires.
+   */
   outline(body: Uint8Array): StateSummary {
     if (isRegisterBody(body) && hasLastingValue(body) && !isUnfinished(body)) return ONE_VALUE;
     const reader = new Reader(this.primitives.text, body);
@@ -219,12 +245,15 @@ export class States {
     return isLasting ? ONE_VALUE : this.outline(body);
   }
 
-  /** `decoded`: the state, if the caller has it. Most keys have one version, and need none. */
+  /**
+   * Like {@link outline}, but also lists the conflicting versions, if there are any. Only then is the state decoded. A
+   * caller that has the decoded state passes it as `decoded`.
+   */
   summary(id: Uint8Array, body: Uint8Array, decoded?: KeyState): StateSummary {
     const outline = this.outline(body);
     if (!outline.mayConflict) return outline;
     const state = decoded ?? this.decode(body);
-    // Only deletes depend on the bucket.
+    // The bucket's name only affects how deletes are treated, so it is not decoded for a state without deletes.
     const bucket = outline.valued === state.siblings.length ? "" : namesOf(this.primitives, id).bucket;
     const values = withSharedExpiry(valued(state), this.sharedFromMs());
     const shown = [...values, ...racedDeletes(bucket, state)];
@@ -238,7 +267,8 @@ export class States {
   }
 
   /**
-   * The part of a state that a reader is shown at `nowMs`, by its bucket's mode. The same body when that is all of it.
+   * Returns the part of a state that a reader sees at `nowMs`: without expired values, and without the siblings that
+   * lose under the bucket's conflict mode. If nothing is left out, the result has the original `body`.
    */
   shown(
     body: Uint8Array,
@@ -257,7 +287,7 @@ export class States {
     };
   }
 
-  /** The state without change records and the marks of touches. */
+  /** Returns the state without the two optional fields of its versions: the change record (`changes`) and `touch`. */
   withoutExtensions(body: Uint8Array): Uint8Array {
     if (body[0] !== stateLayout.FORMAT.EXTENDED) return body;
     const { siblings, vector } = this.decode(body);
@@ -267,7 +297,7 @@ export class States {
     });
   }
 
-  /** The context of a read that saw this state, as its client carries it. */
+  /** Returns the signed causal context that a client gets for a read of this state. */
   sealContextOf(key: KeyId, state: KeyState, expired = 0): Uint8Array {
     return this.sealContext(key, contextOf(state, expired));
   }
@@ -276,7 +306,10 @@ export class States {
     return sealContext(this.primitives, this.secret, key.id, context);
   }
 
-  /** The context of a read that saw a plain state, which is shown as it is; undefined for any other state, and if its value has expired. */
+  /**
+   * Returns the signed causal context for a read of a plain state (a single version, in a form that the fast path can
+   * read), from a cache if possible. Returns undefined for any other state, and if the value has expired.
+   */
   sealPlain(key: KeyId, { body, digest }: Copy, clock: Pick<Clock, "wallMs">): Uint8Array | undefined {
     const isExpiring = body[0] !== stateLayout.FORMAT.STAYING && body[2] !== 0;
     if (isExpiring && this.liveCount(body, clock.wallMs()) === 0) return undefined;
@@ -289,14 +322,20 @@ export class States {
     return context;
   }
 
-  /** The context that covers a stamp and an encoded vector of a plain state, as its client carries it. */
+  /**
+   * Signs a causal context that consists of a timestamp and an already encoded version vector, and returns the token
+   * for the client.
+   */
   sealEncoded(key: KeyId, stamp: Stamp, vector: Uint8Array): Uint8Array {
     return sealEncoded(this.primitives, this.secret, key.id, stamp, vector);
   }
 
   /**
-   * An empty token is the context of a blind write, and "current" covers nothing before the read; undefined for one
-   * that is malformed, changed or of another key.
+   * Verifies and decodes the causal context that a client has sent. Returns undefined if the token is malformed, was
+   * altered, or belongs to another key.
+   *
+   * Two tokens give the empty context: the empty token of a write without a context, and `CURRENT_CONTEXT`, for which
+   * the coordinator has yet to read the versions to replace.
    */
   openContext(key: KeyId, token: Uint8Array): CausalContext | undefined {
     if (token.length === 0 || isCurrentContext(token)) return EMPTY_CONTEXT;

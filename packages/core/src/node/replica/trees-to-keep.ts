@@ -1,4 +1,7 @@
-/** The hash trees, which a replica updates with every write (I45). */
+/**
+ * The interface through which a replica updates the Merkle trees with every write, so that they always match the store
+ * (I45).
+ */
 export interface TreesToKeep {
   /**
    * Called when a key's state changes from one digest to another, in the same step in which the batch is applied.

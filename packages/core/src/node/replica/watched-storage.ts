@@ -1,6 +1,9 @@
 /**
- * The node's store, which also measures for how long the disk has made no progress, and reports a full disk and a failed flush. A process whose disk hangs still sends
- * heartbeats, so gossip tells the others of the disk as well (I78). After a failed flush the node ends, also if the write came from background work (I30).
+ * Wraps the node's store. It measures for how long the disk has made no progress, and reports a full disk and a failed
+ * fsync.
+ *
+ * A process whose disk hangs still sends heartbeats, so the state of the disk is gossiped separately (I78). After a
+ * failed fsync the node exits, even if the write came from background work (I30).
  */
 import { assert } from "../../base/assert.js";
 import { fail, WAYS_OUT } from "../../base/failure.js";
@@ -32,12 +35,15 @@ export const DISK_BACKLOGGED = fail(
   "none",
   { retryAfterMs: limits.writeRetryMs },
 );
-/** The names of the promises of consensus begin with this. */
+/** The prefix of the metadata records in which this node stores its consensus promises. */
 export const PROMISE_PREFIX = "promise/";
-/** What a record that waits for the disk takes in memory besides its value: its head, its callbacks, its request. */
+/**
+ * The estimated memory of a record that waits for the disk, apart from its value: its header, its callbacks and its
+ * request.
+ */
 const RECORD_BYTES = 1024;
 
-/** A record that is written in the batch of other data. */
+/** A metadata record that is added to another caller's batch, so that it needs no fsync of its own. */
 interface Rider {
   readonly record: MetaWrite;
   readonly done: (error: StorageError | undefined) => void;
@@ -50,29 +56,38 @@ export class WatchedStorage implements Storage {
   readonly #writeTimer: DiskTimer;
   readonly #readTimer: DiskTimer;
   #isFull = false;
-  /** The last ordinary value was refused. A tombstone that the reserve takes then does not show that there is space. */
+  /**
+   * Whether the last write of an ordinary value was refused for lack of space. While this is set, a tombstone that
+   * succeeds does not end `isFull`, because it may have used the disk's reserve.
+   */
   #refusesValues = false;
-  /** Batches applied and not durable yet. */
+  /** The number of batches that have been applied but are not durable yet. */
   #pending = 0;
   #pendingBytes = 0;
   /** When a batch last became durable. If none has since, when the first of the pending ones was applied. */
   #progressMs = 0;
-  /** See {@link recordStartLater}. */
+  /** The batch with the record of this node's start, for as long as a full disk has kept it from being stored. */
   #startRecord: Batch | undefined;
   #isRecordingStart = false;
   #hasFailed = false;
-  /** While `changed` wakes for a batch that is about to be applied: see {@link applyBeside}. */
+  /**
+   * True while the tasks that wait for `changed` are being woken, just before a batch is applied. What they pass to
+   * {@link applyBeside} at that moment joins the batch.
+   */
   #isGathering = false;
   readonly #riders: Rider[] = [];
   #closed = false;
-  /** Rises with each batch that changes data, and `changed` wakes then: ticks follow these (boot/ticks.ts). */
+  /**
+   * Counts the batches that change data. The signal `changed` wakes for each one. boot/ticks.ts uses both to tell other
+   * members that this node's data has advanced.
+   */
   changes = 0;
   readonly changed = new Signal();
-  /** Called once when a flush has failed, before the callback of its batch. */
+  /** Called once when an fsync has failed, before the callback of its batch. */
   onFailed: () => void = () => {};
   /** Called each time the disk becomes full. */
   onFull: () => void = () => {};
-  /** Called each time it takes values again. */
+  /** Called each time a full disk accepts values again. */
   onRoom: () => void = () => {};
 
   constructor(
@@ -88,7 +103,7 @@ export class WatchedStorage implements Storage {
     this.#readTimer = new DiskTimer(clock);
   }
 
-  /** How long a flush or a read takes at present, in milliseconds. */
+  /** How long an fsync or a read takes at present, in milliseconds. */
   get delayMs(): number {
     return Math.max(this.#writeTimer.delayMs, this.#readTimer.delayMs);
   }
@@ -99,22 +114,26 @@ export class WatchedStorage implements Storage {
   }
 
   /**
-   * The disk had no space for the last value. Other members' hints and anti-entropy bring what was refused, so values
-   * come again.
+   * Whether the disk had no space for the last value. Refused writes are not lost to this replica: hinted handoff and
+   * anti-entropy send them again.
    */
   get isFull(): boolean {
     return this.#isFull;
   }
 
   /**
-   * The disk had no room for the record of this start. The next start would get the same number, so nothing else may be
-   * stored, and no other member or site may hear of this one: they would take the folder for an old copy (I945).
+   * Whether the disk had no room for the record that counts this start of the node. Until that record is stored, the
+   * next start would get the same number. So nothing else may be stored, and no other member or site may learn of this
+   * start: they would later mistake the data directory for an old copy (I945).
    */
   get isStartUnrecorded(): boolean {
     return this.#startRecord !== undefined;
   }
 
-  /** The batch is tried again at each {@link look}, and at each write. */
+  /**
+   * Keeps the batch with the record of this node's start, which a full disk has refused. It is retried at each
+   * {@link look} and at each write.
+   */
   recordStartLater(batch: Batch): void {
     this.#startRecord = batch;
   }
@@ -123,7 +142,10 @@ export class WatchedStorage implements Storage {
     return this.#pendingBytes;
   }
 
-  /** So much waits for the disk that the node must take no further writes: behind a disk that hangs, they would fill its memory (I198). */
+  /**
+   * Whether so many bytes are waiting for the disk that the node must refuse further writes. If the disk hangs, they
+   * would otherwise fill the memory (I198).
+   */
   get isBacklogged(): boolean {
     return this.#pendingBytes >= this.pendingBytesMax;
   }
@@ -135,7 +157,8 @@ export class WatchedStorage implements Storage {
       return done("full");
     }
     if (!changesData(batch)) return this.#apply(batch, done);
-    // A full disk refuses most batches, and a tick for each would use up its reserve.
+    // On a full disk, a batch counts as a change only once it has succeeded. Each change makes boot/ticks.ts write a
+    // record, and doing so for every refused batch would use up the disk's reserve.
     if (this.#isFull)
       return this.#apply(batch, (error) => {
         if (error === undefined) this.#changed();
@@ -155,8 +178,11 @@ export class WatchedStorage implements Storage {
   }
 
   /**
-   * Replaces a small record. For a task that `changed` has just woken, it becomes part of that batch. Alone, it has the
-   * rank of a removal: with a stricter one, a full disk would refuse the removals that share its flush.
+   * Overwrites a small metadata record. If the caller is a task that `changed` has just woken, the record joins the
+   * batch that caused the wake-up.
+   *
+   * Otherwise it is written by itself, with the priority `removal`, which a full disk still accepts. With a lower
+   * priority, a full disk would refuse the record, and with it the removals that share its fsync.
    */
   applyBeside(record: MetaWrite, done: Rider["done"]): void {
     if (this.#isGathering) this.#riders.push({ record, done });
@@ -167,7 +193,7 @@ export class WatchedStorage implements Storage {
     if (this.#pending++ === 0) this.#progressMs = this.#clock.monotonicMs();
     let isSettled = false;
     let hasReturned = false;
-    // Asked now, so that the callback does not keep the batch in memory until it is flushed.
+    // These are computed now, so that the callback does not keep the batch in memory until its fsync.
     const bytes = bytesOfValues(batch);
     const isOrdinary = rankOf(batch) === "value";
     this.#pendingBytes += bytes;
@@ -178,7 +204,7 @@ export class WatchedStorage implements Storage {
       if (isTimed) this.#writeTimer.end(hasReturned);
       this.#pending--;
       this.#pendingBytes -= bytes;
-      // A refusal at once says nothing about the disk.
+      // A batch that is refused synchronously has never reached the disk, so it does not count as progress.
       if (error !== "full" || hasReturned) this.#progressMs = this.#clock.monotonicMs();
       if (isOrdinary) this.#refusesValues = error === "full";
       if (error === "failed") this.#failed();
@@ -194,7 +220,10 @@ export class WatchedStorage implements Storage {
     return this.#startRecord === undefined && this.#inner.hasRoom?.(bytes);
   }
 
-  /** Asks the engine, so that a full disk, and its end, are known without a write. */
+  /**
+   * Asks the storage engine whether it has room, and updates `isFull`. So the node notices a full disk, and free space,
+   * even when nothing is written.
+   */
   look(): void {
     this.#recordStart();
     const hasRoom = this.hasRoom(0);
@@ -269,7 +298,11 @@ export class WatchedStorage implements Storage {
     this.changed.wake();
   }
 
-  /** It is flushed twice, for the reason that start/folder-boot.ts gives. */
+  /**
+   * Tries again to store the record of this node's start. It is written twice, with an fsync each, because recovery
+   * discards a damaged last write. If the only copy were lost that way, the next start would reuse this start's number
+   * (see start/folder-boot.ts).
+   */
   #recordStart(): void {
     const batch = this.#startRecord;
     if (batch === undefined || this.#isRecordingStart || this.#closed) return;
@@ -281,7 +314,10 @@ export class WatchedStorage implements Storage {
     this.apply(batch, (error) => (error === undefined ? this.apply(batch, end) : end(error)));
   }
 
-  /** Only the first refusal gets a line in the log: a busy node refuses thousands of writes. */
+  /**
+   * Handles a write that was refused for lack of space. Only the first refusal is logged, because a busy node refuses
+   * thousands of writes.
+   */
   #refused(): void {
     if (this.#isFull) return void this.#faults.count("disk-full");
     this.#faults.report(
@@ -309,7 +345,10 @@ export class WatchedStorage implements Storage {
   }
 }
 
-/** Of the metadata, only promises count, or idle members would keep each other writing. */
+/**
+ * Whether the batch changes records or consensus promises. Other metadata does not count: each change makes other
+ * members store metadata about it (boot/ticks.ts), so idle members would keep each other writing forever.
+ */
 function changesData({ records, drops, meta }: Batch): boolean {
   return Boolean(records?.length || drops?.length || meta?.some(({ name }) => name.startsWith(PROMISE_PREFIX)));
 }

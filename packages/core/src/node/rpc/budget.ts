@@ -1,7 +1,8 @@
 /**
- * Limits the speed of all background work together: hints, transfers, repair and the removal of tombstones (I39). Each
- * piece of work states its size in bytes and waits for its turn. The kinds take turns, so that a long transfer does not
- * delay every hint. replication/pace.ts decides how many bytes a second may be used.
+ * A rate limiter for all background work together: hinted handoff, transfers, repair and the removal of tombstones
+ * (I39). Each piece of work states its size in bytes, and waits in the queue of its kind. The queues are served
+ * round-robin, so that a long transfer does not delay every hint. replication/pace.ts decides how many bytes per second
+ * are allowed.
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -24,9 +25,12 @@ const PIECE_BYTES_MIN = 256;
 export class Budget {
   readonly pace = new Pace();
   readonly #waiting = new Map<BackgroundKind, Set<Piece>>(backgroundKinds.map((kind) => [kind, new Set()]));
-  /** The index of the kind whose turn is next. */
+  /** The index in `backgroundKinds` of the queue that is served next. */
   #turn = 0;
-  /** How many bytes may be used now. Negative after a large piece: the next ones wait until this is made up. */
+  /**
+   * How many bytes of background work may start now. A large piece of work can make this negative, and further work
+   * then waits until it is positive again.
+   */
   #bytes: number = limits.backgroundBurstBytes;
   #filledAtMs: number;
   #windowAtMs: number;
@@ -56,13 +60,13 @@ export class Budget {
     return () => void waiting.delete(piece);
   }
 
-  /** Reports how long a client's request took. */
+  /** Reports how long a client's request took, so that background work can slow down when requests become slow. */
   answered(latencyMs: number): void {
     this.pace.answered(latencyMs);
     this.#turnWindow(this.clock.monotonicMs());
   }
 
-  /** The number of pieces that wait for their turn. */
+  /** The number of pieces of background work that are waiting in the queues. */
   get waiting(): number {
     let count = 0;
     for (const pieces of this.#waiting.values()) count += pieces.size;
@@ -70,8 +74,8 @@ export class Budget {
   }
 
   /**
-   * Starts all pieces that the budget allows now, one of each kind in turn. If a piece adds another one while it runs,
-   * that is only put into the queue.
+   * Starts as much waiting work as the budget allows, taking from the queues round-robin. If a piece of work calls
+   * `spend` while it is being started, the new piece is only queued, so that this method does not recurse.
    */
   #flow(): void {
     if (this.#flowing) return;
@@ -119,7 +123,8 @@ export class Budget {
   #wait(): void {
     if (this.#isWaiting) return;
     this.#isWaiting = true;
-    // At most one window, because more bytes may be allowed in the next one.
+    // Sleep until the budget is positive again, but at most for `backgroundWindowMs`. The rate is adjusted at that
+    // interval, and may rise.
     const untilMs = Math.ceil((1 - this.#bytes) / (this.pace.bytesPerSecond / 1_000));
     const pauseMs = Math.min(Math.max(untilMs, 1), limits.backgroundWindowMs);
     this.scope.start(sleep(this.clock, pauseMs, "its next bytes"), () => {

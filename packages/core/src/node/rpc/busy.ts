@@ -8,7 +8,10 @@ import type { NoReply } from "./calls.js";
 
 const RETRY_AFTER_MS = 1_000;
 
-/** Whether the member, or this node's queue to it, had no room for the request or its answer. */
+/**
+ * Whether a call has failed because of overload: the other member, or this node's send queue to it, had no room for the
+ * request or its response.
+ */
 export function isBusy(reply: Message | NoReply): boolean {
   return reply.kind === "busy" || (reply.kind === "failed" && reply.failure.code === "overloaded");
 }

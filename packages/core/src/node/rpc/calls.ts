@@ -1,4 +1,7 @@
-/** Requests to other nodes that wait for their reply. Each gets exactly one: a message, or the notice that no reply will come. */
+/**
+ * Tracks the requests to other nodes that are waiting for a reply. Unless its caller abandons it, each request gets
+ * exactly one result: the reply, or the reason why none will come.
+ */
 import { isLaterRequest, PendingRequests } from "../../base/pending-requests.js";
 import type { Promptness } from "../../base/promptness.js";
 import type { Clock } from "../../ports/clock.js";
@@ -16,7 +19,7 @@ export interface NoReply {
 
 export type CallDone = (reply: Message | NoReply) => void;
 
-/** A member's instance, and its last known address. */
+/** The target of a call: a member's instance id, and its last known address. */
 export interface Callee {
   readonly instance: number;
   readonly address: Address;
@@ -25,11 +28,17 @@ export interface Callee {
 interface Pending {
   readonly callee: Callee;
   readonly done: CallDone;
-  /** Set if the message contains the state of a key. The state counts as in flight until the reply arrives. */
+  /**
+   * Set if the message contains the state of a key. That state counts as in flight until the reply arrives, so that no
+   * tombstone is removed while an older value may still be on its way.
+   */
   readonly epoch: InFlightEpoch | undefined;
 }
 
-/** The requests for which a client waits. If one of them is overdue, its member is pinged. Background work may take its time. */
+/**
+ * The kinds of request for which a client is waiting. If one of them is overdue, the member that it was sent to is
+ * pinged, to find out whether it is slow. Background requests are not timed, because they may take long.
+ */
 const TIMED: ReadonlySet<Message["kind"]> = new Set([
   ...(["get", "put", "aliased-put", "limited-put", "run-function", "propose"] as const),
   ...(["digests", "digest", "fetch", "stores", "store", "prepare", "surveys", "accepts"] as const),
@@ -38,9 +47,11 @@ const TIMED: ReadonlySet<Message["kind"]> = new Set([
 
 export class Calls {
   readonly #pending = new PendingRequests<Pending>();
-  /** Whether an instance may be sent the states of keys. */
+  /** Whether messages that contain the states of keys may be sent to the member with this instance id. */
   mayGetStates: (instance: number) => boolean = () => true;
-  /** Undefined for an instance that is no member. */
+  /**
+   * Returns the object that tracks how promptly a member responds. Undefined if the instance id belongs to no member.
+   */
   promptnessOf: (instance: number) => Promptness | undefined = () => undefined;
 
   constructor(
@@ -83,7 +94,7 @@ export class Calls {
     return 0;
   }
 
-  /** See {@link Network.atTurnsEnd}. */
+  /** Calls `run` at the end of this turn of the event loop. See {@link Network.atTurnsEnd}. */
   atTurnsEnd(run: () => void): void {
     this.network.atTurnsEnd(run);
   }
@@ -114,8 +125,9 @@ export class Calls {
   }
 
   /**
-   * The connection to `address` is lost, so requests that were sent there get no reply. `sent`: they may have arrived
-   * before, up to `lastRead` if the member has named that.
+   * Fails all pending requests to `address`, after the connection to it was lost. `sent` says whether requests may have
+   * arrived there. `lastRead` is set if the other member has reported, as it stopped, the id of the last request that
+   * it read. Later requests then count as `unsent`.
    */
   lost(address: Address, sent: boolean, lastRead?: number): void {
     // Only the requests that are pending now: a callback may send a new one to the same address, over a new connection.

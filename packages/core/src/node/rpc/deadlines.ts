@@ -1,5 +1,6 @@
 /**
- * Many deadlines that share one timer. They are rounded up to 10 ms, because most of them are cancelled long before.
+ * Many deadlines that share one timer. They are rounded up to a multiple of 10 ms, a *tick*. That is precise enough,
+ * because most deadlines are cancelled long before they are due.
  */
 import type { Clock } from "../../ports/clock.js";
 
@@ -10,8 +11,8 @@ export interface Deadline {
 }
 
 /**
- * A link in the ring of one tick's deadlines. Every request sets and cancels some, and a link does both without
- * hashing. The ring's head has no callback.
+ * An element of a circular, doubly linked list of the deadlines that are due in the same 10 ms. Every request sets and
+ * cancels deadlines, and a linked list does both without hashing. The list's head has no callback.
  */
 class Link implements Deadline {
   before: Link = this;
@@ -34,9 +35,12 @@ class Link implements Deadline {
 }
 
 export class Deadlines {
-  /** The head of each tick's ring. Empty rings are removed when the timer fires. */
+  /**
+   * For each tick (a time in units of 10 ms), the head of the list of deadlines that are due then. Empty lists are
+   * removed when the timer fires.
+   */
   readonly #ticks = new Map<number, Link>();
-  /** The tick at which the timer will fire. */
+  /** When the timer will fire next, in units of `TICK_MS` on the monotonic clock. */
   #next = Infinity;
   #stopTimer: () => void = () => {};
 

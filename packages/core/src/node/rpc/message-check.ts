@@ -1,7 +1,8 @@
 /**
- * Checks what other members send before any part of this node acts on it (I160). The codecs guarantee the types. The
- * descriptor of each kind names the checks of its values: for keys that exist nowhere, partitions beyond the ring, lists
- * that no request asks for. What fails ends the connection: a correct member never sends it.
+ * Validates messages from other members before any part of this node acts on them (I160). The codecs only guarantee the
+ * types of the fields. The descriptor of each kind of message says which checks its values need, for example against
+ * impossible key ids, partitions that the ring does not have, and lists that are too long. A message that fails closes
+ * the connection, because a correct member never sends one.
  */
 import { isUtf8, Reader } from "../../base/bytes.js";
 import { hashOfId, isItem, keyStartOf, partitionOf, SLASH, slashOf, sortStartOf } from "../../base/key-id.js";
@@ -20,7 +21,11 @@ export interface MessageCheckOptions {
   readonly assignmentsProblem: (records: Uint8Array) => string | undefined;
 }
 
-/** What is wrong with a key's id (`bucket/key` in UTF-8), or undefined. Called for each request between replicas. `isOrdered`: a key alone will get the empty sort key. */
+/**
+ * Returns what is wrong with a key's id (`bucket/key` in UTF-8), or undefined if it is valid. This runs for each
+ * request between replicas. `isOrdered` says that the bucket has sort keys: an id without one will then be given the
+ * empty sort key, so the length limit for keys of such buckets applies.
+ */
 export function idProblem(primitives: Primitives, id: Uint8Array, isOrdered = false): string | undefined {
   const slash = slashOf(id);
   const keyStart = keyStartOf(id, slash);
@@ -43,7 +48,7 @@ function isTextBetween({ text }: Primitives, id: Uint8Array, from: number, end: 
   return true;
 }
 
-/** A-Z a-z 0-9 . _ - */
+/** Whether the byte may occur in a bucket's name: A-Z, a-z, 0-9, ".", "_" or "-". */
 function isBucketByte(byte: number): boolean {
   const isLetter = (byte | 0x20) >= 0x61 && (byte | 0x20) <= 0x7a;
   return isLetter || (byte >= 0x30 && byte <= 0x39) || byte === 0x2d || byte === 0x2e || byte === 0x5f;

@@ -1,6 +1,6 @@
 /**
- * Limits the memory of requests that are answered but still wait for other owners: reads, to repair them (Dynamo §4.5),
- * and writes, to store hints for them.
+ * Limits the memory of requests that have responded to their client but still wait for the remaining owners. Reads wait
+ * in order to repair stale owners (Dynamo §4.5), and writes in order to store hints for owners that do not reply.
  */
 
 import { assert } from "../../base/assert.js";

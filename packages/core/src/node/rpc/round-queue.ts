@@ -1,10 +1,13 @@
-/** The queue in which functions wait for their key. One round runs for each key, and jobs that arrive meanwhile share a later one. */
+/**
+ * A queue for each key, in which operations on the key (*jobs*) wait to be run in batches (*rounds*). Only one round
+ * runs for a key at a time, and jobs that arrive meanwhile share a later round.
+ */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { equalBytes } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { Clock } from "../../ports/clock.js";
 
-/** The jobs of a key that has a round running, the oldest first. */
+/** The queue of a key for which a round is running. `waiting` has the oldest job first. */
 export interface KeyLine<Job> {
   readonly key: KeyId;
   waiting: Job[];
@@ -14,13 +17,19 @@ export class RoundQueue<Job extends { readonly isGivenUp: boolean }> {
   readonly #lines = new BusyKeys<KeyLine<Job>>();
   #beginning: KeyLine<Job> | undefined;
 
-  /** `round` serves some of the line's jobs, and ends with {@link next} or {@link close}. */
+  /**
+   * `round` runs a batch of the jobs in a key's queue. When it has finished, it must call {@link next} or
+   * {@link close}.
+   */
   constructor(
     readonly clock: Pick<Clock, "after">,
     readonly round: (line: KeyLine<Job>) => void,
   ) {}
 
-  /** Returns whether the job has to wait. */
+  /**
+   * Adds a job to the key's queue, and starts a round if none is running. Returns whether the job has to wait for a
+   * running round.
+   */
   submit(key: KeyId, job: Job): boolean {
     const running = this.#lines.get(key.hash);
     if (running === undefined) {
@@ -30,7 +39,7 @@ export class RoundQueue<Job extends { readonly isGivenUp: boolean }> {
     } else if (equalBytes(running.key.id, key.id)) {
       running.waiting.push(job);
     } else if (!job.isGivenUp) {
-      // Two keys with one hash.
+      // Another key with the same hash is using the queue, so try again shortly.
       this.clock.after(1, () => this.submit(key, job));
     }
     return running !== undefined;
@@ -39,7 +48,8 @@ export class RoundQueue<Job extends { readonly isGivenUp: boolean }> {
   next(line: KeyLine<Job>): void {
     line.waiting = line.waiting.filter(({ isGivenUp }) => !isGivenUp);
     if (line.waiting.length === 0) return this.close(line);
-    // A round can end at once, and a long line of such rounds would overflow the stack.
+    // If the previous round has ended synchronously, the next one starts from a timer. Otherwise a long series of such
+    // rounds would overflow the stack.
     if (this.#beginning === line) return void this.clock.after(0, () => this.next(line));
     const outer = this.#beginning;
     this.#beginning = line;
@@ -50,7 +60,7 @@ export class RoundQueue<Job extends { readonly isGivenUp: boolean }> {
     }
   }
 
-  /** The caller must end the jobs that still wait. */
+  /** Removes the key's queue. The caller must complete or fail the jobs that are still in it. */
   close({ key }: KeyLine<Job>): void {
     this.#lines.delete(key.hash);
   }

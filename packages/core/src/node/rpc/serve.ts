@@ -1,4 +1,7 @@
-/** Runs a request as a task of a scope. If the scope stops first, the caller still gets an answer (I933). */
+/**
+ * Runs a request as a task that is cancelled when the node stops. In that case the caller still gets a response, with
+ * the error `stopping` (I933).
+ */
 import { fail, type Effect, type Outcome } from "../../base/failure.js";
 import type { Scope } from "../../base/scope.js";
 import type { Task } from "../../base/task.js";
@@ -10,7 +13,11 @@ const CUT_OFF = fail(
   "unknown",
 );
 
-/** `effect`: what the request may have done if it is cut off. A stop does not recall its writes. */
+/**
+ * Runs `task` in `scope`, and passes its result to `reply`. If the scope stops first, `reply` gets the error
+ * `stopping`. `effect` says whether the request may have taken effect in that case, since a stop does not undo the
+ * task's writes.
+ */
 export function serve<T>(
   scope: Scope,
   task: Task<Outcome<T>>,

@@ -8,15 +8,18 @@ import type { Clock } from "../../ports/clock.js";
 import type { Message } from "../../wire/messages.js";
 import type { Callee, Calls, NoReply } from "./calls.js";
 
-/** Another owner, with its address. */
+/** Another replica of this node's partitions, with its cached address and liveness. */
 export class OtherOwner implements Callee {
   instance = 0;
   address = "";
   isAlive = false;
   checkedAtMs = -Infinity;
-  /** When it last confirmed a write of this node. */
+  /** When this owner last confirmed that it has stored a write from this node, on the monotonic clock. */
   confirmedAtMs = -Infinity;
-  /** A list with only this owner, so that a request that asks one owner creates none. */
+  /**
+   * An array that contains only this owner. It is kept here so that a request that asks a single owner need not
+   * allocate one.
+   */
   readonly alone: readonly OtherOwner[] = [this];
 
   constructor(
@@ -24,7 +27,7 @@ export class OtherOwner implements Callee {
     readonly promptness: Pick<Promptness, "rank">,
   ) {}
 
-  /** `callee` is undefined if its address is not known. */
+  /** Refreshes the cached address and liveness. `callee` is undefined if the owner's address is not known. */
   update(callee: Callee | undefined, isAlive: boolean, nowMs: number): void {
     this.checkedAtMs = nowMs;
     this.isAlive = isAlive;
@@ -33,19 +36,20 @@ export class OtherOwner implements Callee {
   }
 }
 
-/** A request that takes part in such calls. */
+/** A request whose calls to other owners are combined with those of other requests, in shared messages. */
 export interface Asker<Answer> {
-  /** Receives the calls that contain this request, if it needs them for its trace. */
+  /** If this array exists, each shared call that includes this request is added to it, for the request's trace. */
   readonly calls?: SharedCall<Answer>[];
   /**
-   * Called once for each owner that was asked, with its answer. Undefined: the owner did not answer, or does not know.
+   * Called once for each owner that was asked, with its response to this request. `answer` is undefined if no usable
+   * reply came.
    */
   take(from: OtherOwner, answer: Answer | undefined, nowMs: number): void;
-  /** Called when the message was encoded. */
+  /** Called when the shared message has been encoded, so that the request can release its bytes. */
   sent?(): void;
-  /** Called if an owner has not answered in the time that most replies need. */
+  /** Called if an owner has not replied within `SLOW_MS`, which is enough for most replies. */
   slow?(nowMs: number): void;
-  /** Called if an owner has not answered in the time that a healthy one needs. */
+  /** Called if an owner has not replied within `limits.fallbackAfterMs`, which is enough for any healthy node. */
   late(nowMs: number): void;
 }
 
@@ -54,7 +58,7 @@ export class SharedCall<Answer, Item extends Asker<Answer> = Asker<Answer>> {
   /** The answers, in the order of `askers`; undefined until the owner has replied. */
   answers: readonly Answer[] | undefined;
   requestId = 0;
-  /** Its place in the list of calls without a reply. */
+  /** The index of this call in `SharedCalls.#open`, the list of calls that are waiting for a reply. */
   place = 0;
   /** The approximate size of the message. */
   bytes = 0;
@@ -79,7 +83,10 @@ export interface SharedCallsOptions<Item, Answer> {
   readonly message: (askers: readonly Item[]) => Message;
   /** The approximate size of one request's part of the message. */
   readonly bytesOf: (asker: Item) => number;
-  /** Returns the answers that a reply contains; undefined if it is not the expected one. */
+  /**
+   * Extracts the responses to the individual requests from a reply. Returns undefined if the reply is not of the
+   * expected kind.
+   */
   readonly answersIn: (reply: Message | NoReply, askers: number) => readonly Answer[] | undefined;
   /** After this time without a reply, the call is given up. */
   readonly patienceMs: number;
@@ -95,14 +102,16 @@ const BYTES_MAX = 1024 * 1024;
 const TICK_MS = 25;
 /** After this time without a reply, the requests of a call are told that it is slow. */
 const SLOW_MS = 50;
-/** The deadline that the owner is told. It is longer than this node waits. */
+/** The timeout that is sent to the owner with each shared message. It is no shorter than this node waits for the reply. */
 const DEADLINE_MS = 4 * limits.fallbackAfterMs;
 
 const LOAD_OF_RANK = 1_000_000;
 
-/** What is known of the calls to one owner. */
+/** The state of this node's shared calls to one owner. */
 interface Line<Answer, Item extends Asker<Answer>> {
-  /** The last message that will be sent to the owner at the end of this turn. */
+  /**
+   * The call to which further requests are added. It is sent to the owner at the end of this turn of the event loop.
+   */
   gathered: SharedCall<Answer, Item> | undefined;
   /** The number of calls that the owner has not answered. */
   unanswered: number;
@@ -110,14 +119,18 @@ interface Line<Answer, Item extends Asker<Answer>> {
 
 export class SharedCalls<Item extends Asker<Answer>, Answer> {
   readonly #options: SharedCallsOptions<Item, Answer>;
-  /** The calls that will be sent at the end of this turn. */
+  /** The calls that will be sent at the end of this turn of the event loop. */
   #gathered: SharedCall<Answer, Item>[] = [];
   /**
-   * Entries are never removed. V8 replaces the table of a `Map` that is filled and emptied again and again, and each old
-   * table keeps the next one with all its calls and requests in memory until the next full collection.
+   * The state of the calls to each owner. Entries are never removed, to save memory: V8 keeps replacing the internal
+   * table of a `Map` that is filled and emptied repeatedly. Each old table refers to the next one, which keeps all
+   * their calls and requests alive until the next full garbage collection.
    */
   readonly #lines = new Map<OtherOwner, Line<Answer, Item>>();
-  /** Calls without a reply, oldest first. The place of an answered one is empty until the timer removes it. */
+  /**
+   * The calls that are waiting for a reply, oldest first. A call that has ended leaves `undefined` in its place, until
+   * the timer compacts the array.
+   */
   #open: (SharedCall<Answer, Item> | undefined)[] = [];
   #isTicking = false;
   #tickedAtMs = 0;
@@ -127,8 +140,9 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
   }
 
   /**
-   * Owners with a lower load are asked first. It is the number of calls that the owner has not answered, or -1 if the next
-   * request shares a message to it. An owner that is late or slow has a higher load than any prompt one.
+   * Returns a score for choosing among owners: those with a lower score are asked first. It is the number of
+   * outstanding calls to the owner, or -1 if a message to it is being collected, which a further request can share. An
+   * owner that is known to be late or slow scores higher than any that responds promptly.
    */
   loadOf(owner: OtherOwner): number {
     const { gathered, unanswered } = this.#lineTo(owner);
@@ -198,7 +212,8 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
     const open = this.#open.filter((call) => call !== undefined);
     open.forEach((call, place) => (call.place = place));
     this.#open = open;
-    // If this tick is late, replies may be waiting to be read.
+    // If this timer fires late, this node was busy, and replies may be waiting to be read. So at most `TICK_MS` is
+    // added to the time that each call has waited.
     const tickMs = Math.min(TICK_MS, nowMs - this.#tickedAtMs);
     this.#tickedAtMs = nowMs;
     for (const call of open) call.waitedMs += Math.min(tickMs, nowMs - call.askedAtMs);
@@ -210,7 +225,10 @@ export class SharedCalls<Item extends Asker<Answer>, Answer> {
     if (this.#isTicking) clock.after(TICK_MS, this.#tick);
   };
 
-  /** Tells the requests of a call without a reply how long it lasts, and gives it up in the end. */
+  /**
+   * Handles a call that still has no reply. As time passes, it tells the call's requests first that the call is slow,
+   * then that it is late, and finally abandons the call.
+   */
   #remind(call: SharedCall<Answer, Item>, nowMs: number): void {
     const { calls, patienceMs } = this.#options;
     if (!call.isSlow) for (const asker of call.askers) asker.slow?.(nowMs);

@@ -1,11 +1,14 @@
-/** What tasks wait for: other members, and their share of the background work. */
+/**
+ * Helpers with which a background task waits for the replies of other members, and for the rate limit on background
+ * work.
+ */
 import { waitFor, type Task } from "../../base/task.js";
 import type { Message } from "../../wire/messages.js";
 import type { BackgroundKind, Budget } from "./budget.js";
 import type { NoReply } from "./calls.js";
 import type { Gathered, Peers } from "./peers.js";
 
-/** Gives the member's reply, or `lost` if none arrives in time. */
+/** Sends a request to a member, and returns its reply, or `lost` if none arrives in time. */
 export function ask(
   peers: Pick<Peers, "askWithin">,
   name: string,
