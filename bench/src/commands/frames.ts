@@ -17,7 +17,7 @@ const titles: Readonly<Record<CountedRequest, string>> = {
   "watched put": "put, with watchers of other keys",
   patch: "patch",
   find: "find, a page of 20",
-  ticks: "the ticks of a write",
+  ticks: "background, per write",
 };
 
 const sizes = wholes("--members", flags.members).sort((a, b) => a - b);
@@ -35,4 +35,4 @@ const lines = series.map(({ title, values }) => ({
 }));
 console.log(markdown(lines));
 if (flags.plot !== "")
-  await writeFile(flags.plot, linePlot({ x: "nodes", y: "frames for one request" }, sizes, series));
+  await writeFile(flags.plot, linePlot({ x: "nodes", y: "messages for one request" }, sizes, series));
