@@ -5,13 +5,20 @@
 
 /** One member's wall clock, as measured by another. */
 export interface ClockReading {
-  /** Its wall time minus the measuring member's monotonic time, in milliseconds: constant until the clock is set. */
+  /**
+   * The measured member's wall time minus the measuring member's monotonic time, in milliseconds. Apart from drift, it
+   * stays constant until someone sets that wall clock.
+   */
   readonly offsetMs: number;
   /** How far the two clocks may have drifted apart since the measurement. */
   readonly doubtMs: number;
 }
 
-/** The median offset (of two readings, the earlier time). @throws RangeError without readings */
+/**
+ * The median of the clocks' offsets. With an even number of readings, it is the earlier of the two middle ones.
+ *
+ * @throws RangeError if there are no readings
+ */
 export function middleOffset(readings: readonly ClockReading[]): number {
   const middle = readings.toSorted((a, b) => a.offsetMs - b.offsetMs)[(readings.length - 1) >> 1];
   if (middle === undefined) throw new RangeError("no clock was read");

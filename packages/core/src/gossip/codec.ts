@@ -1,6 +1,7 @@
 /**
- * The encoding of gossip messages and of snapshots: a format version, a kind, then the parts. Also computes how many
- * bytes each part takes, so that a message can be filled up to its size limit.
+ * The encoding of gossip messages, and of the snapshots in which gossiped data is stored on disk. Each begins with a
+ * format version and a kind. This file also computes how many bytes each part takes, so that a message can be filled up
+ * to its size limit.
  */
 import { unreachable } from "../base/assert.js";
 import { MalformedError, uvarintBytes } from "../base/bytes.js";
@@ -24,7 +25,7 @@ const ENTRY_BYTES_MIN = 4;
 /** Upper bound of a message's bytes before its first digest or delta: format, kind, range, two counts. */
 export const HEAD_BYTES_MAX = 2 + 2 * INSTANCE_BYTES + 2 * COUNT_BYTES_MAX;
 
-/** Upper bound of one entry together with the head of its delta. */
+/** An upper bound on the encoded size of a delta with a single entry, including the delta's header. */
 export function entryBytesMax(keyBytesMax: number, valueBytesMax: number): number {
   return INSTANCE_BYTES + 4 * 8 + COUNT_BYTES_MAX + 2 * COUNT_BYTES_MAX + keyBytesMax + valueBytesMax + 8;
 }
@@ -38,7 +39,10 @@ export function deltaHeadBytes({ instance, boot, heartbeat, base, after }: Omit<
   return digestBytes({ instance, boot, heartbeat, version: base }) + uvarintBytes(after) + COUNT_BYTES_MAX;
 }
 
-/** `previous`: the version of the entry before it in the delta. Versions are encoded as differences. */
+/**
+ * The encoded size of a gossip entry. `previous` is the version of the entry before it in the delta, because versions
+ * are encoded as differences.
+ */
 export function entryBytes(entry: GossipEntry, previous: number): number {
   const { key, value, version } = entry;
   const lengths = uvarintBytes(key.length) + uvarintBytes(value.length);
@@ -73,7 +77,7 @@ export function decodeGossip(reader: Reader): GossipMessage {
   return message;
 }
 
-/** Encodes an origin for the disk. */
+/** Encodes all that this node knows of one member's gossiped entries, for storing on disk. */
 export function encodeOrigin(writer: Writer, snapshot: OriginSnapshot): void {
   writer.u8(FORMAT);
   writer.u8(KIND_SNAPSHOT);
@@ -171,8 +175,10 @@ function writeEntries(writer: Writer, entries: readonly GossipEntry[], after: nu
 }
 
 /**
- * `stepMin`: 1 where each version is higher than the one before, 0 for snapshots, which begin with inherited entries,
- * all of version 0.
+ * Reads a list of entries whose versions are encoded as differences, starting from `after`.
+ *
+ * `stepMin` is 1 for a delta, in which each version must be higher than the one before. It is 0 for a snapshot, which
+ * may begin with several entries of version 0: those inherited from before the publisher's last restart.
  */
 function readEntries(reader: Reader, after: number, stepMin: 0 | 1): GossipEntry[] {
   const count = reader.count(ENTRY_BYTES_MIN);
@@ -188,7 +194,8 @@ function readEntries(reader: Reader, after: number, stepMin: 0 | 1): GossipEntry
     if (value.length > limits.gossipValueBytesMax)
       throw new MalformedError(`a gossiped value of ${value.length} bytes`);
     const step = reader.uvarint();
-    // Only inherited entries have equal versions, namely 0.
+    // Versions must rise strictly. The only exception are the leading entries of a snapshot, which may all have version
+    // 0.
     if (step < (version > 0 ? 1 : stepMin)) throw new MalformedError("versions that do not rise");
     version += step;
     if (!Number.isSafeInteger(version)) throw new MalformedError("a version above 2^53 - 1");

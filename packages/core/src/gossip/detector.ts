@@ -18,16 +18,22 @@ export const PHI_SUSPECT = 8;
 export const PHI_DOWN = 16;
 
 /**
- * The least number of missed heartbeats before a member is suspected or called down, however high phi is. Without it, a
- * short run of very regular heartbeats would make the detector too sensitive.
+ * The fewest missed heartbeats after which a member is suspected (`DOWN_INTERVALS_MIN`: declared down), however high
+ * phi is. Without this minimum, a short run of very regular heartbeats would make the detector too sensitive.
  */
 const SUSPECT_INTERVALS_MIN = 4;
 const DOWN_INTERVALS_MIN = 12;
-/** Among so many members a heartbeat passes through several others, and four intervals without one are not rare. */
+/**
+ * From this cluster size on, a member is suspected only after more missed heartbeats. A heartbeat is then relayed
+ * through several other members, and four intervals without one are not rare.
+ */
 const MANY_MEMBERS = 100;
 const SUSPECT_INTERVALS_MIN_AMONG_MANY = 5;
 
-/** Until enough heartbeats were seen, the configured interval counts as this many samples, with this deviation. */
+/**
+ * The prior for the statistics of heartbeat intervals, which matters until enough real ones were seen. The configured
+ * interval counts as this many samples, with a standard deviation of `PRIOR_DEVIATION_INTERVALS` intervals.
+ */
 const PRIOR_SAMPLES = 5;
 const PRIOR_DEVIATION_INTERVALS = 0.5;
 const DEVIATION_INTERVALS_MIN = 0.25;
@@ -40,12 +46,15 @@ interface Rhythm {
 interface Watch {
   /** When the last heartbeat arrived, on a clock that excludes this node's own stalls. */
   heardAtMs: number;
-  /** The same on the monotonic clock; undefined while no heartbeat has arrived. */
+  /** When the last heartbeat arrived, on the monotonic clock. Undefined while none has arrived. */
   lastHeardMs: number | undefined;
   readonly intervalsMs: number[];
   /** Where in `intervalsMs`, a ring buffer, the next interval is written. */
   next: number;
-  /** Undefined until it is needed: most members are never silent for long enough. */
+  /**
+   * The cached mean and standard deviation of `intervalsMs`. They are computed only on demand, because most members are
+   * never silent for long enough to need them.
+   */
   rhythm: Rhythm | undefined;
 }
 
@@ -64,7 +73,7 @@ export class FailureDetector {
     this.#samplesMax = options.samplesMax ?? limits.heartbeatSamplesMax;
   }
 
-  /** A new heartbeat of `instance` reached this node at `nowMs` (monotonic). */
+  /** Reports that a new heartbeat of `instance` reached this node at `nowMs`, on the monotonic clock. */
   heard(instance: number, nowMs: number): void {
     const awakeMs = nowMs - this.#stalledMs;
     const watch = this.#watches.get(instance);
@@ -76,8 +85,9 @@ export class FailureDetector {
     watch.lastHeardMs = nowMs;
     const intervalMs = Math.max(0, awakeMs - watch.heardAtMs);
     watch.heardAtMs = Math.max(watch.heardAtMs, awakeMs);
-    // Leave out long silences: an outage is not part of a healthy member's rhythm, and as a sample it would delay the
-    // detection of the next one. Leave out the time since `expect` too, which is no interval between heartbeats.
+    // Do not learn from a long silence: an outage says nothing about a healthy member's heartbeat intervals, and as a
+    // sample it would delay the detection of the next outage. Do not learn from the time between `expect` and the first
+    // heartbeat either, because that is not an interval between two heartbeats.
     if (!wasExpected && intervalMs < DOWN_INTERVALS_MIN * this.#intervalMs) this.#learn(watch, intervalMs);
   }
 

@@ -5,8 +5,8 @@ import type { Delta, Digest, GossipEntry } from "./messages.js";
 import type { Origin } from "./origin.js";
 
 /**
- * What a peer is missing: the entries of `origin` above the version `after`, which is 0 if it knows nothing of this
- * incarnation.
+ * The gossip entries that a peer is missing from one publishing member (`origin`): those above the version `after`. It
+ * is 0 if the peer knows nothing of what that member has published since its last restart.
  */
 export interface Missing {
   readonly origin: Origin;
@@ -25,14 +25,17 @@ interface OpenDelta {
 }
 
 /**
- * Fills at most `budgetBytes` with deltas: one entry of each origin in turn, oldest first, then a second of each, and
- * so on ("scuttle-breadth"). If an origin's next entry does not fit, its delta ends there, so the version that the
- * receiver then claims is correct.
+ * Fills at most `budgetBytes` with the gossip entries that a peer is missing, as one delta for each publishing member
+ * (origin). It takes the oldest missing entry of each origin, then the second of each, and so on ("scuttle-breadth" in
+ * the Scuttlebutt paper). If an origin's next entry does not fit, its delta ends there, so the receiver never has a gap
+ * below the version that it then claims to know.
  *
  * The paper found that "scuttle-depth", the longest backlog first, keeps the worst backlog shorter. But here the rare
  * entries matter most, such as a membership event of a quiet node, and with depth first they would wait behind every
- * busier node. The turn starts at a random origin, so that entries which did not fit get their chance later, and so
- * that two peers of a new member send it different entries.
+ * busier node.
+ *
+ * The first origin is chosen at random, so that entries which did not fit get their chance later, and so that two peers
+ * of a new member send it different entries.
  */
 export function fillDeltas(missing: readonly Missing[], budgetBytes: number, rng: Rng): Filled<Delta> {
   let left = budgetBytes;
@@ -45,7 +48,8 @@ export function fillDeltas(missing: readonly Missing[], budgetBytes: number, rng
     if (headBytes > left) break;
     const one: OpenDelta = { head, pending: origin.after(after), taken: 0 };
     const [first] = one.pending;
-    // A delta without entries is still useful: its head announces a new incarnation.
+    // A delta without entries is still useful, because its header tells the peer that the publishing member has
+    // restarted.
     const cost = headBytes + (first === undefined ? 0 : entryBytes(first, after));
     if (cost > left) continue;
     left -= cost;

@@ -1,10 +1,16 @@
 /**
- * The data of gossip: digests (how much a member knows of each origin), deltas (the entries that a peer is missing),
- * and the three messages of a round (Dynamo §4.8; van Renesse et al., "Efficient Reconciliation and Flow Control for
- * Anti-Entropy Protocols", 2008).
+ * The data of gossip (Dynamo §4.8; van Renesse et al., "Efficient Reconciliation and Flow Control for Anti-Entropy
+ * Protocols", 2008).
+ *
+ * Each member publishes its own key-value entries, and is called their *origin*. Each start of a member is a new
+ * *incarnation*, whose versions count from 1 again. A *digest* says how much the sender knows of one origin, and a
+ * *delta* has the entries that a peer is missing. A round consists of three messages: `Syn`, `Ack` and `Ack2`.
  */
 
-/** One published fact. Each change that its origin makes gets the origin's next `version`, from 1. */
+/**
+ * One fact that a member publishes by gossip. Each change of any of its entries gets that member's next `version`, from
+ * 1.
+ */
 export interface GossipEntry {
   readonly key: string;
   readonly value: Uint8Array;
@@ -12,35 +18,47 @@ export interface GossipEntry {
 }
 
 /**
- * How much the sender knows of an origin: all its current entries up to `version`. `boot: 0`, which is below every real
- * one, asks for an origin that the sender does not know yet.
+ * How much the sender knows of the entries that one member (the origin) publishes: all current ones up to `version`. A
+ * digest with `boot: 0`, which is lower than any real one, asks for an origin that the sender does not know yet.
  */
 export interface Digest {
-  /** The instance that publishes, a 48-bit number. */
+  /** The 48-bit instance ID of the publishing member. */
   readonly instance: number;
-  /** Its incarnation: the number of times it was started. */
+  /** How many times the publishing member has been started. Each start is a new *incarnation* of its entries. */
   readonly boot: number;
-  /** Its heartbeat: rises with every gossip round of the instance and restarts with each boot. */
+  /**
+   * The publishing member's heartbeat counter. It rises with each of that member's gossip rounds, and is reset by a
+   * restart.
+   */
   readonly heartbeat: number;
   readonly version: number;
 }
 
-/** The origin's current entries above the version `after`, in version order, complete up to the last one. */
+/**
+ * The entries of one publishing member (the origin) that a peer is missing: the current ones above the version `after`,
+ * in version order. The list may end early, but has no gaps.
+ */
 export interface Delta {
   readonly instance: number;
   readonly boot: number;
   readonly heartbeat: number;
-  /** The version at which the origin, after its start, had republished everything that it keeps across restarts. */
+  /**
+   * After a restart, a member first publishes again all entries that it keeps across restarts. This is the version of
+   * the last of these. Once a receiver has reached it, it drops what is left from before the restart.
+   */
   readonly base: number;
-  /** A receiver that knows less than this version must ignore the delta: entries would be missing in between. */
+  /**
+   * The version after which this delta's entries begin. A receiver that has not reached this version must ignore the
+   * delta, because it would miss the entries in between.
+   */
   readonly after: number;
   readonly entries: readonly GossipEntry[];
 }
 
 /**
- * Opens a round. `digests` lists all that the sender knows of the instances from `from` to `to` (inclusive, wrapping
- * past the largest): an instance in this range without a digest is unknown to the sender. The range covers all
- * instances unless the message would be too long.
+ * The first message of a gossip round. `digests` says how much the sender knows of each instance whose ID is in the
+ * range from `from` to `to` (inclusive, and wrapping around after the largest ID). So an instance in this range without
+ * a digest is unknown to the sender. The range covers all instances, unless the message would be too long.
  */
 export interface Syn {
   readonly kind: "syn";
@@ -52,8 +70,9 @@ export interface Syn {
 }
 
 /**
- * Answers a syn: deltas that the opener is missing, and digests of the origins that the opener knows more of, or knows
- * an older heartbeat of.
+ * The second message of a gossip round, in response to a `Syn`. `deltas` has the entries that the round's initiator is
+ * missing. `digests` covers the members of which the initiator knows more, to request those entries, and the members of
+ * which it has an older heartbeat.
  */
 export interface Ack {
   readonly kind: "ack";
@@ -61,7 +80,7 @@ export interface Ack {
   readonly deltas: readonly Delta[];
 }
 
-/** Ends a round: the deltas that the other side is missing. */
+/** The third and last message of a gossip round: the entries that the peer has requested in its `Ack`. */
 export interface Ack2 {
   readonly kind: "ack2";
   readonly deltas: readonly Delta[];
@@ -69,7 +88,10 @@ export interface Ack2 {
 
 export type GossipMessage = Syn | Ack | Ack2;
 
-/** All that is known of one origin, as stored on disk. Entries of version 0 are inherited from its previous incarnation. */
+/**
+ * All that this node knows of one member's gossiped entries, as stored on disk. Entries of version 0 are left over from
+ * before that member's last restart.
+ */
 export interface OriginSnapshot {
   readonly instance: number;
   readonly boot: number;
@@ -86,7 +108,10 @@ export function inRange(instance: number, from: number, to: number): boolean {
   return from <= to ? instance >= from && instance <= to : instance >= from || instance <= to;
 }
 
-/** Whether `a` knows more of an origin than `b`: a later incarnation, or a higher version of the same. */
+/**
+ * Whether `a` knows more of a member's gossiped entries than `b`: it knows of a later start, or a higher version within
+ * the same start.
+ */
 export function isAhead(a: Pick<Digest, "boot" | "version">, b: Pick<Digest, "boot" | "version">): boolean {
   return a.boot > b.boot || (a.boot === b.boot && a.version > b.version);
 }

@@ -1,13 +1,16 @@
 /**
- * One origin's published entries as one node knows them: all up to some version (the state per participant in
- * Scuttlebutt; Dynamo §4.8.1).
+ * The entries that one member (the *origin*) has published by gossip, as far as this node knows them: all up to some
+ * version (the state per participant in Scuttlebutt; Dynamo §4.8.1).
  */
 import { assert } from "../base/assert.js";
 import { equalBytes } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
 import type { Delta, Digest, GossipEntry, OriginSnapshot } from "./messages.js";
 
-/** A change of an entry's value. `value: undefined`: the origin restarted and no longer publishes the key. */
+/**
+ * A change of a gossiped entry that `instance` publishes. `value` is undefined if the entry is gone, as when that
+ * member has restarted and no longer publishes the key.
+ */
 export interface Change {
   readonly instance: number;
   readonly key: string;
@@ -16,21 +19,26 @@ export interface Change {
 
 const INHERITED = 0;
 
-/** What is wrong with an entry that another member sent, or undefined. */
+/** Validates a gossip entry that another member sent. Returns what is wrong with it, or undefined if it is valid. */
 export type EntryJudge = (key: string, value: Uint8Array) => string | undefined;
 
 /**
- * Reconciliation relies on this invariant: at `version` v, this node has every entry that the origin published at or
- * below v and has not replaced since. An entry that was replaced above v may be missing or still have its old value;
- * later deltas bring it.
+ * The entries that one member (the *origin*) has published since its last start, as far as this node knows them.
  *
- * A later incarnation replaces an earlier one in one step: the earlier entries stay readable (as inherited entries of
- * version 0, which are never passed on) until the new incarnation is known up to its `base`. Otherwise, while a
- * restarted member republishes its entries in several messages, its facts would vanish for a while, and the ring
- * computed from them would flap.
+ * Reconciliation relies on this invariant: at `version` v, this node has every entry that the origin published at or
+ * below v and has not replaced since. An entry that was replaced above v may be missing or still have its old value,
+ * until a later delta brings it.
+ *
+ * When the origin restarts, it publishes its entries again, up to the version `base`. Until this node has received all
+ * of them, the entries from before the restart stay readable. They are kept as *inherited* entries of version 0, which
+ * are never passed on. Otherwise, while a restarted member republishes its entries in several messages, its facts would
+ * vanish for a while, and the ring computed from them would flap.
  */
 export class Origin {
-  /** In version order: a changed key moves to the end. Inherited entries come first. */
+  /**
+   * The entries by key, in version order: a changed key moves to the end. Entries left from before the publisher's
+   * restart have version 0, and come first.
+   */
   readonly #entries = new Map<string, GossipEntry>();
   #heartbeat = 0;
   #version = 0;
@@ -45,8 +53,8 @@ export class Origin {
   ) {}
 
   /**
-   * This node's own entries at its start: it first republishes what it keeps across restarts, and `base` is the version
-   * where that ends.
+   * Creates this node's own gossip entries at startup. It first publishes again the entries that it keeps across
+   * restarts (`republished`), and `base` becomes the version of the last of them.
    */
   static start(instance: number, boot: number, republished: ReadonlyMap<string, Uint8Array>): Origin {
     const origin = new Origin(instance, boot, republished.size);
@@ -62,7 +70,11 @@ export class Origin {
     return origin;
   }
 
-  /** A new incarnation of `earlier`, of which only the head of a delta is known so far. */
+  /**
+   * Creates the state for a member that is new or has restarted, from the header of its first `delta`. The entries
+   * known from before the restart (`earlier`) are kept with version 0 until the member has republished its own. The
+   * delta's entries are not applied yet.
+   */
   static succeeding(earlier: Origin | undefined, delta: Delta): Origin {
     const origin = new Origin(delta.instance, delta.boot, delta.base);
     for (const { key, value } of earlier?.entries() ?? []) origin.#put({ key, value, version: INHERITED });
@@ -112,7 +124,10 @@ export class Origin {
     return { ...this.digest(), base: this.base, entries: [...this.#entries.values()] };
   }
 
-  /** Publishes a value, as the origin itself. Returns false when the value is unchanged. */
+  /**
+   * Publishes a value under the next version. Only for this node's own entries. Returns false if the key has this value
+   * already.
+   */
   publish(key: string, value: Uint8Array): boolean {
     const known = this.get(key);
     if (known !== undefined && equalBytes(known, value)) return false;
@@ -120,7 +135,10 @@ export class Origin {
     return true;
   }
 
-  /** Takes note of a heartbeat. Returns true when it is newer than the last one: the origin was alive since. */
+  /**
+   * Records a heartbeat of the publishing member. Returns true if it is newer than the last known one, which shows that
+   * the member has been alive since.
+   */
   hear(heartbeat: number): boolean {
     if (heartbeat <= this.#heartbeat) return false;
     this.#heartbeat = heartbeat;
@@ -128,9 +146,11 @@ export class Origin {
   }
 
   /**
-   * Applies a delta of this incarnation and adds the values that changed to `changes`. A delta that is already known
-   * changes nothing. Stops before the first invalid entry and returns what is wrong with it: this node then knows the
-   * origin up to the version before, and passes on no more than that.
+   * Applies a delta from the same start of the publishing member, and adds the values that changed to `changes`. A
+   * delta that is already known, or that would leave a gap, changes nothing.
+   *
+   * Stops before the first invalid entry, and returns what is wrong with it. This node then knows the member's entries
+   * up to the preceding version, and passes on no more than that.
    */
   extend(delta: Delta, changes: Change[], judge: EntryJudge = () => undefined): string | undefined {
     assert(delta.instance === this.instance && delta.boot === this.boot, "a delta is applied to its own incarnation");
@@ -151,8 +171,9 @@ export class Origin {
   }
 
   /**
-   * Corrects entries of known versions by those that the origin itself sends, from its first one on. Another member may
-   * have passed on a false one (I165). The versions stay the same, so no digest would ever show the difference.
+   * Replaces false entries, using a delta that the publishing member has sent itself, and that begins at its first
+   * version. A faulty member may have relayed a wrong value under a real version number (I165). Digests compare only
+   * version numbers, so ordinary gossip would never find that difference.
    */
   correct({ entries }: Delta, changes: Change[], judge: EntryJudge): void {
     const own = new Map(entries.map((entry) => [entry.version, entry]));
@@ -161,7 +182,9 @@ export class Origin {
     const isRight = (entry: GossipEntry): boolean => {
       const said = own.get(entry.version);
       if (said !== undefined) return said.key === entry.key && equalBytes(said.value, entry.value);
-      // A false entry may have taken the version of one that the origin has replaced since.
+      // The publisher lists no entry with this version. If the version is beyond the delta, it cannot be judged.
+      // Otherwise the entry is false if the publisher has the same key at a lower version: it has taken the number of
+      // an entry that was replaced since.
       return entry.version > last || entry.version < (ownVersions.get(entry.key) ?? Infinity);
     };
     const kept = [...this.#entries.values()].filter(isRight);

@@ -6,7 +6,7 @@ import { limits } from "../base/limits.js";
 import type { Rng } from "../base/rng.js";
 
 export interface PeerView<Peer> {
-  /** Members that seem up, and suspected ones; without this node. */
+  /** The members that seem up or are only suspected, without this node. */
   readonly live: readonly Peer[];
   /** Members that seem to be down. */
   readonly down: readonly Peer[];
@@ -14,17 +14,21 @@ export interface PeerView<Peer> {
   readonly seeds: readonly Peer[];
 }
 
-/** How many of so many live peers an ordinary round reaches. */
+/**
+ * How many live peers an ordinary gossip round contacts, given the number of live peers. In a large cluster it is one
+ * fewer.
+ */
 function fanoutAmong(live: number): number {
   return live < limits.gossipManyMembers ? limits.gossipFanout : limits.gossipFanout - 1;
 }
 
 /**
- * Chooses up to `fanout` live peers, and sometimes two more:
- * - A member that seems down, with a probability that grows with their share. This is how its return is noticed, and
- *   how two halves of a healed network find each other.
- * - A seed, always while fewer live members than seeds are known. Clusters that formed apart meet there ("to prevent
- *   logical partitions, some nodes play the role of seeds").
+ * Chooses the peers for one gossip round: up to `fanout` live ones at random, and sometimes two more:
+ *
+ * - A member that seems down, with a probability that grows with the share of such members. This is how its return is
+ *   noticed, and how the two sides of a healed network partition find each other.
+ * - A seed. That is more likely in a small cluster, and certain while fewer live members than seeds are known. Groups
+ *   of nodes that formed separately meet there ("to prevent logical partitions, some nodes play the role of seeds").
  */
 export function choosePeers<Peer>(rng: Rng, view: PeerView<Peer>, fanout = fanoutAmong(view.live.length)): Peer[] {
   const { live, down, seeds } = view;
@@ -37,7 +41,10 @@ export function choosePeers<Peer>(rng: Rng, view: PeerView<Peer>, fanout = fanou
   return [...chosen];
 }
 
-/** `count` different items: the first steps of a shuffle, so the cost does not grow with the number of members. */
+/**
+ * Picks `count` different items at random. It runs only the first steps of a shuffle, without copying the array, so the
+ * cost does not grow with the number of members.
+ */
 function sample<T>(rng: Rng, items: readonly T[], count: number): T[] {
   const moved = new Map<number, number>();
   const picked: T[] = [];

@@ -1,6 +1,7 @@
 /**
- * What one node knows of all origins, and the three-message round that reconciles it with a peer (Dynamo §4.8.1;
- * Scuttlebutt, van Renesse et al. 2008).
+ * What one node knows of the entries that all members publish by gossip, and the three-message round that reconciles
+ * this with a peer (Dynamo §4.8.1; Scuttlebutt, van Renesse et al. 2008). The member that publishes an entry is called
+ * its *origin*.
  */
 import { assert, unreachable } from "../base/assert.js";
 import { limits } from "../base/limits.js";
@@ -14,21 +15,21 @@ import { Origin } from "./origin.js";
 import type { Change, EntryJudge } from "./origin.js";
 
 export interface GossipOptions {
-  /** This node's instance, a 48-bit number that no other data folder has. */
+  /** This node's instance ID, a 48-bit number that no other data directory has. */
   readonly instance: number;
-  /** Its incarnation: counts from 1 and rises at every start. It must be on disk before it is used here. */
+  /** The number of times this node has been started, from 1. It must be on disk before it is used here. */
   readonly boot: number;
   /** Chooses what goes into a message when not all fits. */
   readonly rng: Rng;
   /**
-   * The entries that this instance keeps across restarts; it publishes them again now. Peers go on using those of the
-   * previous incarnation until they have received all of them.
+   * The gossip entries that this node keeps across restarts, and publishes again now. Peers keep using the entries from
+   * before the restart until they have received all of these.
    */
   readonly republish?: ReadonlyMap<string, Uint8Array>;
   /** The size limit of an encoded message. */
   readonly messageBytesMax?: number;
   readonly valueBytesMax?: number;
-  /** Judges what others say before it is stored or passed on. By default all of it is valid. */
+  /** Validates what other members send before it is stored or passed on. By default everything is accepted. */
   readonly judge?: GossipJudge;
 }
 
@@ -37,36 +38,44 @@ export interface GossipJudge {
   /** Whether an instance can have been started this many times by now. */
   readonly isPossibleBoot: (boot: number) => boolean;
   /**
-   * Who publishes in this instance's name, by the value of {@link START_KEY}: `copy` is another process on a copy of
-   * this data folder. `own` and `forged` are false claims of other members.
+   * Judges who has published entries under this node's own instance ID, by their value of {@link START_KEY}. `copy`
+   * means another process that runs on a copy of this data directory. `own` (the value is from a start of this very
+   * directory) and `forged` both mean that another member has made a false claim.
    */
   readonly start: (mark: Uint8Array | undefined) => "own" | "copy" | "forged";
 }
 
-/** The first entry of each incarnation: a mark by which an instance recognises its own starts. */
+/**
+ * The key of the first entry that a member publishes after each start. Its value is a proof that only that member's
+ * data directory can create, by which the member tells its own starts from those of a copy, and from forgeries.
+ */
 export const START_KEY = "state/start";
 
-/** What a digest says of an origin that its sender does not know. */
+/**
+ * The fields of a digest for a member of which the sender knows nothing. Sending it requests all of that member's
+ * entries.
+ */
 const UNKNOWN = { boot: 0, heartbeat: 0, version: 0 };
 
 const BELIEVER: GossipJudge = { entry: () => undefined, isPossibleBoot: () => true, start: () => "copy" };
 
 /**
- * What a message changed. Durable entries in `changes` must be stored (by the `snapshot` of their instance) before they
- * are acted on.
+ * What a received gossip message has changed. Entries in `changes` that must survive a restart have to be stored,
+ * through the `snapshot` of their instance, before they are acted on.
  */
 export interface News {
   readonly changes: readonly Change[];
   /** Instances with a new heartbeat, each once: input for the failure detector. */
   readonly heard: readonly number[];
   /**
-   * Another process gossips as this instance (from a cloned or restored data folder), or this one's `boot` went
-   * backwards. This node must stop.
+   * Whether another process gossips under this node's instance ID, from a cloned or restored data directory, or this
+   * node's count of starts (`boot`) went backwards. This node must then stop.
    */
   readonly rival: boolean;
   /**
-   * A peer believes a false claim about the number of this instance's starts. This node must continue with a higher
-   * boot (see `reincarnate`), or peers ignore what it publishes.
+   * Set if a peer holds false data under this node's instance ID, which is ahead of what this node has published. The
+   * value is the count of starts (`boot`) that this data claims. This node must continue with a higher count (see
+   * `reincarnate`), or peers would ignore what it publishes.
    */
   readonly claimedBoot: number | undefined;
   /** What was invalid in the message; the rest of it was applied. */
@@ -74,7 +83,7 @@ export interface News {
 }
 
 export interface Received extends News {
-  /** The answer to send to the peer that sent the message. */
+  /** The reply to send to the peer that sent the message, if any. */
   readonly reply: GossipMessage | undefined;
 }
 
@@ -140,12 +149,16 @@ export class GossipState {
     return isCounted && this.#self.bytes + key.length + value.length <= limits.gossipOriginBytesMax;
   }
 
-  /** How much this node publishes, as a share of what it may: from 0 to 1. */
+  /** How much of its limit on gossiped entries this node uses, by number or by size, from 0 to 1. */
   get fullness(): number {
     return Math.max(this.#self.size / limits.gossipEntriesMax, this.#self.bytes / limits.gossipOriginBytesMax);
   }
 
-  /** Publishes all entries again as a later incarnation, so that peers drop a false claim. `boot` must be on disk. */
+  /**
+   * Publishes all of this node's entries again under a higher count of starts, as if it had restarted. Peers then drop
+   * false data that a faulty member has spread in this node's name. `boot` must be on disk already, and `mark` is the
+   * new value of {@link START_KEY}.
+   */
   reincarnate(boot: number, mark: Uint8Array): void {
     assert(boot > this.#self.boot, "a boot rises");
     const entries = new Map([[START_KEY, mark]]);
@@ -164,7 +177,7 @@ export class GossipState {
     return this.#origins.get(instance)?.get(key);
   }
 
-  /** The latest boot of `instance` that this node knows of. */
+  /** How many times `instance` has been started, as far as this node knows. */
   bootOf(instance: number): number | undefined {
     return this.#origins.get(instance)?.boot;
   }
@@ -186,14 +199,17 @@ export class GossipState {
   }
 
   /**
-   * All that is known of an origin, to be stored on disk. It is stored as a whole, because the claimed `version` is
-   * only true of all entries together.
+   * All that this node knows of one member's gossiped entries, for storing on disk. They must be stored as a whole,
+   * because the snapshot's `version` promises that no entry up to that version is missing.
    */
   snapshot(instance: number): OriginSnapshot | undefined {
     return this.#origins.get(instance)?.snapshot();
   }
 
-  /** Restores origins from disk. Skips this instance's own (see `republish`) and those of which more is known already. */
+  /**
+   * Loads the members' gossiped entries from snapshots on disk. Skips this node's own entries, which the option
+   * `republish` supplies, and snapshots that are not newer than what is known already.
+   */
   restore(snapshots: Iterable<OriginSnapshot>): void {
     for (const snapshot of snapshots) {
       const known = this.#origins.get(snapshot.instance);
@@ -211,15 +227,17 @@ export class GossipState {
     const { items } = fillDigests(this.#digests(turn), budget);
     const next = turn[items.length];
     const from = next === undefined ? 0 : (turn[0] ?? 0);
-    // The range ends just before the first instance whose digest did not fit: instances without a digest in between are
-    // unknown to this node.
+    // The range of instance IDs ends just before the first instance whose digest did not fit. So the peer can conclude
+    // that any instance in the range without a digest is unknown to this node.
     const to = next === undefined ? INSTANCE_MAX : (next + INSTANCE_MAX) % (INSTANCE_MAX + 1);
     return { kind: "syn", self, from, to, digests: items };
   }
 
   /**
-   * Handles a message of a round. Messages may be lost, repeated or reordered without harm. `from`: the instance that
-   * sent it, if that is certain. What it says of itself outranks what others have passed on.
+   * Handles a message of a gossip round. Messages may be lost, repeated or reordered without harm.
+   *
+   * `from` is the instance that sent the message, if that is certain. Its own entries, when it sends them itself,
+   * override copies that other members have relayed.
    */
   receive(message: GossipMessage, from?: number): Received {
     const news: CollectedNews = {
@@ -261,10 +279,12 @@ export class GossipState {
     for (const digest of [syn.self, ...syn.digests]) {
       mentioned.add(digest.instance);
       const mine = this.#compare(digest, news, missing, digest.instance === from);
-      // Asks for everything that the peer knows in this node's name: the first entry tells who published it.
+      // If the peer knows more under this node's instance ID than this node has published, request all of it. The first
+      // entry shows whether it comes from a copy of this data directory, or is a false claim.
       if (this.#isClaim(digest)) wanted.push({ instance: digest.instance, ...UNKNOWN });
       else if (isAhead(digest, mine)) wanted.push(mine);
-      // From time to time, asks an instance for all that it publishes, to correct what others have passed on falsely.
+      // From time to time, request all of the peer's own entries, to correct any that other members have relayed
+      // falsely.
       else if (digest.instance === from && this.#rng.chance(1 / limits.gossipCheckRounds))
         wanted.push({ ...mine, version: 0 });
       else if (mine.boot === digest.boot && mine.heartbeat > digest.heartbeat) newerHeartbeats.push(mine);
@@ -283,9 +303,13 @@ export class GossipState {
   }
 
   /**
-   * Takes note of the heartbeat in a peer's digest and of the entries that the peer is missing. Returns this node's own
-   * digest of that origin. `isOfPeer`: the digest is the peer's own. If more is known of it than it says, it gets all of that: the
-   * first entry tells who published it. Others may not reach it to send it their digests, if the claim is a false address.
+   * Compares a peer's digest of one member with what this node knows. Records a newer heartbeat in `news`, and adds to
+   * `missing` the entries that the peer lacks. Returns this node's digest of that member.
+   *
+   * `isOfPeer` says that the digest describes the peer itself. If this node knows more of the peer than the peer does,
+   * that data is false or comes from a copy. The peer then gets all of it, because the first entry shows who published
+   * it. It might never learn of it otherwise: if the data has a false address, others cannot reach the peer to send it
+   * their digests.
    */
   #compare(digest: Digest, news: CollectedNews, missing: Missing[], isOfPeer = false): Digest {
     const { instance, boot, heartbeat, version } = digest;
@@ -296,20 +320,28 @@ export class GossipState {
     return origin.digest();
   }
 
-  /** Whether a peer knows more of this instance than this node itself. */
+  /**
+   * Whether a peer's digest is about this node, and is ahead of what this node has really published. That means a false
+   * claim, or a running copy of this data directory.
+   */
   #isClaim({ instance, boot, heartbeat, version }: Digest): boolean {
     const self = this.#self;
     if (instance !== self.instance) return false;
     return isAhead({ boot, version }, self) || (boot === self.boot && heartbeat > self.heartbeat);
   }
 
-  /** What others know in this node's name. A delta that begins in the middle does not tell who published it. */
+  /**
+   * Handles a delta that a peer has under this node's own instance ID. It may reveal a running copy of this data
+   * directory (`news.rival`), or a false claim (`news.claimedBoot`). A delta that lacks the first entry is ignored,
+   * because only that entry shows who published it.
+   */
   #hearOfSelf(delta: Delta, news: CollectedNews): void {
     if (delta.after > 0) return;
     const version = delta.entries.at(-1)?.version ?? 0;
     const mark = delta.entries.find(({ key }) => key === START_KEY)?.value;
     const isClaim = this.#isClaim({ ...delta, version });
-    // A member also sends the marks of earlier starts, as a proof that this node's folder is an old copy.
+    // Check the start entry even if the delta is not ahead of this node. A member also sends those of earlier starts,
+    // to prove that this node's data directory is an old copy.
     if ((isClaim || mark !== undefined) && this.#judge.start(mark) === "copy") news.rival = true;
     else if (isClaim) news.claimedBoot = Math.max(news.claimedBoot ?? 0, delta.boot);
   }
@@ -323,7 +355,8 @@ export class GossipState {
     if (known === this.#self) return this.#hearOfSelf(delta, news);
     let origin = known;
     if (origin === undefined || delta.boot > origin.boot) {
-      // This delta begins in the middle of an unknown incarnation. Ignore it: the next round brings its first entries.
+      // The delta is from a start of the member that this node does not know yet, and lacks its first entries. Ignore
+      // it: a later round brings them from the beginning.
       if (delta.after > 0) return;
       if (known === undefined && this.#origins.size >= limits.gossipOriginsMax) {
         news.problem ??= `more than ${limits.gossipOriginsMax} instances`;

@@ -1,7 +1,7 @@
 /**
- * One side of an exchange between two hash trees: starting at the root, it descends only where sums differ, down to the
- * keys that differ (Dynamo §4.7). With d differing keys this costs O(d · depth), however many keys there are. It goes
- * depth first, which keeps the list of open nodes short.
+ * The initiating side of a comparison of two Merkle trees. Starting at the root, it descends only where the nodes' sums
+ * (their hash values) differ, down to the keys that differ (Dynamo §4.7). With d differing keys this costs O(d ·
+ * depth), however many keys there are. It goes depth first, which keeps the list of unvisited tree nodes short.
  */
 import type { Forest } from "./forest.js";
 import type { HashTree } from "./hash-tree.js";
@@ -9,7 +9,10 @@ import type { PartitionSet } from "./partition-set.js";
 import { childOf, FANOUT, LEVEL_MAX, partitionsUnder, ROOT, topLevel, type Prefix } from "./prefix.js";
 import { NO_DIGEST } from "./sum.js";
 
-/** Asks the other side about a node that differs: for the sums of its children, or for the keys below it. */
+/**
+ * A request to the other replica about a Merkle tree node that differs. It asks for the keys below the node if `keys`
+ * is true, and otherwise for the sums (hash values) of its children.
+ */
 export interface TreeQuery extends Prefix {
   readonly keys: boolean;
 }
@@ -23,7 +26,7 @@ export type NodeAnswer =
   | { readonly kind: "children"; readonly sums: readonly bigint[] }
   | { readonly kind: "keys"; readonly keys: readonly KeyDigest[] };
 
-/** The keys below a differing node, as the other side has them. */
+/** The other replica's keys, with their digests, below a Merkle tree node that differs. */
 export interface DifferingLeaf {
   readonly prefix: Prefix;
   readonly theirs: readonly KeyDigest[];
@@ -36,12 +39,19 @@ export interface Difference {
   readonly theirs: bigint;
 }
 
-/** The most nodes that one message asks about. */
+/** The most Merkle tree nodes that one message asks about. */
 export const QUESTIONS_AT_ONCE = 64;
-/** The most keys that one answer lists. The keys that a longer list would have are left to a later exchange. */
+/**
+ * The most keys that the response for one Merkle tree node lists. Any further keys are left to a later round of
+ * anti-entropy.
+ */
 export const LISTED_KEYS_MAX = 16_384;
 
-/** With more keys below a node of a tree with subtrees, the answer is the node's children, so that all answers fit into one message. */
+/**
+ * The most keys that are listed for one node of a Merkle tree with overfull leaves, as the items of an ordered key
+ * cause. For a node with more keys, the response has the sums of its children instead, so that all responses fit into
+ * one message.
+ */
 const ITEMS_LISTED_MAX = 2_048;
 
 export class Descent {
@@ -55,7 +65,7 @@ export class Descent {
     readonly partitions: PartitionSet,
   ) {}
 
-  /** The next questions; empty when the descent is complete. */
+  /** The next tree nodes to ask the other replica about. Empty when the comparison is complete. */
   next(): readonly TreeQuery[] {
     const questions: TreeQuery[] = [];
     while (questions.length < QUESTIONS_AT_ONCE) {
@@ -68,8 +78,8 @@ export class Descent {
   }
 
   /**
-   * Takes the answers to the questions of {@link next}, in their order. Returns the leaves that differ, or undefined if
-   * the answers do not match the questions.
+   * Takes the other replica's responses to the queries from {@link next}, in the same order, and queues the children
+   * that differ. Returns the leaves that differ, or undefined if the responses do not match the queries.
    */
   answer(nodes: readonly NodeAnswer[]): readonly DifferingLeaf[] | undefined {
     if (nodes.length !== this.#asked.length) return undefined;
@@ -91,7 +101,7 @@ export class Descent {
 
   #compare(prefix: Prefix, theirs: readonly bigint[]): void {
     if (!this.#canDescend(prefix)) return;
-    // Below its leaves, this side has no sums to compare.
+    // If this node is a leaf of the local tree, there are no local sums for its children, so treat all as different.
     const isUnknown = isLeaf(this.forest, prefix);
     for (const [index, sum] of theirs.entries()) {
       const child = childOf(prefix, index);
@@ -101,8 +111,9 @@ export class Descent {
 }
 
 /**
- * The other side of the exchange: returns the sums of a node's children, or "list" if the keys below it are to be
- * listed, or undefined for a question that can't be answered.
+ * Responds to another replica's query about a Merkle tree node. Returns the sums (hash values) of the node's children,
+ * or "list" if the caller must list the keys below the node. Returns undefined if the query can't be served now, as
+ * when a partition has no tree.
  */
 export function answerTo(
   forest: Forest,
@@ -116,7 +127,7 @@ export function answerTo(
     question.level < LEVEL_MAX &&
     (tree.hasSubtrees || tree.hasFullLeaves) &&
     tree.keysAt(question) > ITEMS_LISTED_MAX;
-  // A leaf with so many keys gets its subtree in a moment.
+  // Refuse to list a leaf with too many keys. It is about to get a subtree, into which a later comparison can descend.
   if (isLeaf(forest, question)) return isLong ? undefined : "list";
   if (question.keys && !isLong) return tree === undefined ? undefined : "list";
   const sums = Array.from({ length: FANOUT }, (_, index) => forest.sum(partitions, childOf(question, index)));
@@ -139,8 +150,8 @@ export function differencesOf(mine: readonly KeyDigest[], theirs: readonly KeyDi
 }
 
 /**
- * Whether all `partitions` below the prefix have a hash tree. False for a prefix within another partition: only a faulty
- * member asks about it.
+ * Whether each of the compared `partitions` that the prefix spans has a hash tree. False if the prefix lies within a
+ * partition that is not being compared, which only a faulty member would ask about.
  */
 function hasTrees(forest: Forest, partitions: PartitionSet, prefix: Prefix): boolean {
   const { from, to } = partitionsUnder(prefix, forest.partitionBits);
@@ -151,7 +162,7 @@ function hasTrees(forest: Forest, partitions: PartitionSet, prefix: Prefix): boo
   return true;
 }
 
-/** Whether the prefix is a leaf of this side's tree, or below one. */
+/** Whether the prefix is a leaf of this replica's Merkle tree, or lies below one. */
 function isLeaf(forest: Forest, prefix: Prefix): boolean {
   return prefix.level >= (treeAt(forest, prefix)?.levelAt(prefix) ?? Infinity);
 }

@@ -10,18 +10,28 @@ import { BITS_PER_LEVEL, hashesUnder, partitionsUnder, ROOT, type Prefix } from 
 import { NO_DIGEST, Sum } from "./sum.js";
 
 /**
- * A tree that is being built from pages of an index scan, for a partition or for the keys below one node. Keys of
- * earlier pages are in the tree, and writes change them there.
+ * A Merkle tree that is being built while writes continue, from a paged scan of the store's index. It covers a
+ * partition, or the keys below one tree node.
+ *
+ * Keys of finished pages are in the tree already, so a write of such a key updates the tree. A write of a later key is
+ * remembered until the current page ends, and overrides what the scan found for that key.
  */
 class Build {
   #tree: HashTree | undefined;
   #scanned: { readonly hash: bigint; readonly digest: bigint }[] = [];
-  /** By key hash, the digest after the latest write since this page began. */
+  /**
+   * The keys that were written since the current page of the scan began: for each key hash, the digest after its latest
+   * write.
+   */
   readonly #written = new Map<bigint, bigint>();
   readonly #range: { from: bigint; to: bigint };
   #pageFrom: bigint;
 
-  /** `sharedBits`: as `partitionBits` of the tree. `expected`: the number of keys, for a scan of several pages. */
+  /**
+   * `sharedBits` is the number of leading bits that all key hashes in the tree share. `expected` is the estimated
+   * number of keys, which sizes the tree if the scan takes several pages. `node` restricts the scan to the keys below
+   * that tree node.
+   */
   constructor(
     readonly sharedBits: number,
     readonly expected: number,
@@ -41,7 +51,10 @@ class Build {
     else this.#written.set(hash, after);
   }
 
-  /** Ends the page before the hash `next`. Without it, the scan is complete. */
+  /**
+   * Ends a page of the scan, and adds its keys to the tree. `next` is the first hash of the following page, and is left
+   * out when the scan is complete.
+   */
   endPage(next = this.#range.to + 1n): HashTree {
     const keys = Math.max(next <= this.#range.to ? this.expected : 0, this.#scanned.length + this.#written.size);
     const tree = (this.#tree ??= new HashTree(this.sharedBits, HashTree.levelFor(keys, this.sharedBits)));
@@ -65,14 +78,15 @@ export class Forest {
     return [...this.#trees.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
   }
 
-  /** Whether the partition has a tree that can be relied on. */
+  /** Whether the partition has a complete Merkle tree, which has not been discarded as possibly wrong. */
   has(partition: number): boolean {
     return this.#trees.has(partition);
   }
 
   /**
-   * Updates the trees for a write, in the same step as the store's batch. {@link NO_DIGEST}: the key has no state that
-   * counts, before or after. Returns the partition's tree, if it has one.
+   * Updates the partition's Merkle tree, and any that is being built, for a write that changes a key's digest from
+   * `before` to `after`. Call it in the same synchronous step that hands the write to the store. {@link NO_DIGEST}
+   * stands for a key that is absent, or whose tombstone is being removed. Returns the partition's tree, if it has one.
    */
   changed(partition: number, hash: bigint, before: bigint, after: bigint): HashTree | undefined {
     const tree = this.#trees.get(partition);
@@ -82,8 +96,9 @@ export class Forest {
   }
 
   /**
-   * Begins to build the partition's tree, in the same step as the index scan begins: writes from now on replace what
-   * the scan finds. With `node`, only the keys below that node of the existing tree are scanned.
+   * Begins to build the partition's Merkle tree. Call it in the same synchronous step in which the scan of the store's
+   * index begins, because writes from now on override what the scan finds. With `node`, only a subtree is built, for
+   * the keys below that node of the existing tree.
    */
   begin(partition: number, node?: Prefix): void {
     const sharedBits = node === undefined ? this.partitionBits : node.level * BITS_PER_LEVEL;
@@ -96,14 +111,17 @@ export class Forest {
     if (digest !== NO_DIGEST) this.#buildOf(partition).found(hash, digest);
   }
 
-  /** The index scan pauses, and will go on at the hash `next`. */
+  /**
+   * Reports that the index scan for the partition's new tree has finished a page, and will continue at the hash `next`.
+   */
   pause(partition: number, next: bigint): void {
     this.#buildOf(partition).endPage(next);
   }
 
   /**
-   * The index scan is complete: the new tree replaces the old one, or goes below its full leaf. Returns false if the old one differed, which means
-   * that it had been wrong.
+   * Completes a build after its index scan has ended. The new tree replaces the partition's old one or, if it was built
+   * for one overfull leaf, becomes that leaf's subtree. Returns false if the old tree disagrees with the scan, which
+   * means that it was wrong.
    */
   finish(partition: number): boolean {
     const build = this.#buildOf(partition);
@@ -141,7 +159,10 @@ export class Forest {
     return this.#trees.get(partition)?.root.value;
   }
 
-  /** The sum over all keys with the prefix in `partitions`, which all have a tree. */
+  /**
+   * The value of the Merkle tree node `prefix`: the sum over all keys with that hash prefix in the given `partitions`.
+   * All of these must have a tree.
+   */
   sum(partitions: PartitionSet, prefix: Prefix): bigint {
     const sum = new Sum();
     const { from, to } = partitionsUnder(prefix, this.partitionBits);
@@ -159,7 +180,7 @@ export class Forest {
     return true;
   }
 
-  /** The partition must have a tree. */
+  /** The partition's Merkle tree, which must exist. */
   treeOf(partition: number): HashTree {
     const tree = this.#trees.get(partition);
     assert(tree !== undefined, "the partition has a hash tree");

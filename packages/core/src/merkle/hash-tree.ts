@@ -1,9 +1,9 @@
 /**
- * The hash tree of one partition (Dynamo §4.7). Only the leaves are stored, each the sum over all keys with one prefix;
- * so a write updates one leaf and the root. Inner nodes are added up when an exchange asks for them, which it does only
- * for the few that differ.
+ * The Merkle tree of one partition (Dynamo §4.7). A tree node's value is a sum over all keys with one hash prefix
+ * (sum.ts). Only the leaves and the root are stored, so a write updates one leaf and the root. Inner nodes are added up
+ * when a comparison asks for them, which it does only for the few that differ.
  *
- * The items of an ordered key all fall into a few leaves. Such a leaf gets a tree of its own below it (I402).
+ * The items of an ordered key all fall into a few leaves. Such an overfull leaf gets a subtree of its own (I402).
  */
 import { assert } from "../base/assert.js";
 import { high32 } from "../base/bytes.js";
@@ -12,12 +12,20 @@ import { NO_DIGEST, shareOf, Sum } from "./sum.js";
 
 /** A tree is built deep enough that a leaf has about this many keys at most. An exchange lists all keys of a differing leaf. */
 export const LEAF_KEYS_MAX = 32;
-/** When leaves have twice that many keys, the tree is rebuilt one level deeper, with sixteen times as many leaves. */
+/**
+ * When the leaves have more than this many keys on average, the tree is rebuilt one level deeper, with sixteen times as
+ * many leaves.
+ */
 const CROWDED_KEYS = 2 * LEAF_KEYS_MAX;
 
-/** Evenly spread hashes never put so many keys into one leaf. */
+/**
+ * A leaf with more keys than this is *full*, and gets a subtree of its own. Evenly spread hashes never put so many keys
+ * into one leaf, but the items of an ordered key do.
+ */
 const FULL_LEAF_KEYS = 8 * LEAF_KEYS_MAX;
-/** Words of a leaf: the two lanes of its sum, and the number of its keys. */
+/**
+ * The number of 32-bit words that a leaf takes: two for the halves of its 64-bit sum, and one for its number of keys.
+ */
 const WORDS = 3;
 const NO_SHARE = new Sum();
 
@@ -26,15 +34,15 @@ export class HashTree {
   readonly #root = new Sum();
   readonly #leafBits: number;
   #keys = 0;
-  /** The trees below leaves, and how many keys they have together. */
+  /** The subtrees below overfull leaves, by leaf index. `#keysBelow` is their total number of keys. */
   readonly #subtrees = new Map<number, HashTree>();
   #keysBelow = 0;
-  /** Leaves that have become full, also those of subtrees. */
+  /** The leaves that have too many keys and still wait for a subtree, including leaves of subtrees. */
   readonly #full: Prefix[] = [];
 
   /**
-   * `partitionBits`: how many bits all hashes in the tree share. `level`: the level of the leaves, from the first one
-   * within the partition to {@link LEVEL_MAX}.
+   * `partitionBits` is the number of leading bits that all key hashes in the tree share. `level` is the depth of the
+   * leaves. It ranges from the first level whose nodes lie within one partition to {@link LEVEL_MAX}.
    */
   constructor(
     readonly partitionBits: number,
@@ -74,31 +82,41 @@ export class HashTree {
     return this.#full.length > 0;
   }
 
-  /** Names each leaf that needs a subtree once. */
+  /** Removes and returns a leaf that has too many keys and needs a subtree, or undefined if there is none. */
   takeFullLeaf(): Prefix | undefined {
     return this.#full.pop();
   }
 
-  /** Puts a tree of the keys with this prefix below their leaf, unless that has one, or is no longer full. */
+  /**
+   * Attaches `subtree`, which was built from the keys with this prefix, below the overfull leaf for that prefix. Does
+   * nothing if the leaf has a subtree already, or no longer has too many keys.
+   */
   graft(prefix: Prefix, subtree: HashTree): void {
     const tree = this.#holderOf(prefix);
     if (prefix.level !== tree.level || prefix.level === LEVEL_MAX || subtree.#keys <= FULL_LEAF_KEYS) return;
     const leaf = tree.#leafAt(prefix);
     if (tree.#subtrees.has(leaf)) return;
-    // The leaf has filled up during the scan, so the subtree was made too small.
+    // The subtree was sized before the leaf filled up during the scan, and is no deeper than the leaf. Queue the leaf
+    // for another build.
     if (subtree.level === prefix.level) return void this.#full.push(prefix);
     tree.#subtrees.set(leaf, subtree);
     tree.#keysBelow += subtree.#keys;
     for (const full of subtree.#full.splice(0)) this.#full.push(full);
   }
 
-  /** The level of the leaves at this prefix, which lies within the partition. */
+  /**
+   * The depth of the leaves at this prefix, which is greater where there is a subtree. The prefix must lie within the
+   * partition.
+   */
   levelAt(prefix: Prefix): number {
     const tree = this.#holderOf(prefix);
     return prefix.level === tree.level ? (tree.#subtrees.get(tree.#leafAt(prefix)) ?? tree).level : tree.level;
   }
 
-  /** The number of keys with this prefix, which lies within the partition. Below a leaf, that of the whole leaf. */
+  /**
+   * The number of keys with this prefix, which must lie within the partition. For a prefix below a leaf, it is the
+   * number of keys in that whole leaf.
+   */
   keysAt(prefix: Prefix): number {
     const tree = this.#holderOf(prefix);
     const from = tree.#leafAt(prefix);
@@ -111,7 +129,10 @@ export class HashTree {
     return this.#root;
   }
 
-  /** Replaces the digest of a key; {@link NO_DIGEST} where it has no state that counts. */
+  /**
+   * Updates the tree for a key whose digest changes from `before` to `after`. {@link NO_DIGEST} stands for a key that
+   * is absent, or whose tombstone is being removed.
+   */
   changed(hash: bigint, before: bigint, after: bigint): void {
     if (before === after) return;
     const old = before === NO_DIGEST ? NO_SHARE : shareOf(hash, before);
@@ -136,7 +157,11 @@ export class HashTree {
     return this.level !== other.level || this.#leaves.every((lane, i) => lane === other.#leaves[i]);
   }
 
-  /** `gained`: 1 for a new key, -1 for one that is gone, and else 0. */
+  /**
+   * Adds a 64-bit difference (`high` and `low`) to the root and to the leaf of the key whose hash begins with
+   * `hashHigh`. `gained` is 1 for a new key, -1 for a removed one, and otherwise 0. A leaf that now has too many keys
+   * is appended to `full`.
+   */
   #add(hashHigh: number, high: number, low: number, gained: number, full: Prefix[]): void {
     const path = this.level === 0 ? 0 : hashHigh >>> (32 - this.level * BITS_PER_LEVEL);
     const leaf = path & ((1 << this.#leafBits) - 1);
@@ -156,13 +181,19 @@ export class HashTree {
     }
   }
 
-  /** The subtree that has the node, or else the lowest one above the node. */
+  /**
+   * The tree that contains the node `prefix`: this tree, or one of its nested subtrees. For a prefix below all leaves,
+   * it is the deepest tree above that prefix.
+   */
   #holderOf(prefix: Prefix): HashTree {
     const subtree = prefix.level > this.level ? this.#subtrees.get(this.#leafAt(prefix)) : undefined;
     return subtree === undefined ? this : subtree.#holderOf(prefix);
   }
 
-  /** The first leaf below the prefix, or the one above it. */
+  /**
+   * The index of the first leaf below the prefix. If the prefix is deeper than the leaves, it is the leaf that contains
+   * it.
+   */
   #leafAt({ level, path }: Prefix): number {
     return Math.floor(path * 2 ** ((this.level - level) * BITS_PER_LEVEL)) % 2 ** this.#leafBits;
   }

@@ -10,7 +10,9 @@ export const FANOUT = 16;
 /** The deepest level: a leaf is identified by 32 bits of the hash. */
 export const LEVEL_MAX = 8;
 
-/** All keys whose hash begins with these `level` × 4 bits, read as a number. */
+/**
+ * Identifies a node of the Merkle tree. The node covers all keys whose hash begins with the `level` × 4 bits in `path`.
+ */
 export interface Prefix {
   readonly level: number;
   readonly path: number;
@@ -28,7 +30,10 @@ export function topLevel(partitionBits: number): number {
   return Math.ceil(partitionBits / BITS_PER_LEVEL);
 }
 
-/** The partitions that a prefix spans, `to` included; only one from {@link topLevel} down. */
+/**
+ * The range of partitions that a hash prefix spans, with `to` included. At {@link topLevel} and deeper, that is a
+ * single partition.
+ */
 export function partitionsUnder({ level, path }: Prefix, partitionBits: number): { from: number; to: number } {
   const missing = partitionBits - level * BITS_PER_LEVEL;
   if (missing <= 0) {

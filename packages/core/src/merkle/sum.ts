@@ -1,11 +1,13 @@
 /**
- * The value of a hash tree's node: a sum over its keys, in which their order does not matter. One write updates it in
+ * The value of a Merkle tree node: a sum over its keys, in which their order does not matter. One write updates it in
  * O(1), and trees of different depths can be compared (Dynamo §4.7; the paper hashes the children's hashes instead).
  *
- * A key adds a mix of its hash and its state's digest. Without the mixing, the digests of two keys might cancel out,
- * because they come from one hash function with two seeds. The nodes add rather than XOR, because a key that is counted
- * twice by mistake would vanish from an XOR. A sum has two signed lanes of 32 bits, because JavaScript allocates memory for
- * larger integers.
+ * Each key adds a mix of its hash and its state's digest. Without the mixing, the digests of two keys might cancel out,
+ * because they come from one hash function with two seeds. The values are added, and not XORed, because a key that is
+ * counted twice by mistake would vanish from an XOR.
+ *
+ * A sum consists of two independent signed 32-bit halves (*lanes*), because JavaScript allocates memory for larger
+ * integers.
  */
 
 import { high32, joined, low32 } from "../base/bytes.js";
@@ -33,7 +35,10 @@ export class Sum {
   }
 }
 
-/** What a key with this digest adds to the sums of all nodes above it. Equal on all members. */
+/**
+ * The amount that a key with this hash and digest adds to the sums of all Merkle tree nodes above it. It is the same on
+ * all members.
+ */
 export function shareOf(hash: bigint, digest: bigint): Sum {
   return new Sum(absorb(0x9e3779b9, hash, digest), absorb(0x85ebca6b, hash, digest));
 }

@@ -1,10 +1,12 @@
 /**
- * Collects the replies to a GET until R distinct members have answered, and merges the states they hold (Dynamo §4.5).
+ * Collects the replies to a GET until R distinct members have responded, and merges the states they hold (Dynamo §4.5).
  *
- * A member answers with its whole state or with a digest of it. A digest counts only once a state with that digest was
- * received; otherwise the caller must fetch the member's state. There are three answers: a state, proven absence, and
- * "don't know". An error or "don't know" is never taken for absence (I17, known disaster 14). A member that doesn't
- * know may still hold an incomplete state: that is merged, but the member does not count.
+ * There are three kinds of response: a state, proven absence, and "don't know". An error or "don't know" is never taken
+ * for absence (I17, known disaster 14). A member that doesn't know may still hold an incomplete state. That state is
+ * merged, but the member does not count towards R.
+ *
+ * A member may send only a digest of its state. A digest counts once a state with that digest was received. Otherwise
+ * the caller must fetch the member's state.
  *
  * A sloppy read counts fallbacks too (§4.6). A state found on a fallback counts like any other. But a fallback need not
  * have the key, so if no state is found, at least one owner must have confirmed its absence (I36).
@@ -27,11 +29,11 @@ type Answer =
 
 export type GetProgress = "waiting" | "answer" | "impossible";
 
-/** A member whose state differs from the merged one. */
+/** A member to which read repair must send the merged state. */
 export interface RepairTarget {
   readonly member: string;
   /**
-   * Whether all *other* owners gave their state or proved absence. If so, the merged state contains every write that
+   * Whether all *other* owners sent their state or proved absence. If so, the merged state contains every write that
    * this member may have lost, and its record is complete after the repair.
    */
   readonly isComplete: boolean;
@@ -62,7 +64,10 @@ export class GetAccumulator<S> {
     this.#asked = new Set(asked);
   }
 
-  /** Adds a fallback to the members asked. It counts, but can't prove absence. */
+  /**
+   * Adds a fallback to the members that were asked. Its response counts towards R, but cannot prove that the key is
+   * absent.
+   */
   addFallback(fallback: string): void {
     if (this.#asked.has(fallback)) return;
     this.#asked.add(fallback);
@@ -84,8 +89,9 @@ export class GetAccumulator<S> {
   }
 
   /**
-   * The member can't tell whether it holds all writes, because its record is damaged or its partition is not synced
-   * yet. `state` is what it holds, if anything, and `digest` that state's digest or 0.
+   * Takes a member's response "don't know": it cannot tell whether it holds all writes, because its record is damaged
+   * or its partition is not synced yet. It does not count towards R. `state` is what it holds, if anything, and
+   * `digest` is that state's digest or 0.
    */
   unknown(from: string, state: S | undefined, digest: bigint): void {
     if (this.#take(from, { kind: "unknown", digest }) && state !== undefined) this.#merge(state, digest);
@@ -102,12 +108,18 @@ export class GetAccumulator<S> {
     return toCome === 0 || received + toCome < this.needed ? "impossible" : "waiting";
   }
 
-  /** Enough members answered and none holds a state, but all of them are fallbacks: absence is not proven. */
+  /**
+   * Whether R members have responded that they have no state, but all of them are fallbacks. That does not prove that
+   * the key is absent, because a fallback need not have it.
+   */
   get isUnproven(): boolean {
     return this.#merged === undefined && this.received >= this.needed && this.received === this.fallbacks;
   }
 
-  /** The number of members that count: they gave a state, the digest of a received state, or proven absence. Includes fallbacks. */
+  /**
+   * The number of members that count towards R, including fallbacks. A member counts if it sent a state, sent the
+   * digest of a state that was received, or proved absence.
+   */
   get received(): number {
     let count = 0;
     for (const answer of this.#answers.values()) if (this.#counts(answer)) count++;
@@ -127,12 +139,12 @@ export class GetAccumulator<S> {
     return count;
   }
 
-  /** The number of members that have not answered. */
+  /** The number of members that were asked and have not responded. */
   get outstanding(): number {
     return this.#asked.size - this.#answers.size;
   }
 
-  /** Members whose digest matches no received state. Fetch their states. */
+  /** The members that sent only a digest, which matches no received state. The caller must fetch their states. */
   toFetch(): readonly string[] {
     const wanted: string[] = [];
     for (const [from, answer] of this.#answers) {
@@ -146,17 +158,26 @@ export class GetAccumulator<S> {
     return this.#merged;
   }
 
-  /** Marks a member as silent or presumably down, so that a fallback is asked instead. If it answers later, it still counts. */
+  /**
+   * Marks a member as unresponsive or probably down, so that a fallback is asked in its place. If it responds later, it
+   * still counts.
+   */
   presumeSilent(member: string): void {
     this.#presumedSilent.add(member);
   }
 
-  /** Whether another fallback should be asked: the members that count and those expected to answer are fewer than R. */
+  /**
+   * Whether another fallback should be asked, because the responses that count and those still expected add up to fewer
+   * than R.
+   */
   get needsFallback(): boolean {
     return this.received + this.expected < this.needed;
   }
 
-  /** The number of answers that are still to come from members that are not presumed silent. */
+  /**
+   * The number of responses that are still expected: states that remain to be fetched, and first responses of members
+   * that were not marked with {@link presumeSilent}.
+   */
   get expected(): number {
     let expected = this.toFetch().length;
     for (const member of this.#asked) if (!this.#answers.has(member) && !this.#presumedSilent.has(member)) expected++;
@@ -176,8 +197,8 @@ export class GetAccumulator<S> {
       if (answer.kind === "unreachable" || this.#fallbacks.has(member)) continue;
       const isComplete = silent.every((other) => other === member);
       const isSame = answer.kind !== "absent" && answer.digest === digest;
-      // A member that doesn't know whether its record is complete is also told when the record is the same: the repair
-      // then confirms that it is complete.
+      // A member that doesn't know whether its record is complete gets a repair even if its state equals the merged
+      // one. The repair then confirms to it that the record is complete.
       if (!isSame || (answer.kind === "unknown" && isComplete)) targets.push({ member, isComplete });
     }
     return { state, targets };
@@ -188,7 +209,10 @@ export class GetAccumulator<S> {
     return (answer?.kind === "state" || answer?.kind === "digest") && this.#mergedDigests.has(answer.digest);
   }
 
-  /** Only a member's first answer counts, but a digest may be followed by the fetched state, or by the failure to fetch it. */
+  /**
+   * Records a member's response, and returns false if it is ignored. Only the first response of a member that was asked
+   * counts, except that a digest may be followed by the fetched state, or by the failure to fetch it.
+   */
   #take(from: string, answer: Answer): boolean {
     if (!this.#asked.has(from)) return false;
     const earlier = this.#answers.get(from);

@@ -7,9 +7,10 @@ export function majority(m: number): number {
 }
 
 /**
- * How many of a partition's `owners` a read must hear to meet every write that a majority has acknowledged. Owners that
- * were `removed` since then still count for the size of that majority: with five owners, a write on three, and two of
- * these removed, only one of the other three has it (I18).
+ * How many of a partition's remaining `owners` must respond to a read, so that it sees every write that a majority has
+ * acknowledged. Owners that were `removed` since still count for the size of that majority. For example, a write is on
+ * three of five owners, and two of these three are removed. Only one of the remaining three has the write, so the read
+ * needs all three (I18).
  */
 export function readMajority(owners: number, removed: number): number {
   return Math.max(1, Math.min(owners, majority(owners + removed)));
@@ -17,14 +18,18 @@ export function readMajority(owners: number, removed: number): number {
 
 export type Needed =
   | { readonly kind: "needed"; readonly count: number }
-  /** More than the cluster's N: the request is invalid. */
+  /** The request asks for more replies than the replication factor N, so it is invalid. */
   | { readonly kind: "above-n" }
-  /** More than the cluster has members: a valid number that can't be reached until members are added. */
+  /**
+   * The request asks for more replies than the cluster has members. The number is valid, but cannot be reached until
+   * members are added.
+   */
   | { readonly kind: "impossible"; readonly count: number };
 
 /**
- * `replicas` is min(N, members not removed). Members that are down are included; otherwise a minority could form a
- * quorum on its own.
+ * Turns a request's R or W into a number of replies. `n` is the replication factor, and `replicas` is the smaller of
+ * `n` and the number of members. That includes members that are down, because otherwise a minority could form a quorum
+ * on its own.
  */
 export function neededReplies(quorum: QuorumArg, n: number, replicas: number): Needed {
   switch (quorum) {

@@ -1,7 +1,13 @@
-/** Lists that show what the members in reach have. Such a list says if it may lack entries, and is never empty for that reason (I522). */
+/**
+ * Rules for lists that are built from whichever members can be reached. Such a list says if it may lack entries. If it
+ * is both incomplete and empty, the request fails, so that nobody mistakes it for proof that there is nothing (I522).
+ */
 import { fail, type Outcome } from "../base/failure.js";
 
-/** Whether the silent owners are enough to have acknowledged a write. */
+/**
+ * Whether the owners that did not respond form a majority. They alone could then have acknowledged a write that the
+ * responding owners lack.
+ */
 export function mayMissWrites(owners: readonly string[], hasAnswered: (owner: string) => boolean): boolean {
   return 2 * owners.filter(hasAnswered).length < owners.length;
 }

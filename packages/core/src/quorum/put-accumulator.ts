@@ -2,17 +2,19 @@
  * Collects the replies to a PUT until W distinct members have the state on disk, or W can't be reached any more (Dynamo
  * §4.5, §4.6).
  *
- * It counts members that answered, not those that should be up, and each member once (known disaster 11). While a
- * partition changes owners there are two sets of owners, and W members of each are needed (I57); an owner in both sets
- * counts in both. A sloppy write also counts fallbacks: members that store the state with a hint for an owner that
- * can't be reached. A fallback counts in its owner's place.
+ * It counts members that have replied, not those that should be up, and each member once (known disaster 11). While a
+ * partition changes owners there are two sets of owners, and W members of each are needed (I57). An owner in both sets
+ * counts in both.
+ *
+ * A sloppy write also counts fallbacks: members that store the state with a hint for an owner that can't be reached. A
+ * fallback counts in its owner's place.
  */
 
 import { assert } from "../base/assert.js";
 
 /**
- * A member's reply. Only `durable`, merged and flushed to disk, counts. `busy`: the member is overloaded, or too much
- * waits to be sent to it already.
+ * A member's reply to a write. Only `durable` counts towards W: the member has merged the state and fsynced it. `busy`
+ * means that the member is overloaded, or that too much data is already queued for sending to it.
  */
 export type PutReply = "durable" | "full" | "failed" | "refused" | "busy" | "unreachable";
 
@@ -35,11 +37,17 @@ interface Asked {
 
 const NO_SET: WriteSet = { needed: 1, members: [] };
 
-/** Every write has one, and few members take part. So it searches short lists, which is cheaper than to build maps. */
+/**
+ * Counts the replies to one write until it has W of them. Every write creates an accumulator, and only a few members
+ * take part, so it searches short arrays, which is cheaper than building maps.
+ */
 export class PutAccumulator {
   readonly #asked: Asked[] = [];
   #sets: readonly WriteSet[];
-  /** How many owners have confirmed, as long as they are one set and nothing else has happened. That is the usual case. */
+  /**
+   * A shortcut for the usual case, with one set of owners, no fallbacks and no failed replies: the number of owners
+   * that have the state on disk. In any other case it is undefined, and the replies are counted from `#asked`.
+   */
   #confirmed: number | undefined;
 
   constructor(sets: readonly WriteSet[]) {
@@ -58,9 +66,9 @@ export class PutAccumulator {
   }
 
   /**
-   * Adds `fallback`, which was asked to store the state for `owner`. Owners can't be fallbacks, and a fallback serves
-   * one owner. If the fallback was an owner before the owners changed, its earlier reply no longer counts: a former
-   * owner may delete its copy at any time.
+   * Adds `fallback`, which was asked to store the state for `owner`. The call is ignored if that member is an owner, or
+   * is a fallback already. If the member was an owner before the owners changed, its earlier reply no longer counts,
+   * because a former owner may delete its copy at any time.
    */
   addFallback(fallback: string, owner: string): void {
     if (this.ownerOf(fallback) !== undefined) return;
@@ -70,12 +78,18 @@ export class PutAccumulator {
     this.#confirmed = undefined;
   }
 
-  /** Marks a member as silent or presumably down, so that a fallback is asked instead. If it answers later, it still counts. */
+  /**
+   * Marks a member as unresponsive or probably down, so that a fallback is asked in its place. If it replies later, it
+   * still counts.
+   */
   presumeSilent(member: string): void {
     this.#note(member).isPresumedSilent = true;
   }
 
-  /** The owner in whose place `member` counts: itself, or the one that it is a fallback for. */
+  /**
+   * The owner for which a reply of `member` counts: the member itself if it is an owner, or the owner that it is a
+   * fallback for. Undefined if it is neither.
+   */
   ownerOf(member: string): string | undefined {
     return this.#isOwner(member) ? member : this.#find(member)?.standsFor;
   }
@@ -92,7 +106,10 @@ export class PutAccumulator {
     return !this.#asked.some((asked) => asked.standsFor === owner && mayConfirm(asked));
   }
 
-  /** The partition's owners changed during the request. Replies received so far remain valid. */
+  /**
+   * Replaces the sets of owners, because the partition's owners changed during the request. Replies received so far
+   * remain valid.
+   */
   ownersChanged(sets: readonly WriteSet[]): void {
     this.#sets = checked(sets);
     this.#confirmed = undefined;
@@ -100,7 +117,7 @@ export class PutAccumulator {
   }
 
   get progress(): PutProgress {
-    // The partition has no owner that could store the key.
+    // Without any set of owners, no member could store the key.
     let progress: PutProgress = this.#sets.length === 0 ? "impossible" : "done";
     for (const set of this.#sets) {
       const durable = this.#storedIn(set);
@@ -112,12 +129,18 @@ export class PutAccumulator {
     return progress;
   }
 
-  /** W of the set of owners that {@link received} counts. */
+  /**
+   * W: the number of durable copies that the write needs. If there are two sets of owners, this is for the set that
+   * {@link received} counts.
+   */
   get needed(): number {
     return this.#slowest.needed;
   }
 
-  /** How many owners of that set have the state on disk, themselves or through a fallback. */
+  /**
+   * How many owners have the state on disk, themselves or through a fallback. If there are two sets of owners, this
+   * counts the set that lacks the most replies.
+   */
   get received(): number {
     return this.#storedIn(this.#slowest);
   }
@@ -129,7 +152,10 @@ export class PutAccumulator {
     return [...members].filter((member) => this.#find(member)?.reply === undefined).length;
   }
 
-  /** How many of the {@link received} count only through a fallback. */
+  /**
+   * How many of the owners counted in {@link received} have not confirmed the write themselves, and count only through
+   * a fallback.
+   */
   get fallbacks(): number {
     return this.#confirmed === undefined ? this.#fallbacksIn(this.#slowest) : 0;
   }
@@ -142,7 +168,10 @@ export class PutAccumulator {
     return false;
   }
 
-  /** Whether every owner has confirmed the state itself. It may also be so if this is false. */
+  /**
+   * True if every owner has confirmed the write itself. This detects only the usual case (one set of owners, no
+   * fallbacks, no failures), so false does not prove that a confirmation is missing.
+   */
   get isComplete(): boolean {
     return this.#confirmed !== undefined && this.#confirmed === this.#slowest.members.length;
   }
@@ -189,8 +218,9 @@ export class PutAccumulator {
   }
 
   /**
-   * The set that lacks the most replies; of sets that lack equally many, the one with the most fallbacks. The answer to
-   * the client reports its numbers: a write is strict only if W owners of each set have it themselves.
+   * The set of owners that lacks the most replies. The response to the client reports this set's numbers. In a tie, it
+   * is the set that relies most on fallbacks, because a write may be reported as strict only if W owners of each set
+   * have it themselves.
    */
   get #slowest(): WriteSet {
     if (this.#sets.length < 2) return this.#sets[0] ?? NO_SET;
@@ -201,8 +231,9 @@ export class PutAccumulator {
   }
 
   /**
-   * How many owners of the set have the state, themselves or through a fallback. An owner and its fallback count once:
-   * the fallback deletes its copy as soon as the owner has the state, possibly before the client is answered.
+   * How many owners of the set have the state, themselves or through a fallback. An owner and its fallback count once,
+   * because the fallback deletes its copy as soon as the owner has the state, possibly before the client gets its
+   * response.
    */
   #storedIn(set: WriteSet): number {
     if (this.#confirmed !== undefined) return this.#confirmed;
@@ -211,7 +242,9 @@ export class PutAccumulator {
     return count;
   }
 
-  /** How many other owners of the set may still confirm the state, themselves or through a fallback. */
+  /**
+   * How many owners of the set do not have the state yet, but may still confirm it, themselves or through a fallback.
+   */
   #outstandingIn(set: WriteSet): number {
     let count = 0;
     for (const owner of set.members) if (!this.isStoredFor(owner) && this.#isOutstanding(owner)) count++;

@@ -1,7 +1,13 @@
-/** The members' builds of their order in the risk report. They travel as reports, which earlier releases answer with an empty text. */
+/**
+ * The topic under which the risk report asks each member how far it has built its sorted index. Members that run an
+ * earlier release do not know the topic, and respond with an empty text.
+ */
 export const BUILD_TOPIC = "order-build";
 
-/** `report`: the JSON of the member's `OrderProgress`, if it has told it. */
+/**
+ * The line of the risk report for a member that is still building an index. `report` is the JSON of that member's
+ * `OrderProgress`, or undefined if it sent none.
+ */
 export function buildLine(name: string, report: string | undefined): string {
   const { share, isAwaited, isOutOfRoom } = parsed(report);
   const done = typeof share === "number" ? ` (${Math.floor(share * 100)}%)` : "";

@@ -1,19 +1,22 @@
 /**
- * The members' certificates in the risk report. They travel as reports of the APIs, which members of earlier releases
- * answer with an empty text.
+ * The part of the risk report about the members' TLS certificates. Each member sends its status as a JSON report under
+ * `CERTIFICATE_TOPIC`. Members that run an earlier release respond with an empty text.
  */
 import { durationText } from "../base/duration-text.js";
 
 export const CERTIFICATE_TOPIC = "certificate";
-/** So long before its end a certificate is a risk. */
+/** A certificate is reported as a risk from this long before it expires. */
 export const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 
 export interface CertificateReport {
-  /** The earliest end in the member's chain, in milliseconds since the epoch. */
+  /** The earliest expiry time in the member's certificate chain, in milliseconds since the epoch. */
   readonly endsAt: number;
-  /** The certificate that ends then, and its file. */
+  /** Names the certificate that expires first, and its file. */
   readonly what: string;
-  /** Why the member does not use the files that are in its folder now; null if it does. */
+  /**
+   * Why the member has rejected the certificate files that are on its disk now, and keeps its old certificate. Null if
+   * it uses the current files.
+   */
   readonly refused: string | null;
 }
 
@@ -21,7 +24,10 @@ export interface MemberCertificate extends CertificateReport {
   readonly on: string;
 }
 
-/** `reports`: JSON by member. One that is no valid report counts as none. */
+/**
+ * Parses the members' certificate reports, and sorts them by expiry time. `reports` maps each member's name to its
+ * JSON. Invalid reports are ignored.
+ */
 export function certificatesOf(reports: ReadonlyMap<string, string>): MemberCertificate[] {
   const found = [...reports].flatMap(([on, json]) => {
     try {

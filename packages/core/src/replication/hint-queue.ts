@@ -1,7 +1,7 @@
 /**
- * The hints that this node holds as a fallback, by target, oldest first (Dynamo §4.6). It mirrors in memory the hints
- * on disk. `take` adds hints, up to the limits. Only `drop` removes them, and only if the hint was not replaced since
- * it was handed over.
+ * The hints that this node holds as a fallback, grouped by the owner that they are for (their target), oldest first
+ * (Dynamo §4.6). This is an in-memory mirror of the hints on disk. `take` adds hints, up to the limits. Only `drop`
+ * removes a hint, and only if a newer hint for the key has not replaced it since it was delivered.
  */
 import { assert } from "../base/assert.js";
 import { equalBytes } from "../base/bytes.js";
@@ -15,8 +15,8 @@ export interface HintLimits {
 }
 
 /**
- * A hint with its name on disk. Hints are compared by identity: another object of the same name is a later hint, for a
- * later state.
+ * A hint in the queue, with the name under which it is stored on disk. Hints are compared by object identity: another
+ * object with the same name is a later hint, for a later state of the same key.
  */
 export interface QueuedHint extends Omit<Hint, "digest"> {
   readonly name: string;
@@ -24,23 +24,28 @@ export interface QueuedHint extends Omit<Hint, "digest"> {
 
 interface TargetQueue {
   readonly target: HintTarget;
-  /** By name, in the order in which they were first taken. */
+  /** The target's hints by their names on disk, in the order in which they were first added. */
   readonly hints: Map<string, QueuedHint>;
 }
 
 export class HintQueue {
-  /** By the target's instance. */
+  /** The queue of each target, by the target's instance ID. */
   readonly #byTarget = new Map<number, TargetQueue>();
   #count = 0;
   #bytes = 0;
-  /** The most hints that one key hash ever had: keys with equal hashes get numbered slots in their names. */
+  /**
+   * The largest number of hints that ever shared one key hash and target. Keys with equal hashes are told apart by a
+   * slot number in the hint's name, so a lookup must try this many slots.
+   */
   #slots = 1;
   /**
-   * The in-flight epoch in which each hint was taken. A hint that replaces another, or is restored, keeps the earlier
-   * epoch.
+   * The in-flight epoch (see in-flight-epochs.ts) in which each hint was added. Tombstones wait for the hints of
+   * earlier epochs. A hint that replaces another inherits its epoch, and a hint whose removal failed keeps its own.
    */
   readonly #epochOf = new Map<QueuedHint, number>();
-  /** For each partition, how many hints it has of each epoch, oldest first. */
+  /**
+   * For each partition, the number of its hints in each in-flight epoch (see in-flight-epochs.ts), oldest epoch first.
+   */
   readonly #byPartition = new Map<number, Map<number, number>>();
   /** For each hint that is not durable yet, the hint that it replaced, which becomes current again if the write fails. */
   readonly #replaced = new Map<QueuedHint, QueuedHint | undefined>();
@@ -58,7 +63,7 @@ export class HintQueue {
     return this.#bytes;
   }
 
-  /** When the oldest hint was first taken; undefined without hints. */
+  /** When the oldest hint was first added, or undefined if there are no hints. */
   get oldestSinceMs(): number | undefined {
     let oldest: number | undefined;
     for (const { hints } of this.#byTarget.values()) {
@@ -70,7 +75,7 @@ export class HintQueue {
     return oldest;
   }
 
-  /** Members with at least one hint. */
+  /** The members for which this node holds at least one hint. */
   get targets(): readonly HintTarget[] {
     return [...this.#byTarget.values()].map(({ target }) => target);
   }
@@ -79,24 +84,32 @@ export class HintQueue {
     return this.#byTarget.get(instance)?.hints.size ?? 0;
   }
 
-  /** The partitions whose tombstones and expired values have waited for hints. Handoff takes a partition out when it has none left. */
+  /**
+   * The partitions in which garbage collection of tombstones and expired values has had to wait for hints. Handoff
+   * removes a partition from this set when it has no hints left.
+   */
   readonly awaited = new Set<number>();
 
-  /** Whether the partition has a hint of this in-flight epoch or an earlier one. Its tombstones wait for these. */
+  /**
+   * Whether the partition has a hint that was added in the given in-flight epoch (see in-flight-epochs.ts) or earlier.
+   * Such a hint could still deliver an old value, so the partition's tombstones must not be removed yet.
+   */
   hasHintUpTo(partition: number, epoch: number): boolean {
     const [oldest] = this.#byPartition.get(partition)?.keys() ?? [];
     return oldest !== undefined && oldest <= epoch;
   }
 
-  /** Loads the hints found on disk at the start. */
+  /** Loads the hints that were found on disk at startup. */
   restore(found: readonly QueuedHint[]): void {
     for (const hint of found.toSorted((a, b) => a.sinceMs - b.sinceMs)) this.#put(hint);
   }
 
   /**
-   * Adds a hint, for the caller to store. Returns undefined if a limit is reached; hints already taken are never
-   * dropped for it (I34). If the target already has a hint for this key, the new one replaces it and keeps its age,
-   * also beyond the limits.
+   * Adds a hint to the queue, and returns it for the caller to store. Returns undefined if a limit is reached: existing
+   * hints are never dropped to make room (I34).
+   *
+   * If the target already has a hint for this key, the new hint replaces it and keeps its age. That is allowed even
+   * beyond the limits.
    */
   take(hash: bigint, hint: Hint): QueuedHint | undefined {
     const { name, known } = this.#find(hash, hint);
@@ -114,12 +127,12 @@ export class HintQueue {
     return queued;
   }
 
-  /** The hint is durable. */
+  /** Reports that a hint from `take` is now durable. */
   stored(hint: QueuedHint): void {
     assert(this.#replaced.delete(hint), "a hint is stored, or fails, once");
   }
 
-  /** The hint could not be stored: the hint that it replaced, if any, is current again. */
+  /** Reports that a hint from `take` could not be stored. The hint that it replaced, if any, becomes current again. */
   storeFailed(hint: QueuedHint): void {
     assert(this.#replaced.has(hint), "a hint is stored, or fails, once");
     const before = this.#replaced.get(hint);
@@ -152,13 +165,19 @@ export class HintQueue {
     if (first !== undefined && this.#replaced.has(first) && !chain.includes(hint)) this.#replaced.set(first, hint);
   }
 
-  /** The hint's removal is durable, or the hint was never stored: it is no longer in flight. */
+  /**
+   * Reports that the hint's removal is durable, or that the hint was never stored. From now on it no longer delays the
+   * garbage collection of its partition's tombstones.
+   */
   dropStored(hint: QueuedHint): void {
     const epoch = this.#epochOf.get(hint);
     if (this.#epochOf.delete(hint) && epoch !== undefined) this.#tally(hint.partition, epoch, -1);
   }
 
-  /** Removes a hint that was handed over, unless it was replaced meanwhile. It counts as in flight until `over` is called. */
+  /**
+   * Removes a hint that was delivered, unless a newer hint has replaced it meanwhile. The hint keeps delaying the
+   * garbage collection of tombstones until `dropStored` reports that it is gone from the disk too.
+   */
   drop(hint: QueuedHint): void {
     const queue = this.#byTarget.get(hint.target.instance);
     if (queue === undefined || queue.hints.get(hint.name) !== hint) return;
@@ -175,7 +194,7 @@ export class HintQueue {
     yield* this.#byTarget.get(instance)?.hints.values() ?? [];
   }
 
-  /** Whether any member has a hint for the key. */
+  /** Whether this node holds a hint for the key, for any target. */
   hasHintFor(key: Pick<Hint, "partition" | "id"> & { readonly hash: bigint }): boolean {
     for (const { target } of this.#byTarget.values()) {
       if (this.#find(key.hash, { ...key, target }).known !== undefined) return true;
@@ -227,7 +246,10 @@ export class HintQueue {
     this.#byPartition.set(partition, counts);
   }
 
-  /** The current hint of this name, followed by those that it replaced and that are not settled on disk yet, newest first. */
+  /**
+   * The current hint with this name, followed by the hint that it replaced, and so on, newest first. The chain goes
+   * back only through hints whose write to disk has not finished yet.
+   */
   #chainAt({ target, name }: QueuedHint): readonly QueuedHint[] {
     const chain: QueuedHint[] = [];
     let each = this.#byTarget.get(target.instance)?.hints.get(name);

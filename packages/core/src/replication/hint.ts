@@ -23,7 +23,10 @@ export interface Hint {
   readonly digest: bigint;
   /** The size of that state in bytes. */
   readonly bytes: number;
-  /** When the first of the missed writes was taken: milliseconds since the epoch, by the wall clock. */
+  /**
+   * When this node stored the first of the writes that the target missed, in milliseconds since the epoch by the wall
+   * clock.
+   */
   readonly sinceMs: number;
 }
 
@@ -38,7 +41,7 @@ export function hintName(partition: number, hash: bigint, instance: number, slot
   return `${hintPrefix}${hex16(partition)}/${hex32(high32(hash))}${hex32(low32(hash))}/${hex16(high)}${hex32(low)}/${slot}`;
 }
 
-/** `toString(16)` is slow for numbers above 2^31. */
+/** A lookup table of two hex digits for each byte, because `toString(16)` is slow for numbers above 2^31. */
 const HEX = /* @__PURE__ */ Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 function hex16(value: number): string {
@@ -90,7 +93,7 @@ export function decodeHint(primitives: Primitives, name: string, value: Uint8Arr
     const partition = reader.u16();
     const id = reader.blob().slice();
     const state = { digest: reader.u64(), bytes: reader.uvarint(), sinceMs: reader.uvarint() };
-    // A flag that only earlier releases use.
+    // Skip a flag byte that only earlier releases use.
     reader.u8();
     reader.finish();
     return { target, partition, id, ...state };

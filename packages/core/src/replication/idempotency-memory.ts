@@ -5,19 +5,22 @@
  */
 import { assert } from "../base/assert.js";
 
-/** About what one id takes in memory. */
+/** The approximate memory that one remembered idempotency key takes. */
 export const USE_BYTES = 160;
 
 interface Use {
   readonly check: bigint;
   readonly atMs: number;
-  /** Requests with this id that are not answered yet. */
+  /** The number of requests with this idempotency key that have no response yet. */
   inFlight: number;
-  /** Whether any of them may have started its write. */
+  /** Whether any request with this idempotency key may have started its write. */
   begun: boolean;
 }
 
-/** To be called once, when the request is answered. `mayHaveBegun`: the write may have started. */
+/**
+ * Ends a request's use of its idempotency key. Call it once, when the response is sent. `mayHaveBegun` says whether the
+ * request may have started its write.
+ */
 export type EndUse = (mayHaveBegun: boolean) => void;
 
 export class IdempotencyMemory {
@@ -34,9 +37,11 @@ export class IdempotencyMemory {
   }
 
   /**
-   * Registers a request with this id. Returns undefined if the id is remembered for a different write (`check`
-   * differs). If none of its requests started a write, the id is forgotten, so a client may correct its request and
-   * send it again with the same id.
+   * Registers a request with the idempotency key `id`. `check` is a hash of what the write does. Returns undefined if
+   * the key is remembered with a different `check`, that is, for a different write.
+   *
+   * If all requests with a key end without starting a write, the key is forgotten. So a client may correct a rejected
+   * request and send it again with the same key.
    */
   use(id: string, check: bigint, nowMs: number): EndUse | undefined {
     this.#forget(nowMs);

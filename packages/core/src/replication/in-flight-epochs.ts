@@ -1,20 +1,30 @@
 /**
- * Tells whether states that were in flight at some moment still are: sent and possibly not arrived, or read and possibly
- * about to be written. Tombstones are only removed when no older state can arrive any more (decision 23). All this
- * ends within a bound. Hints do not, so hint-queue.ts counts them for each partition, by the numbers of these epochs.
+ * Tells whether any key state that was *in flight* at some earlier moment still is. A state is in flight if it was sent
+ * and may not have arrived, or was read and may be about to be written. A tombstone is removed only when no older state
+ * can arrive any more (decision 23).
  *
- * No clocks are compared. Each unit of work joins the current epoch; a question from another member ends that epoch and
- * begins the next. An epoch has drained when all work that joined it or an earlier one has ended.
+ * No clocks are compared. Instead, each unit of work joins the current *in-flight epoch*. A quiescence check
+ * (quiescence-check.ts) makes each member end its epoch and begin the next. An epoch has *drained* when all work that
+ * joined it or an earlier epoch has ended.
+ *
+ * All work that is tracked here ends within a bounded time. A hint can stay indefinitely, so hint-queue.ts counts hints
+ * separately for each partition, using the numbers of these epochs.
  */
 
 import { assert } from "../base/assert.js";
 
-/** The time between two questions. */
+/**
+ * A period in which work on key states (requests, repairs, messages) began on this member. A new epoch starts whenever
+ * a check for garbage collecting tombstones asks to wait for all work that is in flight now.
+ */
 export interface InFlightEpoch {
   readonly number: number;
-  /** Work that joined and has not ended. */
+  /** The number of units of work that began in this epoch and have not ended. */
   open: number;
-  /** When its last message without a reply was given up, on the monotonic clock. That message may still arrive. */
+  /**
+   * When the sender last stopped waiting for the reply to a message of this epoch, on the monotonic clock. That message
+   * may still arrive for some time.
+   */
   givenUpAtMs: number;
 }
 
@@ -23,14 +33,15 @@ export type EpochState = "drained" | "open" | "given-up";
 const NEVER = -Infinity;
 
 export class InFlightEpochs {
-  /** Earlier epochs that have not drained, oldest first. */
+  /** The epochs before the current one that still have work or messages in flight, oldest first. */
   readonly #earlier: InFlightEpoch[] = [];
   readonly #narrowed = new Set<{ readonly number: number; readonly partitions: ReadonlySet<number> }>();
   #now: InFlightEpoch;
 
   /**
-   * `messageLifeMs`: the longest time after which a message that was given up may still arrive. It also applies to
-   * messages that the previous process of this member may have sent, hence `startedAtMs`.
+   * `messageLifeMs` is the longest time for which a message may still arrive after its sender has stopped waiting for
+   * the reply. Messages that this member sent before its restart may still arrive too, so the first epoch treats them
+   * as abandoned at `startedAtMs`.
    */
   constructor(
     readonly messageLifeMs: number,
@@ -49,7 +60,10 @@ export class InFlightEpochs {
     return this.#now.number;
   }
 
-  /** Joins the current epoch. Pass the result to {@link leave} or {@link giveUp} once. */
+  /**
+   * Registers a unit of work as in flight in the current epoch. When the work ends, pass the result exactly once to
+   * {@link leave} or {@link giveUp}.
+   */
   enter(): InFlightEpoch {
     this.#now.open++;
     return this.#now;
@@ -60,7 +74,10 @@ export class InFlightEpochs {
     epoch.open--;
   }
 
-  /** Like {@link leave}, but the work goes on in these partitions until the result is called. */
+  /**
+   * Like {@link leave}, but the work still counts as in flight for the given partitions, until the returned function is
+   * called. So it no longer delays the garbage collection of tombstones in any other partition.
+   */
   narrow(epoch: InFlightEpoch, partitions: readonly number[]): () => void {
     const work = { number: epoch.number, partitions: new Set(partitions) };
     this.#narrowed.add(work);
@@ -68,19 +85,28 @@ export class InFlightEpochs {
     return () => void this.#narrowed.delete(work);
   }
 
-  /** Whether narrowed work of epoch `upTo` or an earlier one goes on in the partition. */
+  /**
+   * Whether work that began in epoch `upTo` or earlier, and was restricted to some partitions by {@link narrow}, is
+   * still in flight for this partition.
+   */
   holds(partition: number, upTo: number): boolean {
     for (const { number, partitions } of this.#narrowed) if (number <= upTo && partitions.has(partition)) return true;
     return false;
   }
 
-  /** Ends the work without having seen a reply: its message may still arrive. */
+  /**
+   * Ends a unit of work whose message got no reply. That message may still arrive, so the epoch counts as in flight for
+   * another `messageLifeMs`.
+   */
   giveUp(epoch: InFlightEpoch, nowMs: number): void {
     this.leave(epoch);
     epoch.givenUpAtMs = nowMs;
   }
 
-  /** To be called after this process was stalled: messages sent to it earlier may still be waiting in its sockets. */
+  /**
+   * Call this after the process was stalled. Messages that were sent to it earlier may still be waiting in its sockets,
+   * so all epochs count as in flight for another `messageLifeMs`.
+   */
   stalled(nowMs: number): void {
     for (const epoch of [...this.#earlier, this.#now]) epoch.givenUpAtMs = nowMs;
   }
@@ -93,7 +119,10 @@ export class InFlightEpochs {
     return number;
   }
 
-  /** Whether all work that joined epoch `number` or an earlier one has ended. */
+  /**
+   * Whether all work that began in epoch `number` or earlier has ended (`drained`), some is still running (`open`), or
+   * a message that got no reply may still arrive (`given-up`).
+   */
   stateOf(number: number, nowMs: number): EpochState {
     this.#forgetDrained(nowMs);
     let state: EpochState = number >= this.#now.number ? "open" : "drained";

@@ -1,4 +1,7 @@
-/** The members' journals in the risk report (I953). They travel as reports, which earlier releases answer with an empty text. */
+/**
+ * The part of the risk report about the members' journals of deduplication records (I953). Each member sends its status
+ * as a JSON report. Members that run an earlier release respond with an empty text.
+ */
 import { durationText } from "../base/duration-text.js";
 import { limits } from "../base/limits.js";
 
@@ -9,13 +12,20 @@ export interface JournalReport {
   readonly isOutOfSpace: boolean;
 }
 
-/** Only a lack of space is a risk. After damage an operator can do nothing, and the journal is whole again within ten minutes. */
+/**
+ * Lines of the risk report about journals that keep too few deduplication records. A lack of disk space is one of the
+ * `risks`. Records lost to damage are only among the `notes`, because an operator can do nothing about them, and the
+ * journal is complete again within ten minutes.
+ */
 export interface JournalFindings {
   readonly risks: readonly string[];
   readonly notes: readonly string[];
 }
 
-/** `reports`: by member, the JSON of its {@link JournalReport}. */
+/**
+ * Finds the members whose journal keeps deduplication records for less than ten minutes. `reports` maps each member's
+ * name to the JSON of its {@link JournalReport}.
+ */
 export function journalFindings(reports: ReadonlyMap<string, string>): JournalFindings {
   const risks: string[] = [];
   const notes: string[] = [];

@@ -2,7 +2,10 @@
 import { durationText } from "../base/duration-text.js";
 import { operands } from "../base/shell.js";
 
-/** A member's report: the JSON list of the linked buckets in which it has tombstones or expired values. */
+/**
+ * The topic under which the risk report asks each member for a JSON list of the linked buckets in which it has
+ * tombstones or expired values.
+ */
 export const LINK_TOMBSTONES_TOPIC = "link-tombstones";
 
 export interface LinkRisk {
@@ -10,7 +13,7 @@ export interface LinkRisk {
   readonly buckets: readonly string[];
   readonly state: string;
   readonly reason: string;
-  /** 0 for never. */
+  /** When the link was last in sync, or 0 if it never was. */
   readonly syncedAtMs: number;
   readonly lagMs: number;
   readonly failedCount: number;
@@ -20,15 +23,19 @@ export interface LinkRisk {
 export interface LinkFindings {
   readonly atRisk: readonly string[];
   readonly risks: readonly string[];
-  /** Lines about what is as it should be. */
+  /** Informational lines for the report, which describe normal operation and no risk. */
   readonly notes: readonly string[];
 }
 
 const LAG_MAX_MS = 60_000;
-/** A head office may have hundreds of links. */
+/** The most links that the report lists by name. A central site may have hundreds of links. */
 const NAMED_MAX = 10;
 
-/** `reports`: those of {@link LINK_TOMBSTONES_TOPIC}. `patienceMs`: how long a link that has never connected may hold tombstones. */
+/**
+ * Finds the links that are at risk, and writes their lines of the risk report. `reports` are the members' responses for
+ * {@link LINK_TOMBSTONES_TOPIC}. `patienceMs` is how long a link that has never connected may delay the removal of
+ * tombstones before it counts as a risk.
+ */
 export function linkFindings(links: readonly LinkRisk[], reports: Iterable<string>, patienceMs: number): LinkFindings {
   const withDead = new Set([...reports].flatMap(bucketsIn));
   const holds = ({ buckets }: LinkRisk): boolean => buckets.some((bucket) => withDead.has(bucket));
@@ -57,7 +64,10 @@ function riskLine(link: LinkRisk, holds: boolean): string {
   return [reason === "" ? finding : `${finding}: ${reason}`, ...adviceFor(link)].join("; ");
 }
 
-/** The reason of a link that has diverged says what to do. */
+/**
+ * What an operator should do about a link that is at risk. A diverged link gets no advice here, because its `reason`
+ * already includes it.
+ */
 function adviceFor({ name, state, failedCount, keysLeft }: LinkRisk): string[] {
   const remove = `if that site is gone, run \`kvorum link remove ${operands(name)}\``;
   if (state === "diverged") return [];

@@ -1,37 +1,51 @@
 /**
- * Lists the overwritten values of last-write-wins buckets that a node has on disk (decision 56), from the oldest to the newest, and says which of them must
- * go: each key may have only so many, and the node only so much of them.
+ * An in-memory list of the overwritten values that a node keeps on disk for last-write-wins buckets (decision 56), from
+ * the oldest to the newest. It decides which values must be deleted to stay within the limits for each key and for the
+ * node.
  *
- * Every write in such a bucket adds a value, so the list consists of typed arrays: an object for each would burden the garbage collector.
+ * Every write in such a bucket adds a value, so the list consists of typed arrays. An object for each value would
+ * burden the garbage collector.
  */
 
 import { low32 } from "../base/bytes.js";
 
 export interface OverwrittenLimits {
-  /** Values of one key; at most 255. */
+  /** The most overwritten values that are kept for one key. It must not exceed 255. */
   readonly versionsMax: number;
   /**
-   * Values of one key from any one minute. A key that is overwritten more often would otherwise keep only its last moments,
-   * and each of its writes would cost twice as much.
+   * The most overwritten values of one key that are kept from any one minute. Without this limit, the history of a
+   * frequently written key would cover only its last moments, and each of its writes would cost twice as much.
    */
   readonly perMinuteMax: number;
-  /** Their size in KiB. The newest may be larger. */
+  /**
+   * The most KiB of overwritten values that are kept for one key. The newest value is kept even if it alone is larger.
+   */
   readonly keyKiBMax: number;
-  /** All values of the node in KiB. Each counts as 1 KiB at least, which also bounds their number. */
+  /**
+   * The most KiB of overwritten values that the whole node keeps. Each value counts as at least 1 KiB, so this also
+   * bounds their number.
+   */
   readonly nodeKiBMax: number;
   /**
-   * How much a node keeps per second in the long run, after a burst of an eighth of `nodeKiBMax`. Under more load it would keep
-   * only the last moments anyway, and each write would cost twice as much.
+   * The sustained rate at which the node saves overwritten values, after a burst of an eighth of `nodeKiBMax`. Values
+   * beyond this rate are not saved. Otherwise, under heavy load, the history would cover only the last moments anyway,
+   * and each write would cost twice as much.
    */
   readonly kiBPerSecond: number;
 }
 
-/** A value on disk. `slot`: its number among the values of its key, by which it is found there. */
+/**
+ * An overwritten value on disk. It is found there by its key's `hash` and its `slot`, which numbers the saved values of
+ * that key.
+ */
 export interface OverwrittenEntry {
   readonly hash: bigint;
   readonly slot: number;
   readonly sizeKiB: number;
-  /** When it was overwritten, in 1,024ths of a millisecond since the epoch. No two values of a node have the same. */
+  /**
+   * When the value was overwritten, in 1,024ths of a millisecond since the epoch. It is unique among the values of a
+   * node.
+   */
   readonly at: number;
 }
 
@@ -46,18 +60,26 @@ export class OverwrittenList {
   #hashes = new BigUint64Array(ENTRIES_FIRST);
   #times = new Float64Array(ENTRIES_FIRST);
   #slots = new Uint8Array(ENTRIES_FIRST);
-  /** In KiB; 0 for an entry whose value is gone. */
+  /** The size of each entry's value in KiB, or 0 if the value was removed. */
   #sizes = new Uint16Array(ENTRIES_FIRST);
-  /** By entry: the next older one in the same hash chain, plus 1; 0 at its end. */
+  /**
+   * The links of a chained hash table over key hashes: for each entry, the index of the next older entry in its chain
+   * plus 1, or 0 at the chain's end.
+   */
   #older = new Uint32Array(ENTRIES_FIRST);
-  /** By hash chain: its newest entry, plus 1. */
+  /**
+   * The heads of a chained hash table over key hashes: for each chain, the index of its newest entry plus 1, or 0 if it
+   * is empty.
+   */
   #newest = new Uint32Array(ENTRIES_FIRST);
   #first = 0;
   #end = 0;
   #count = 0;
   #kiB = 0;
   #lastAt = 0;
-  /** How much may be kept now, and when that was computed. */
+  /**
+   * A token bucket for `limits.kiBPerSecond`: how many KiB of values may be saved now, and when it was last refilled.
+   */
   #allowedKiB = 0;
   #allowedAtMs = 0;
 
@@ -67,7 +89,7 @@ export class OverwrittenList {
     return this.#count;
   }
 
-  /** The `at` of the newest value. */
+  /** When the newest value was overwritten, in the unit of {@link OverwrittenEntry.at}. */
   get lastAt(): number {
     return this.#lastAt;
   }
@@ -76,14 +98,14 @@ export class OverwrittenList {
     return this.#kiB;
   }
 
-  /** Enters the values that are on disk, after a start. */
+  /** Fills the list with the values that were found on disk at startup. */
   load(entries: OverwrittenEntry[]): void {
     for (const entry of entries.sort((a, b) => a.at - b.at)) this.#append(entry);
   }
 
   /**
-   * Adds a value that is overwritten now. It must be written to the returned slot, where it may replace the oldest value of
-   * its key. Returns undefined if the value is not kept.
+   * Adds a value that is being overwritten now. The caller must write it to the returned entry's slot, where it may
+   * replace the oldest saved value of its key. Returns undefined if a rate limit says not to save the value.
    */
   add(hash: bigint, bytes: number, nowMs: number, remove: RemoveValue): OverwrittenEntry | undefined {
     const sizeKiB = Math.min(0xffff, Math.ceil(bytes / 1_024));
@@ -105,7 +127,10 @@ export class OverwrittenList {
     }
   }
 
-  /** Forgets a value that the caller removes from the disk. Returns false if the slot has a value that was added after `lastAt`. */
+  /**
+   * Removes the entry of a value that the caller is about to delete from the disk. Returns false, and keeps the entry,
+   * if the slot now holds a newer value that was added after `lastAt`. The caller must not delete that one.
+   */
   drop(hash: bigint, slot: number, lastAt: number): boolean {
     for (let at = this.#newestOf(hash); at >= this.#first; at = (this.#older[at] as number) - 1) {
       if (this.#hashes[at] !== hash || this.#slots[at] !== slot || this.#sizes[at] === 0) continue;
@@ -125,7 +150,9 @@ export class OverwrittenList {
     return this.#allowedKiB > 0;
   }
 
-  /** Whether so many values of the key were overwritten after `since` that no more are kept. */
+  /**
+   * Whether `limits.perMinuteMax` values of the key were already saved after the time `since`, so that no more may be.
+   */
   #isBusy(hash: bigint, since: number): boolean {
     let left = this.limits.perMinuteMax;
     for (let at = this.#newestOf(hash); at >= this.#first; at = (this.#older[at] as number) - 1) {
@@ -148,7 +175,7 @@ export class OverwrittenList {
     const chain = this.#chainOf(hash);
     for (let at = this.#newestOf(hash); at >= this.#first; at = (this.#older[at] as number) - 1) {
       if (this.#sizes[at] === 0) {
-        // Otherwise the chain of a key that is written all the time would become long.
+        // Unlink the entry of a removed value. Otherwise the hash chain of a frequently written key would grow long.
         if (newer < 0) this.#newest[chain] = this.#older[at] as number;
         else this.#older[newer] = this.#older[at] as number;
         continue;
@@ -200,7 +227,10 @@ export class OverwrittenList {
     return low32(hash) & (this.#newest.length - 1);
   }
 
-  /** Leaves out the entries whose values are gone, and doubles the arrays if more than half of them is in use. */
+  /**
+   * Compacts the arrays by leaving out the entries of removed values. Doubles their capacity if more than half of it is
+   * still in use.
+   */
   #rebuild(): void {
     const hashes = this.#hashes;
     const times = this.#times;

@@ -6,14 +6,17 @@
 import { limits } from "../base/limits.js";
 
 /**
- * A window counts as slow if its mean latency exceeds the normal one by both this factor and this difference; very
- * small latencies double by chance.
+ * A measuring window counts as slow if the mean latency of clients' requests exceeds the normal latency both by
+ * `SLOW_FACTOR` and by `SLOW_MS`. The factor alone is not enough, because very small latencies often double by chance.
  */
 const SLOW_FACTOR = 2;
 const SLOW_MS = 2;
-/** Normal latency is the lowest mean of this many windows, so that it follows lasting changes of the load. */
+/**
+ * The normal latency is the lowest mean among this many recent measuring windows, so that it adapts to lasting changes
+ * of the load.
+ */
 const NORMAL_WINDOWS = 120;
-/** Windows with fewer answers are not judged. */
+/** A measuring window with fewer client requests than this says nothing about latency, and counts as idle. */
 const ANSWERS_MIN = 5;
 
 export class Pace {
@@ -32,7 +35,11 @@ export class Pace {
     this.#answers++;
   }
 
-  /** Ends a window and sets the limit for the next one. `isMemoryShort` halves it, as a slow window does. */
+  /**
+   * Ends a window of latency measurements, and sets the speed limit of background work for the next window. The limit
+   * is halved if requests were slow or `isMemoryShort` is set. It is doubled if there were hardly any requests, and
+   * otherwise raised by one step.
+   */
   turn(isMemoryShort = false): void {
     const { backgroundBytesPerSecondMin: min, backgroundBytesPerSecondMax: max } = limits;
     const meanMs = this.#answers < ANSWERS_MIN ? undefined : this.#sumMs / this.#answers;

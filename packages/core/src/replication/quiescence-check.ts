@@ -1,42 +1,66 @@
 /**
- * The quiescence check: proves for some partitions that no state older than the check is still in flight on the members
- * that answer, and tells which of the others may hold one. Tombstones are removed only after it (decision 23).
+ * The quiescence check must pass before tombstones are removed (decision 23). For some partitions, it proves that no
+ * key state older than the check is still in flight on the members that respond. It also tells which of the other
+ * members may hold such a state.
  *
- * One round is not enough, because members are asked one after the other and an old copy may move from a member not yet
- * asked to one that was: a coordinator sends it, a fallback stores it with a hint, a reader finds it there and repairs
- * an owner with it. At each step the sender counts the copy as in flight until the receiver has it. So a copy that
- * survives a whole round was passed on during it, and as a copy can be passed on only a limited number of times, none
- * survives that many rounds.
+ * In each round, every member begins a new in-flight epoch (in-flight-epochs.ts), and confirms when all its earlier
+ * work has ended.
+ *
+ * One round is not enough. Members are asked one after the other, and an old copy may move from a member that was not
+ * asked yet to one that was. For example, a coordinator sends it, a fallback stores it with a hint, and a reader finds
+ * it there and repairs an owner with it. At each hop the sender counts the copy as in flight until the receiver has it.
+ * So a copy that survives a whole round made a hop during that round. A copy can make only a limited number of hops, so
+ * none survives that many rounds.
  */
 import { EVERYONE } from "./copy-notes.js";
 
-/** What a member is asked: whether this epoch has drained, or (0, 0) to begin a new one. */
+/**
+ * Identifies an in-flight epoch of one member: its number, and the count of the member's starts (`boot`), because
+ * numbering begins anew after a restart. A quiescence check sends it to ask whether all work of that epoch has ended.
+ * (0, 0) asks the member to end its current epoch, and to respond with that epoch's identity.
+ */
 export interface EpochMark {
   readonly boot: number;
   readonly epoch: number;
 }
 
-/** What a member says about one partition. It leaves out those for which it has nothing to say. */
+/** What a member reports about one partition in a quiescence check. Partitions with nothing to report are left out. */
 export interface PartitionReply {
   readonly partition: number;
-  /** It has older hints for the partition, or copies although it is no owner. */
+  /**
+   * Whether the member may still pass on an old state of the partition, so that its tombstones must wait. That is so if
+   * the member has hints from before the check, or has copies although it is not an owner.
+   */
   readonly isHeld: boolean;
-  /** Its notes make up for those of all members that have left the cluster. */
+  /**
+   * Members note where they send copies (copy-notes.ts), and a member's notes are lost when it leaves the cluster. This
+   * says whether the responding member's notes for the partition already make up for those of all departed members.
+   */
   readonly isProven: boolean;
+  /** The members to which the responding member has sent copies of the partition's states. */
   readonly noted: readonly string[];
 }
 
-/** A member's reply: the boot and epoch that it was asked about, and whether its requests and messages have drained. */
+/**
+ * A member's reply in a quiescence check. It identifies one of the member's in-flight epochs, and says whether all
+ * requests and messages that began up to that epoch have ended (`isDrained`).
+ */
 export interface QuiescenceReply extends EpochMark {
   readonly isDrained: boolean;
-  /** What the member still waits for, as text for people; empty if the epoch has drained. */
+  /** The unfinished work that keeps the member from confirming, as text for people. Empty if `isDrained` is true. */
   readonly waitsFor: string;
-  /** Undefined from a member that keeps no notes. */
+  /**
+   * What the member reports about single partitions. Undefined if the member does not record where it sends copies, in
+   * which case they may be anywhere.
+   */
   readonly partitions?: readonly PartitionReply[] | undefined;
 }
 
 export const NEW_MARK: EpochMark = { boot: 0, epoch: 0 };
-/** The longest way of a copy: coordinator, message, hint, reader, message. It takes one round for each. */
+/**
+ * The number of rounds in a check: one for each hop on the longest path that an old copy can take, which is
+ * coordinator, message, hint, reader, message.
+ */
 const ROUNDS = 5;
 
 export class QuiescenceCheck {
@@ -44,17 +68,24 @@ export class QuiescenceCheck {
   readonly #members: Set<string>;
   readonly #partitions: Set<number>;
   readonly #marks = new Map<string, EpochMark>();
-  /** The members whose requests and messages have drained in this round. They may still hold partitions. */
+  /**
+   * The members that have confirmed in this round that their earlier requests and messages have ended. They may still
+   * block single partitions, for example with old hints.
+   */
   readonly #drained = new Set<string>();
   readonly #waits = new Map<string, string>();
-  /** The last that each member has said about the partitions, by partition. */
+  /** Each member's latest report about the partitions, by member and then by partition. */
   readonly #said = new Map<string, ReadonlyMap<number, PartitionReply> | undefined>();
-  /** Members that the check goes on without, and why. */
+  /** The members that were dropped from the check, each with the reason. */
   readonly skipped = new Map<string, string>();
-  /** Partitions that the check goes on without, each with a member that holds it. */
+  /**
+   * The partitions that were dropped from the check, each with a member that blocked it by holding old hints or copies.
+   */
   readonly leftOut = new Map<number, string>();
 
-  /** `hasDepartures`: whether members have left the cluster, so that their notes are lost. */
+  /**
+   * `hasDepartures` says whether members have left the cluster. Their notes of where they sent copies are then lost.
+   */
   constructor(
     members: Iterable<string>,
     partitions: Iterable<number>,
@@ -99,8 +130,8 @@ export class QuiescenceCheck {
   take(name: string, reply: QuiescenceReply): void {
     if (this.isPassed || !this.#members.has(name)) return;
     const mark = this.#marks.get(name);
-    // After a restart the member knows nothing of the epoch that its previous process was asked about: ask about a new
-    // one.
+    // A reply counts only if it is about the epoch that we asked about. A first reply, or one from a member that has
+    // restarted and forgotten that epoch, names a new epoch. Ask about that one from now on.
     const isAnswer = mark !== undefined && mark.boot === reply.boot && mark.epoch === reply.epoch;
     if (!isAnswer) this.#marks.set(name, { boot: reply.boot, epoch: reply.epoch });
     if (isAnswer && reply.isDrained) {
@@ -113,7 +144,10 @@ export class QuiescenceCheck {
     this.#advance();
   }
 
-  /** Goes on without a member. It counts as away in all rounds. */
+  /**
+   * Continues the check without a member. That member then counts as unreachable for the whole check, including the
+   * rounds in which it has confirmed.
+   */
   skip(name: string, why: string): void {
     if (this.isPassed || !this.#members.delete(name)) return;
     this.#said.delete(name);
@@ -121,13 +155,16 @@ export class QuiescenceCheck {
     this.#advance();
   }
 
-  /** Asks further members. They must confirm in every round, so the check begins again. */
+  /** Adds members to the check. They must confirm in every round, so the check restarts at round 1. */
   include(names: readonly string[]): void {
     for (const name of names) this.#members.add(name);
     this.#begin(1);
   }
 
-  /** Goes on without the partitions that members hold, so that these delay no others. */
+  /**
+   * Drops from the check every partition that a member blocks with old hints or copies, so that these do not delay the
+   * other partitions.
+   */
   leaveOutHeld(): void {
     if (this.isPassed) return;
     for (const name of this.#members) {
@@ -139,7 +176,10 @@ export class QuiescenceCheck {
     this.#advance();
   }
 
-  /** The members to which copies of the partition went, by the notes of those that are asked. May include EVERYONE. */
+  /**
+   * The members that were sent copies of the partition's states, according to the notes of the members in this check.
+   * Includes the wildcard `EVERYONE` if some notes are missing or lost.
+   */
   noted(partition: number): Set<string> {
     const noted = new Set<string>();
     let isProven = !this.hasDepartures;

@@ -2,14 +2,18 @@
  * The record that a replica stores for a key: the replicated state as bytes, its digest, and what only this replica
  * knows about it.
  *
- * The digest is a hash of the state's bytes, seeded with the key's hash: it is equal on all replicas that hold the same
- * state, and wrong if the record was stored under another key. A second hash, the seal, protects the header. Layout in
- * docs/formats/record.md.
+ * The digest is a hash of the state's bytes, seeded with the key's hash. So it is equal on all replicas that hold the
+ * same state, and does not match if the record was stored under another key. A second hash, the *seal*, is a checksum
+ * of the header. The layout is in docs/formats/record.md.
  */
 import { low32, u32At, u64At } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";
 
-/** The key's lifetime on this node: it determines the actor with which this node writes the key (decision 4). */
+/**
+ * Identifies the key's current *lifetime* on this node: the period since the node last created the key's record from
+ * nothing. It determines the vector clock actor with which this node writes the key (decision 4). `boot` counts the
+ * node's starts, and `birth` counts the lifetimes within one start.
+ */
 export interface LifetimeMark {
   readonly boot: number;
   readonly birth: number;
@@ -20,32 +24,40 @@ export interface LocalRecord {
   readonly body: Uint8Array;
   readonly digest: bigint;
   /**
-   * This replica may have lost writes of the key, and has not merged the state of every other owner since. Until then
-   * it can't prove absence.
+   * Whether this replica may have lost writes of the key, and has not merged the state of every other owner since.
+   * While this is set, the replica cannot prove to a read that the key is absent.
    */
   readonly incomplete: boolean;
   /**
-   * Undefined: this node has no actor for the key, and starts a new lifetime when it next coordinates a write of it.
+   * Determines the vector clock actor with which this node writes the key. If it is undefined, this node has no actor
+   * for the key, and creates a new one when it next coordinates a write of it.
    */
   readonly lifetime: LifetimeMark | undefined;
   /**
-   * The tombstone is about to be removed: every owner holds the same state or nothing, and no older state is in flight
-   * (see reaping.ts). The record counts as absent and is in no hash tree. Any change of the state clears the flag.
+   * Whether the tombstone is marked for removal: every owner holds the same state or nothing, and no older state is in
+   * flight (see reaping.ts). A marked record counts as absent, and is in no Merkle tree. Any change of the state clears
+   * the flag.
    */
   readonly reaped?: boolean | undefined;
-  /** This replica has accepted the register's state under its promise. A copy that repair has brought is no vote (I358). */
+  /**
+   * For a register: whether this replica has voted for this state, by accepting it in a round of consensus. A copy that
+   * arrived through repair does not count as a vote (I358).
+   */
   readonly voted?: boolean | undefined;
   /**
-   * Ranges, scans and lists do not visit it: it is a register's tombstone that is known to be chosen, or its values have
-   * expired (decision 72). A change that says nothing keeps the flag as long as its reason holds.
+   * Whether range queries, scans and lists skip this record. That is so if it is a register's tombstone on which
+   * consensus is known to be reached, or if its values have expired (decision 72). An update that leaves this field
+   * undefined keeps the stored flag as long as its reason still holds.
    */
   readonly unlisted?: boolean | undefined;
-  /** In a linked bucket: the number of this state in the member's feed, of 80 bits. */
+  /**
+   * In a bucket that is linked to another site: the 80-bit sequence number of this state in this member's change feed.
+   */
   readonly number?: bigint | undefined;
 }
 
 const RECORD_VERSION = 1;
-/** It has the number between header and state. */
+/** The format version of a record that has a sequence number of the change feed between its header and its state. */
 const NUMBERED_VERSION = 2;
 const NUMBER_BYTES = 10;
 const FLAG_INCOMPLETE = 1;
@@ -65,7 +77,10 @@ export function digestOf(primitives: Primitives, keyHash: bigint, body: Uint8Arr
 }
 
 const BUFFER_BYTES = 4 * 1024;
-/** A larger record gets a buffer of its own, which is not kept. */
+/**
+ * The largest buffer that the encoder keeps for reuse. A larger record gets a buffer of its own, which the next call
+ * drops.
+ */
 const BUFFER_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
@@ -77,7 +92,7 @@ export class RecordEncoder {
 
   constructor(readonly primitives: Primitives) {}
 
-  /** The result is valid until the next call. */
+  /** Encodes a record into the shared buffer. The result is valid only until the next call. */
   encode(keyHash: bigint, record: LocalRecord): Uint8Array {
     const { body, digest, incomplete, lifetime, reaped, voted, unlisted, number } = record;
     const size = RECORD_HEADER_BYTES + (number === undefined ? 0 : NUMBER_BYTES) + body.length;
@@ -112,8 +127,8 @@ export class RecordEncoder {
 }
 
 /**
- * Undefined for a record that is damaged, belongs to another key, or has an unknown version. Never treat that as
- * absence.
+ * Decodes and verifies a stored record. Returns undefined if it is damaged, belongs to another key, or has an unknown
+ * format version. Never treat that result as if the key were absent.
  */
 export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uint8Array): LocalRecord | undefined {
   if (!isKnownVersion(bytes) || bytes.length < bodyStartOf(bytes)) return undefined;
@@ -135,8 +150,8 @@ export function decodeRecord(primitives: Primitives, keyHash: bigint, bytes: Uin
 }
 
 /**
- * Whether a record that was verified before lacks nothing and is not about to be removed: then its state is all that it
- * says.
+ * Whether an encoded record is flagged neither as possibly missing writes (`incomplete`) nor as about to be removed
+ * (`reaped`), so that its state can be used as it is. The caller must have verified the record's hashes.
  */
 export function isPlainRecord(record: Uint8Array): boolean {
   return isKnownVersion(record) && ((record[1] as number) & (FLAG_INCOMPLETE | FLAG_REAPED)) === 0;
@@ -171,7 +186,10 @@ function bodyStartOf(record: Uint8Array): number {
   return RECORD_HEADER_BYTES + (record[0] === NUMBERED_VERSION ? NUMBER_BYTES : 0);
 }
 
-/** A class for speed. V8 lays out `{ boot, birth }` for small integers, and converts every such object once one of them has held a larger number. */
+/**
+ * This is a class, and not an object literal, for speed. V8 lays out `{ boot, birth }` for small integers, and converts
+ * every such object once one of them has held a larger number.
+ */
 class StoredLifetime implements LifetimeMark {
   constructor(
     readonly boot: number,

@@ -14,38 +14,50 @@ import { verdictOf, type Verdict } from "./verdict.js";
 /** What one member reports of itself. Ages are in milliseconds rather than times, because clocks may differ. */
 export interface MemberRisk {
   readonly upMs: number;
-  /** Partitions that it owns and is still syncing: its copy may lack writes. */
+  /** The partitions that the member owns but is still syncing, so that its copy may lack writes. */
   readonly filling: readonly number[];
-  /** Damaged records that wait for repair. */
+  /** The number of damaged records that wait for repair. */
   readonly damaged: number;
   readonly hints: number;
   readonly oldestHintAgeMs: number;
   readonly tombstones: number;
   readonly oldestTombstone?: OldestDead | undefined;
-  /** By other member: how long ago a comparison of hash trees last found no difference. */
+  /** For each other member, how long ago a comparison of Merkle trees with it last found no difference. */
   readonly compared: readonly { readonly name: string; readonly agoMs: number }[];
-  /** What goes wrong on it, or did lately. */
+  /** The member's current and recent faults. */
   readonly faults: readonly Fault[];
-  /** Keys of the wrong kind in consistent or ordered buckets, which a member has written that did not know of the bucket's creation yet. */
+  /**
+   * For each strongly consistent or ordered bucket, the number of keys that were stored as plain keys, and that reads
+   * therefore do not show. They were written through a member that did not know yet that the bucket was created.
+   */
   readonly strays?: readonly { readonly bucket: string; readonly keys: number }[];
   readonly collections?: readonly CollectionSize[];
-  /** Too few members have confirmed that its folder is no old copy, so it has no vote (I360). */
+  /**
+   * Whether too few other members have confirmed that this member's data directory is not an old copy. Until they do,
+   * it has no vote in strongly consistent buckets (I360).
+   */
   readonly isUnconfirmed?: boolean;
-  /** It is building an index, as after each start, and does not count for its queries. */
+  /**
+   * Whether the member is building an index, as it does after each restart. Meanwhile it does not count towards the
+   * quorum of queries on that index.
+   */
   readonly isIndexing?: boolean;
 }
 
-/** A key of an ordered bucket. For more than a few hundred items, their number is an estimate. */
+/** The number of items under one key of an ordered bucket. Above a few hundred items, the number is an estimate. */
 export interface CollectionSize {
   readonly bucket: string;
   readonly key: string;
   readonly items: number;
 }
 
-/** How many of the largest collections a report names, and from how many items on it has a line for them. */
+/**
+ * How many of the largest collections a report names. Its text mentions only those with at least `NOTABLE_ITEMS` items.
+ */
 export const COLLECTIONS_NAMED = 5;
 const NOTABLE_ITEMS = 100;
 
+/** The tombstone that has waited longest for garbage collection, and `why` it is still there. */
 export interface OldestDead {
   readonly bucket: string;
   readonly key: string;
@@ -56,96 +68,123 @@ export interface OldestDead {
 }
 
 export interface RiskFacts {
-  /** N. */
+  /** The replication factor N. */
   readonly replicas: number;
   /** How many members a read or write with the default settings needs. */
   readonly quorum: number;
-  /** Whether other members stand in for owners that are down. */
+  /** Whether fallbacks accept requests in place of owners that are down. */
   readonly hasFallbacks: boolean;
-  /** Whether a bucket or a table is consistent: no member stands in for the owners of its keys. */
+  /** Whether any bucket or table is strongly consistent. Fallbacks cannot replace the owners of its keys. */
   readonly hasConsistent: boolean;
   readonly members: readonly {
     readonly name: string;
     readonly status: string;
     readonly clockAheadMs: number;
-    /** What keeps the reporting member from connecting to it. */
+    /** Why the node that makes the report cannot connect to this member. */
     readonly obstacle?: string | undefined;
     readonly isSlow?: boolean;
   }[];
-  /** No majority of the live members' clocks agrees, so none of them is known to be wrong. */
+  /**
+   * Whether the live members' clocks disagree without a majority for any time, so that no clock is known to be the
+   * wrong one.
+   */
   readonly areClocksTied?: boolean;
-  /** A key as the report's reader may see it. */
+  /** Converts a finding that names a key into the form that the reader of the report is allowed to see. */
   readonly shown?: <T extends OldestDead | CollectionSize>(about: T) => T;
   /** By partition, its owners. */
   readonly owners: readonly (readonly string[])[];
-  /** By partition, the sets of owners of which a consistent write needs a majority each: two while it moves. They include removed members. */
+  /**
+   * For each partition, the sets of owners in each of which a strongly consistent write needs a majority. There are two
+   * sets while the partition changes owners. The sets include removed members.
+   */
   readonly voters: readonly (readonly (readonly string[])[])[];
-  /** The reports by member; members that did not answer are missing. */
+  /** Each member's report, by its name. Members that did not respond are missing. */
   readonly said: ReadonlyMap<string, MemberRisk>;
-  /** Whom a change of the ring waits for. */
+  /** The members for which rebalancing is waiting, and a message that says so. */
   readonly waiting?: { readonly names: readonly string[]; readonly text: string } | undefined;
-  /** The number of keys with several values; undefined when it could not be determined. */
+  /** The number of keys with several concurrent values, or undefined if it could not be determined. */
   readonly conflicts: number | undefined;
-  /** How many of them wait for a decision, if that is known. The others merge by themselves. */
+  /**
+   * How many of the keys counted in `conflicts` need someone to resolve them, if that is known. The others merge
+   * automatically.
+   */
   readonly undecided?: number | undefined;
   readonly certificates?: readonly MemberCertificate[];
-  /** What each member reports of building its order. */
+  /** Each member's JSON report on the progress of building its sorted index. */
   readonly builds?: ReadonlyMap<string, string>;
   readonly journals?: JournalFindings;
   readonly links?: LinkFindings;
   readonly nowMs: number;
-  /** Comparisons and tombstones older than these limits are reported as a risk. */
+  /**
+   * A partition is reported as a risk if its replicas were not compared for this long. `tombstoneOldMs` is the same
+   * limit for a tombstone that waits for garbage collection.
+   */
   readonly comparedStaleMs: number;
   readonly tombstoneOldMs: number;
 }
 
 export interface RiskView {
-  /** Whether nothing is at risk. Conflicts are none: all their versions are kept until a person or a program decides. */
+  /**
+   * Whether nothing is at risk. Conflicts do not count as a risk, because all their versions are kept until a person or
+   * a program resolves them.
+   */
   readonly ok: boolean;
-  /** Whether reads and writes go on, and what to do. Earlier releases do not tell. */
+  /** A summary of whether reads and writes are working, and what to do. Nodes of earlier releases do not send it. */
   readonly verdict?: Verdict | undefined;
   /** One line for each risk, or a line saying that nothing is at risk. If there are conflicts, the last line tells how many. */
   readonly lines: readonly string[];
-  /** Members that did not answer. */
+  /** The members that did not respond. */
   readonly membersDown: readonly string[];
   /** Members that are up, but do not count for some requests yet. Absent if there is no such member. */
   readonly membersCatchingUp?: readonly string[] | undefined;
-  /** Members that answered, but respond much later than the others. They leave `ok` true. Absent if there is no such member. */
+  /**
+   * Members that responded, but are much slower than the others. They do not make `ok` false. Absent if there is no
+   * such member.
+   */
   readonly membersSlow?: readonly string[] | undefined;
   /** Members that are close to their memory limit, if there are any. The HTTP API adds them. */
   readonly membersShortOfMemory?: readonly string[] | undefined;
   /** Links that lag or have stopped, and what `ok` would be without them. Both are absent if there is no such link. */
   readonly linksAtRisk?: readonly string[] | undefined;
   readonly okWithoutLinks?: boolean | undefined;
-  /** Only while a change of the ring waits for members. */
+  /** The members for which rebalancing is waiting. Absent if it waits for none. */
   readonly waitingFor?: readonly string[] | undefined;
   /** Members whose wall clock differs from that of most others; `aheadMs` is negative for a clock that is behind. */
   readonly wrongClocks: readonly { readonly name: string; readonly aheadMs: number }[];
   readonly underReplicated: {
     /** Partitions with fewer than N replicas that are live and synced. */
     readonly partitions: number;
-    /** The lowest number of such replicas, and a partition that has it; null if every partition has N. */
+    /**
+     * The lowest number of live and synced replicas that any partition has. `partition` is one that has so few. Both
+     * are null if every partition has N.
+     */
     readonly fewest: number | null;
     readonly partition: number | null;
   };
   readonly hints: { readonly count: number; readonly oldestAgeMs: number | null; readonly on: string | null };
   readonly compared: {
-    /** Partitions with two live owners that were not compared for too long. */
+    /** The number of partitions in which anti-entropy has not compared some pair of live owners for too long. */
     readonly stale: number;
     /** The longest time since two live owners of a partition were compared; null if no partition has two. */
     readonly longestAgoMs: number | null;
   };
   readonly tombstones: { readonly count: number; readonly oldest: (OldestDead & { readonly on: string }) | null };
-  /** Null when it could not be determined. */
+  /** The number of keys with several concurrent values, or null if it could not be determined. */
   readonly conflicts: number | null;
-  /** How many of them wait for a decision. Absent if they were not merged. */
+  /**
+   * How many of the keys counted in `conflicts` need someone to resolve them. Absent if their versions were not merged
+   * to find out.
+   */
   readonly undecided?: number | undefined;
   /** The keys with the most items, the largest first. Absent if there are no items. */
   readonly collections?: readonly CollectionSize[] | undefined;
   readonly damaged: number;
-  /** What goes wrong on a member, or did within the last hour. */
+  /** The members' current faults, and those of the last hour. */
   readonly faults: readonly (Fault & { readonly on: string })[];
-  /** Of each member with TLS that answered, the earliest end first. Earlier releases do not tell. */
+  /**
+   * The certificate status of each responding member that uses TLS, sorted by expiry time. Nodes of earlier releases do
+   * not send it.
+   */
   readonly certificates?: readonly MemberCertificate[] | undefined;
 }
 
@@ -221,7 +260,10 @@ export function assessRisk(facts: RiskFacts): RiskView {
   };
 }
 
-/** A replica counts when its member answers and is not syncing the partition. */
+/**
+ * Counts the partitions that have fewer than N live replicas, and finds the worst one. A replica counts as live if its
+ * member has responded and is not still syncing the partition.
+ */
 function underReplicatedOf({ owners, replicas, said }: RiskFacts): RiskView["underReplicated"] {
   const filling = new Map([...said].map(([name, member]) => [name, new Set(member.filling)]));
   let partitions = 0;
@@ -238,7 +280,12 @@ function underReplicatedOf({ owners, replicas, said }: RiskFacts): RiskView["und
   return { partitions, fewest, partition: worst };
 }
 
-/** Follows the rules of node/consensus/voting-rights.ts. A new owner votes while it is filled: the old ones must agree too. */
+/**
+ * Whether every partition has enough voting owners for strongly consistent writes, by the rules of
+ * node/consensus/voting-rights.ts. A member does not vote until its data directory is confirmed, or while it syncs the
+ * partition. But a new owner of a moving partition may vote while it syncs, because a majority of the old owners must
+ * agree too.
+ */
 function hasMajorities({ owners, voters, said }: RiskFacts): boolean {
   const confirmed = [...said].filter(([, { isUnconfirmed }]) => isUnconfirmed !== true);
   const filling = new Map(confirmed.map(([name, member]) => [name, new Set(member.filling)]));
@@ -262,7 +309,10 @@ function comparedOf({ owners, said, comparedStaleMs }: RiskFacts): RiskView["com
   const ages = new Map(
     [...said].map(([name, { compared }]) => [name, new Map(compared.map((c) => [c.name, c.agoMs]))]),
   );
-  /** Two members that were never compared count from the later of their starts. */
+  /**
+   * How long ago anti-entropy last found two members in sync. If it never did, this is the time for which both have
+   * been up.
+   */
   const agoOf = (a: string, b: string): number => {
     const x = said.get(a);
     const y = said.get(b);
@@ -355,7 +405,7 @@ function tiedClocksLine({ members, said }: RiskFacts): string[] {
   return [`${finding}; ${TIED_CLOCKS_ADVICE}`];
 }
 
-/** Says for what a member that is up still does not count. */
+/** The lines of the report that say for which requests a running member does not count yet, and why. */
 function catchingUpLines({ said, owners, hasConsistent, builds }: RiskFacts, name: string): string[] {
   const { filling, isUnconfirmed, isIndexing } = said.get(name) as MemberRisk;
   const lines: string[] = [];
@@ -374,7 +424,10 @@ function catchingUpLines({ said, owners, hasConsistent, builds }: RiskFacts, nam
   return lines;
 }
 
-/** A slow member still stores every write. So it leaves `ok` true, and does not hold up the restart that may cure it (I1440). */
+/**
+ * The line of the report for a slow member. Such a member still stores every write, so it is not a risk: `ok` stays
+ * true, and a check of the report does not block the restart that may cure it (I1440).
+ */
 function slowLine(name: string): string {
   return (
     `${name} is slow: it responds much later than the other members, so requests avoid it where they can; ` +
@@ -382,7 +435,10 @@ function slowLine(name: string): string {
   );
 }
 
-/** Like conflicts, they leave `ok` true: nothing that an operator could do makes them safer. */
+/**
+ * The lines of the report about keys that no read shows, because they were written as plain keys into a bucket of
+ * another kind. Like conflicts, they leave `ok` true, because an operator can do nothing to make them safer.
+ */
 function strayLines({ said }: RiskFacts): string[] {
   const most = new Map<string, number>();
   for (const { bucket, keys } of [...said.values()].flatMap(({ strays = [] }) => strays))
@@ -399,7 +455,10 @@ function largestCollections({ said }: RiskFacts): CollectionSize[] {
   return [...byName.values()].sort((a, b) => b.items - a.items).slice(0, COLLECTIONS_NAMED);
 }
 
-/** No risk either, but further members take none of their load. */
+/**
+ * The line of the report that names the largest collections. They are not a risk, but worth knowing: a collection stays
+ * on the owners of one key, so adding members does not spread its load.
+ */
 function collectionLine(collections: readonly CollectionSize[]): string[] {
   const named = collections
     .filter(({ items }) => items >= NOTABLE_ITEMS)

@@ -1,22 +1,22 @@
 /**
- * The risk report in one sentence: whether reads and writes go on, and what to do (I301). It speaks of requests with
- * the default quorums, which fallbacks may serve (Dynamo §4.6), except in consistent buckets.
+ * Summarizes the risk report in one sentence: whether reads and writes are working, and what to do (I301). It speaks of
+ * requests with the default quorums, which fallbacks may serve (Dynamo §4.6), except in strongly consistent buckets.
  */
 import { advice } from "../base/advice.js";
 
-/** `degraded`: something is at risk, and requests go on. `failing`: some requests fail. */
+/** `degraded`: something is at risk, but requests still succeed. `failing`: some requests fail. */
 export const verdictLevels = ["fine", "degraded", "failing"] as const;
 
 export interface Verdict {
   readonly level: (typeof verdictLevels)[number];
   readonly summary: string;
-  /** What to do, in whole sentences; empty if the lines of the report say it, or nothing is to do. */
+  /** What to do, in complete sentences. Empty if the report's other lines say it already, or there is nothing to do. */
   readonly advice: string;
 }
 
 export interface VerdictFacts {
   readonly isAtRisk: boolean;
-  /** N. */
+  /** The replication factor N. */
   readonly replicas: number;
   /** How many members a read or write needs. */
   readonly quorum: number;
@@ -29,9 +29,12 @@ export interface VerdictFacts {
   readonly fewest: number;
   /** Whether in every partition enough owners can vote for a consistent write. */
   readonly hasMajorities: boolean;
-  /** The same, of those that have room on their disks. */
+  /**
+   * Whether every partition has enough voting owners for a strongly consistent write, counting only those whose disk is
+   * not full.
+   */
   readonly hasMajoritiesWithRoom: boolean;
-  /** Whether a bucket or a table is consistent. */
+  /** Whether any bucket or table is strongly consistent. */
   readonly hasConsistent: boolean;
   readonly isLinkBehind: boolean;
 }
@@ -57,7 +60,8 @@ function failureOf(facts: VerdictFacts): string | undefined {
   }
   if (fewest === 0)
     return `Writes ${canWrite ? "are working" : "fail"}, and some keys can't be read: none of their replicas is live`;
-  // A read of a register writes if no majority has the same vote, as after a write that only some owners could store.
+  // Full disks can make strongly consistent reads fail too. Such a read has to write if no majority of the owners has
+  // voted for the same state, as after a write that only some owners could store.
   if (!canWrite && hasConsistent)
     return "Writes fail, and so may reads in consistent buckets and tables: too few members have room on their disks";
   if (!canWrite) return "Reads are working, and writes fail: too few members have room on their disks";

@@ -7,8 +7,9 @@ import { limits } from "../base/limits.js";
 import type { AssignmentPhase, Assignment, PartitionAssignment } from "./assignment.js";
 
 /**
- * Names: count, each a string. Assignments: count, each partition u16, epoch uvarint, phase u8, `from` and `to` as
- * counted lists of indexes.
+ * Writes the number of member names, and each name as a string. Then writes the number of assignments, and for each its
+ * partition (u16), epoch (uvarint), phase (u8), and `from` and `to`, each as a count followed by indexes into the
+ * names.
  */
 export function writeAssignments(writer: Writer, assignments: readonly PartitionAssignment[]): void {
   const indexes = new Map<string, number>();

@@ -1,7 +1,8 @@
 /**
- * The state machine by which a partition changes owners while R + W > N keeps holding (decision 18; I57, I58,
- * I310). It derives the next assignment from the current one, the target owners, and what the participants have
- * answered. It is pure: node/rebalancing/assignment-driver.ts sends and stores.
+ * The state machine by which a partition changes owners while read and write quorums keep overlapping (R + W > N;
+ * decision 18; I57, I58, I310). It derives the next assignment from the current one, the target owners, and the
+ * responses of the *participants*, which are the partition's old and new owners. It is pure:
+ * node/rebalancing/assignment-driver.ts sends the messages and stores the results.
  */
 import {
   COPYING,
@@ -18,54 +19,78 @@ export interface MembersView {
   /** All members that were not removed, those that are down included. */
   readonly members: readonly string[];
   readonly isMember: IsMember;
-  /** All members must confirm, for example because this one may have missed the join of an owner. */
+  /**
+   * Whether all members must confirm a step, and not only the partition's old and new owners. That is needed, for
+   * example, when this node may have missed the join of an owner.
+   */
   readonly needsAll: boolean;
 }
 
-/** What the member that may write the next assignment knows (`authorOf` says which member that is). */
+/**
+ * What the *author* of a partition's next assignment knows. The author is the only member that may write that
+ * assignment (`authorOf`). The *deciders* are the members that must confirm the step (`decidersOf`).
+ */
 export interface ChangeView extends MembersView {
   /** The owners of the partition in the target ring. */
   readonly target: readonly string[];
-  /** The member has the current assignment on its disk, and the same membership log as the author. */
+  /**
+   * Whether the named member has the current assignment on its disk, and the same membership log as the assignment's
+   * author (`authorOf`).
+   */
   readonly hasSeen: (name: string) => boolean;
-  /** The member has merged the partition from each of its `sourcesOf`, starting after all deciders had seen `COPYING`. */
+  /**
+   * Whether the named member has merged the partition's data from each of its sources (`sourcesOf`). The merge counts
+   * only if it began after all members that must confirm the step (`decidersOf`) had seen the phase `COPYING`.
+   */
   readonly hasConfirmed: (name: string) => boolean;
-  /** A next assignment that was proposed already: the one that the author has, else one that a decider has reported. */
+  /**
+   * The next assignment, if one was proposed already but is not in force yet. This is the proposal that this node has
+   * stored, or else one that another member has reported (one of `decidersOf`).
+   */
   readonly proposal: Assignment | undefined;
-  /** The member has stored `proposal`, while it had the same membership log as the author. */
+  /**
+   * Whether the named member has stored `proposal`, while it had the same membership log as the author (`authorOf`).
+   */
   readonly hasAccepted: (name: string) => boolean;
 }
 
 export type AssignmentStep =
-  /** The target owners are in force, and they know it. */
+  /** There is nothing to do: the partition has its target owners, and they have stored that assignment. */
   | { readonly kind: "none" }
   /** Waiting: these members have not stored the current assignment yet. */
   | { readonly kind: "unseen"; readonly by: readonly string[] }
-  /** Waiting: these new owners have not confirmed their merge. */
+  /** Waiting: these new owners have not yet confirmed that they have merged the partition's data. */
   | { readonly kind: "unconfirmed"; readonly by: readonly string[] }
   /** Waiting: these members have not stored `next` as a proposal yet. */
   | { readonly kind: "unaccepted"; readonly by: readonly string[]; readonly next: Assignment }
   | { readonly kind: "go"; readonly next: Assignment };
 
 /**
- * The members that must confirm an assignment before it is replaced: its participants. If all of its readers are gone,
- * the assignment may have been replaced long ago, and none of those who are left has to know. Then all members must.
+ * The members that must confirm an assignment before it may be replaced. Normally these are the partition's old and new
+ * owners.
+ *
+ * If all owners that serve reads were removed, this node's assignment may have been replaced long ago without any
+ * remaining owner knowing of it. Then all members must confirm, as they must with `needsAll`.
  */
 export function decidersOf(current: Assignment, { members, isMember, needsAll }: MembersView): readonly string[] {
   return needsAll || readersOf(current, isMember).length === 0 ? members : participantsOf(current, isMember);
 }
 
 /**
- * The next assignment comes only after every decider has seen the current one, so participants are never more than one
- * phase apart. One that is down therefore holds the change in its phase.
+ * Decides what the author of a partition's next assignment does now: nothing, wait for some members, or put the next
+ * assignment in force.
  *
- * It is in force only after every decider has stored it as a proposal. So if its author is removed, the successor finds
- * it and proposes the same, and never writes another one with that epoch.
+ * The next assignment comes only after every decider (`decidersOf`) has seen the current one, so the old and new owners
+ * are never more than one phase apart. A decider that is down therefore keeps the change in its current phase.
+ *
+ * The next assignment is in force only after every decider has stored it as a proposal. So if the author is removed
+ * midway, the next author finds that proposal and repeats it, and never writes a different assignment with the same
+ * epoch.
  */
 export function stepAfter(current: Assignment, view: ChangeView): AssignmentStep {
   const { proposal, target } = view;
   const deciders = decidersOf(current, view);
-  // A change begins only when its new owners answer: with one that is down, it would stay open.
+  // A change begins only when the target owners respond too. If one of them were down, the change could not finish.
   const asked = current.phase === STABLE && proposal === undefined ? [...new Set([...deciders, ...target])] : deciders;
   const unseen = asked.filter((name) => !view.hasSeen(name));
   if (unseen.length > 0) return { kind: "unseen", by: unseen };
@@ -82,11 +107,12 @@ export function stepAfter(current: Assignment, view: ChangeView): AssignmentStep
 }
 
 /**
- * The assignment that follows; undefined if the target is in force. A change that has begun is completed or rolled back
- * before one to another target begins.
+ * The assignment that follows `current`, or undefined if the target owners are in force. A change that has begun is
+ * completed or rolled back before a change to another target begins.
  *
- * A removed owner stays in its set until a change has replaced that set: writes counted on it, so the size of the set
- * still says how many of the other owners may lack one (I18).
+ * A removed owner stays listed in `from` or `to` until a change replaces that list. Acknowledged writes may have
+ * counted it towards their quorum, so the list's full length is still needed to tell how many of the other owners may
+ * lack such a write (I18).
  */
 export function successorOf(
   current: Assignment,
@@ -120,10 +146,13 @@ function isSameSet(a: readonly string[], b: readonly string[]): boolean {
 }
 
 /**
- * The members from which `name` must merge the partition before reads may ask it. A new owner merges from every old
- * owner, because each of them may have missed writes that the others took. If the number of owners shrinks, an owner
- * that stays merges from all others too: the smaller set has smaller quorums, which may miss a write that reached its W
- * with owners that go or were removed.
+ * The members from which `name` must merge the partition's data before it may serve reads.
+ *
+ * A new owner merges from every old owner, because each old owner may have missed writes that the others stored.
+ *
+ * If the number of owners shrinks, an owner that stays merges from all other old owners too. The smaller set has
+ * smaller quorums, so a read could otherwise miss a write whose W replicas were owners that are leaving or were
+ * removed.
  */
 export function sourcesOf(current: Assignment, name: string, isMember: IsMember): readonly string[] {
   const { from, to } = current;

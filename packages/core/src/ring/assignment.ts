@@ -8,13 +8,19 @@ export const SWITCHING = 2;
 /** The third phase, and the time between changes: read from and write to the new owners only. */
 export const STABLE = 3;
 
-/** Quorums of adjacent phases overlap, so participants may be one phase apart. */
+/**
+ * The phase of a change of owners. The quorums of adjacent phases overlap, so it is safe for the old and new owners to
+ * be one phase apart.
+ */
 export type AssignmentPhase = typeof COPYING | typeof SWITCHING | typeof STABLE;
 
 /**
- * The owners of a partition that reads and writes use. The ring (the fold of the membership log) says only which owners
- * it *should* have, its target. An assignment is stored durably and gossiped. One member (`authorOf`) writes its
- * successor. Between changes `phase` is `STABLE`, `to` holds the owners, and `from` is empty.
+ * The owners of a partition that reads and writes use now. The ring, which is computed from the membership log, says
+ * only which owners the partition *should* have: its target. An assignment is stored durably and gossiped, and only one
+ * member (`authorOf`) writes the next one.
+ *
+ * During a change, `from` holds the old owners and `to` the new ones. Between changes `phase` is `STABLE`, `to` holds
+ * the owners, and `from` is empty.
  */
 export interface Assignment {
   /** Grows by one with each change of owners or phase. A partition has one assignment for each epoch (I310). */
@@ -29,13 +35,13 @@ export interface PartitionAssignment {
   readonly assignment: Assignment;
 }
 
-/** The assignment by which a coordinator chose the replicas of a request. */
+/** Identifies the assignment by which a coordinator chose the replicas for a request. */
 export interface AssignmentEpoch {
   readonly epoch: number;
   readonly phase: AssignmentPhase;
 }
 
-/** This node has not learned the partition's assignment yet. Any other assignment is newer. */
+/** The placeholder for a partition whose assignment this node has not learned yet. Every real assignment is newer. */
 export const UNKNOWN_ASSIGNMENT: Assignment = { epoch: 0, from: [], to: [], phase: STABLE };
 
 /** Whether a member was named in the membership log and not removed. */
@@ -46,8 +52,9 @@ export function isOpen(assignment: Assignment): boolean {
 }
 
 /**
- * Positive when `a` is newer. The epoch decides. Two assignments of one epoch exist only where two sides have removed
- * each other. Then their content decides, so that all members keep the same one.
+ * Positive when `a` is newer than `b`. The epoch decides. Two different assignments have the same epoch only if two
+ * groups of nodes have removed each other from the cluster. Then their content breaks the tie, so that all members keep
+ * the same one.
  */
 export function compareAssignments(a: Assignment, b: Assignment): number {
   const difference = a.epoch - b.epoch || a.phase - b.phase;
@@ -66,8 +73,9 @@ function textOf({ from, to }: Assignment): string {
 }
 
 /**
- * The only member that may write the next assignment: the first of the new owners that is still a member, else of the
- * old ones, else of the target.
+ * The only member that may write the partition's next assignment. It is the first of the new owners (`to`) that is
+ * still a member. If there is none, it is the first such old owner (`from`), and otherwise the first such owner in the
+ * `target` ring.
  */
 export function authorOf(assignment: Assignment, target: readonly string[], isMember: IsMember): string | undefined {
   return assignment.to.find(isMember) ?? assignment.from.find(isMember) ?? target.find(isMember);

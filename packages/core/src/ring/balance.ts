@@ -9,9 +9,9 @@ import { fairLeast, fairMost } from "./targets.js";
 /**
  * Brings every member to its ideal number of replicas, rounded down or up.
  *
- * `hasChanged`: some partitions already have new owners. Changing such a partition again may cost no further transfer,
- * which only the path search takes into account. When nothing has changed yet, every move costs one transfer, and the
- * faster greedy pass goes first.
+ * `hasChanged` says that some partitions of the table already have new owners. Changing such a partition again may cost
+ * no further data transfer, and only the path search (`moveAlongPaths`) takes that into account. When nothing has
+ * changed yet, every move costs one transfer, so the faster greedy pass (`moveDirectly`) runs first.
  */
 export function balanceLoads(table: Worktable, hasChanged: boolean): void {
   const balance = new Balance(table);
@@ -55,8 +55,10 @@ class Balance {
   }
 
   /**
-   * `progress`: by giver, how many of its partitions were examined; -1 when all were. A partition that did not fit
-   * won't fit later either.
+   * Moves one replica to `taker` from the most overloaded member that has a suitable one. Returns false if none has.
+   *
+   * `progress` records, for each giving member, how many of its partitions earlier calls have examined, or -1 for all.
+   * They are skipped, because a partition that could not move to `taker` then cannot move later either.
    */
   #takeOne(taker: number, progress: Int32Array): boolean {
     const isOpen = (m: number): boolean => m !== taker && this.#mayGive(m) && (progress[m] as number) >= 0;
@@ -68,7 +70,12 @@ class Balance {
     }
   }
 
-  /** `progress`: by taker, how many of the giver's partitions were examined; -1 when all were. */
+  /**
+   * Moves one replica from `giver` to the most underloaded member that may take it. Returns false if none may.
+   *
+   * `progress` records, for each taking member, how many of the giver's partitions earlier calls have examined, or -1
+   * for all.
+   */
   #giveOne(giver: number, progress: Int32Array): boolean {
     const isOpen = (m: number): boolean => m !== giver && this.#mayTake(m) && (progress[m] as number) >= 0;
     for (;;) {
@@ -80,8 +87,9 @@ class Balance {
   }
 
   /**
-   * Moves the first partition that the taker may have, starting at the giver's `from`-th. Returns where to continue, or
-   * -1 when none fits.
+   * Moves one replica from `giver` to `taker`: that of the first partition which the taker does not own yet, and whose
+   * zone bounds allow the move. The search starts at index `from` of the giver's partitions. Returns the index at which
+   * to continue, or -1 if no partition can move.
    */
   #moveOne(giver: number, taker: number, from: number): number {
     const { partitionsOf, targets } = this.table;
@@ -98,8 +106,8 @@ class Balance {
   }
 
   /**
-   * Moves replicas along chains of members (a gives to b, b gives to c), the cheapest chain first. Chains that help
-   * both their ends go first.
+   * Moves replicas along chains of members (a gives one to b, b gives one to c), choosing the chain that needs the
+   * fewest data transfers. Chains from an overloaded to an underloaded member go first, because they fix both ends.
    */
   moveAlongPaths(): void {
     while (this.#shift(this.#mustGive, this.#mustTake));
@@ -123,7 +131,10 @@ class Balance {
     return path !== undefined;
   }
 
-  /** Offers the search every member that could take one of the giver's replicas. */
+  /**
+   * Tells the path search of every possible move of one of the giver's replicas to another member. A move costs 1 if it
+   * adds a data transfer, and otherwise 0.
+   */
   #offerSteps(giver: number, search: PathSearch): void {
     const { table } = this;
     const { zoneOf, zones } = table.targets;

@@ -5,7 +5,10 @@ import { hashText, stir } from "./table.js";
 
 interface Candidate {
   readonly member: Member;
-  /** Lower scores come first. Dividing the hash by the weight makes a member come first about as often as its weight says. */
+  /**
+   * Lower scores come first. The score is a hash of the member's name and the partition, divided by the member's
+   * weight, so that members come first roughly in proportion to their weights.
+   */
   readonly score: number;
 }
 

@@ -4,10 +4,12 @@ import type { Worktable } from "./table.js";
 import { fairLeast, fairMost } from "./targets.js";
 
 /**
- * Swaps first owners with others of the same partition, which moves no data, until every member is first in 1/`width`
- * of its ideal number of replicas, rounded down or up. This always succeeds: making each owner first in 1/`width` of
- * its partitions is a fractional solution within these bounds, so by the integrality of flows a whole-number one
- * exists, and augmenting paths find it.
+ * Reorders the owners within partitions, which moves no data, until each member is the first owner of its fair share:
+ * its ideal number of replicas divided by `width` (the replicas per partition), rounded down or up.
+ *
+ * This always succeeds. If fractions were allowed, making each owner first in 1/`width` of each of its partitions would
+ * meet these bounds. By the integrality theorem for network flows, a solution in whole numbers then exists too, and
+ * augmenting paths find it.
  */
 export function balanceFirstOwners(table: Worktable): void {
   const firsts = new FirstOwners(table);
@@ -49,16 +51,16 @@ class FirstOwners {
     (this.#leadCount[m] as number) > (limits[m] as number);
 
   /**
-   * Takes the first position in one partition from a member that has too many. Returns false when no member has, or no
-   * path exists.
+   * Makes a member that is the first owner of too many partitions the first owner of one fewer. Returns false if no
+   * member has too many, or no chain of swaps leads to a member that has room.
    */
   relieve(): boolean {
     return this.#shift(this.#isAbove(this.#most), this.#isBelow(this.#most));
   }
 
   /**
-   * Gives the first position in one partition to a member that has too few. Returns false when no member has, or no
-   * path exists.
+   * Makes a member that is the first owner of too few partitions the first owner of one more. Returns false if no
+   * member has too few, or no chain of swaps leads to it from a member that can spare one.
    */
   provide(): boolean {
     return this.#shift(this.#isAbove(this.#least), this.#isBelow(this.#least));

@@ -1,34 +1,46 @@
-/** The current members: names, instances, zones and weights, folded from the membership log (Dynamo §4.8.1). */
+/**
+ * The current members with their names, instances, zones and weights, computed by replaying the membership log (Dynamo
+ * §4.8.1).
+ */
 import { assert, unreachable } from "../base/assert.js";
 import type { MembershipEvent } from "./membership-log.js";
 import { compareTexts, orderEvents } from "./membership-log.js";
 
 export interface Member {
   readonly name: string;
-  /** Identifies the data folder that currently runs under this name, 48 bits. */
+  /** A 48-bit ID of the data directory with which this member currently runs. */
   readonly instance: number;
   readonly zone: string;
   readonly weight: number;
-  /** An operator asked it to leave: the target ring gives it no partitions, but it remains a member until it is removed. */
+  /**
+   * Whether an operator has asked the member to leave. The target ring then gives it no partitions, but it remains a
+   * member until it is removed.
+   */
   readonly leaving: boolean;
 }
 
-/** The members after the first events of the ordered log. Immutable: `after` returns the members after one more event. */
+/**
+ * The set of members after some prefix of the ordered membership log. It is immutable: `after` returns a new set with
+ * one more event applied.
+ */
 export class Members {
   constructor(
     readonly byName: ReadonlyMap<string, Member> = new Map(),
-    /** Instances that were removed or replaced. They never become members again, even if a `joined` event arrives later. */
+    /**
+     * The IDs of the instances (data directories) that were removed or replaced. They never become members again, even
+     * if a `joined` event for them arrives later.
+     */
     readonly retired: ReadonlySet<number> = new Set(),
   ) {}
 
-  /** All members by name. */
+  /** All members, sorted by name. */
   get list(): readonly Member[] {
     return [...this.byName.values()].sort((a, b) => compareTexts(a.name, b.name));
   }
 
   /**
-   * The members that the target ring gives partitions to, by name: all that are not leaving. If all members are
-   * leaving, all of them, because there is no other member to move the data to.
+   * The members to which the target ring gives partitions, sorted by name: all that are not leaving. If every member is
+   * leaving, all are included, because there is no other member to move the data to.
    */
   get placed(): readonly Member[] {
     const all = this.list;
@@ -85,7 +97,7 @@ export function membersAfter(events: Iterable<MembershipEvent>): Members {
   return orderEvents(events).reduce((members, event) => members.after(event), new Members());
 }
 
-/** The members that a log describes, by name. */
+/** The members that a membership log describes, sorted by name. */
 export function foldMembers(events: Iterable<MembershipEvent>): readonly Member[] {
   return membersAfter(events).list;
 }

@@ -1,6 +1,6 @@
 /**
  * The membership log: a grow-only set of events, each an explicit act of an operator (Dynamo §4.8.1). The ring is
- * folded from it.
+ * computed by replaying (*folding*) these events in order.
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { MalformedError } from "../base/bytes.js";
@@ -8,15 +8,24 @@ import { readStamp, type Stamp } from "../base/hlc.js";
 import { unreachable } from "../base/assert.js";
 
 interface Authored {
-  /** The author's hybrid clock: later than every event that the author had seen. */
+  /**
+   * The time on the hybrid logical clock of the node that wrote the event. It is later than every event that this node
+   * had seen.
+   */
   readonly stamp: Stamp;
-  /** The instance that wrote the event, 48 bits. */
+  /** The 48-bit instance ID of the node that wrote the event. */
   readonly by: number;
-  /** The member that the event is about. Partitions are assigned to names, so a replaced instance keeps them. */
+  /**
+   * The name of the member that the event is about. Partitions are assigned to names, so a member keeps its partitions
+   * when its instance (data directory) is replaced.
+   */
   readonly name: string;
 }
 
-/** A new member. Ignored while the name is taken. `weight`: a whole number from 1; members hold data in proportion to it. */
+/**
+ * A new member joins. The event is ignored if another member has the name. `weight` is a whole number from 1, and
+ * members hold data in proportion to it.
+ */
 export interface Joined extends Authored {
   readonly kind: "joined";
   readonly instance: number;
@@ -35,7 +44,10 @@ export interface Leaving extends Authored {
   readonly kind: "leaving";
 }
 
-/** Takes a leave back. A removal wins over it, in both orders of the two events. */
+/**
+ * Cancels a member's planned departure (`Leaving`). If the member is also removed, the removal wins, whichever of the
+ * two events comes first.
+ */
 export interface Staying extends Authored {
   readonly kind: "staying";
 }
@@ -138,19 +150,19 @@ function detailsOf(event: MembershipEvent): readonly (string | number)[] {
 }
 
 /**
- * The order in which events are folded: by stamp, then author, then content. Content matters only if an author should
- * use a stamp twice: members must agree on an order even then.
+ * The order in which membership events are replayed: by timestamp, then author, then content. Content matters only if
+ * an author ever uses a timestamp twice, because members must agree on an order even then.
  */
 export function compareEvents(a: MembershipEvent, b: MembershipEvent): number {
   return a.stamp - b.stamp || a.by - b.by || compareTexts(canonicalText(a), canonicalText(b));
 }
 
-/** By UTF-16 code units: the same on every machine, unlike a locale's order. */
+/** Compares strings by UTF-16 code units, which gives the same order on every machine, unlike a locale's order. */
 export function compareTexts(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** The events in the order of the fold, without repetitions. */
+/** The events in the order in which they are replayed (`compareEvents`), without duplicates. */
 export function orderEvents(events: Iterable<MembershipEvent>): readonly MembershipEvent[] {
   const sorted = [...events].sort(compareEvents);
   return sorted.filter((event, i) => i === 0 || compareEvents(sorted[i - 1] as MembershipEvent, event) !== 0);

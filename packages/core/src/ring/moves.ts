@@ -22,7 +22,7 @@ export interface Moves extends PartitionWeight {
   /** Copies of partitions that would be transferred. */
   readonly replicas: number;
   readonly arrivals: readonly Arrival[];
-  /** The smallest number of replicas that any partition would have while the change runs, on members that answer. */
+  /** The smallest number of replicas on responding members that any partition would have while the change runs. */
   readonly fewestReplicas: number;
   /** The smallest number of replicas that any partition would have afterwards: below N when too few members remain. */
   readonly fewestAfter: number;
@@ -31,8 +31,12 @@ export interface Moves extends PartitionWeight {
 const NOTHING: PartitionWeight = { keys: 0, bytes: 0 };
 
 /**
- * `before`: the current owners of a partition. `lost`: a member whose replicas are gone from the start. (One that
- * leaves as planned keeps its replicas until the new owners have them.) `silent`: members whose replicas do not count, because they do not answer.
+ * Forecasts the transfers that would lead from the current owners to those of the ring `after`.
+ *
+ * @param before Returns the current owners of a partition.
+ * @param lost A member whose replicas are gone from the start. (A member that leaves as planned keeps its replicas
+ * until the new owners have them.)
+ * @param silent Members that do not respond, and whose replicas therefore do not count for `fewestReplicas`.
  */
 export function movesTo(
   after: Ring,

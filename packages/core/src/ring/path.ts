@@ -3,7 +3,7 @@
  * 1 (a 0-1 breadth-first search).
  */
 
-/** In `partition`, `giver` hands its replica (or its first position) to `taker`. */
+/** One move: in `partition`, the member `giver` hands its replica (or its position as first owner) to `taker`. */
 export interface ReplicaMove {
   readonly giver: number;
   readonly taker: number;
@@ -12,17 +12,24 @@ export interface ReplicaMove {
 
 const UNREACHED = 0x7fff_ffff;
 
-/** One search over the members. The graph is not stored: the search calls `offerSteps` for each member that it visits. */
+/**
+ * One search for the cheapest chain of moves from a *source* (a member with load to give) to a *sink* (a member with
+ * room for it). The graph is not stored: the search calls `offerSteps` for each member that it visits, which reports
+ * the possible moves through `offer`.
+ */
 export class PathSearch {
   readonly #distance: Int32Array;
   readonly #reachedBy: (ReplicaMove | undefined)[];
   #now: number[] = [];
   #next: number[] = [];
   #depth = 0;
-  /** How many members no step has led to yet. */
+  /** How many members the search has not reached yet. */
   unreached: number;
 
-  /** A sink that was reached at the lowest possible cost: the search can stop. */
+  /**
+   * A member with room for more load (a sink) that was reached at the lowest possible cost. Once it is set, the search
+   * can stop.
+   */
   #nearest: number | undefined;
   #isSink: (member: number) => boolean = () => false;
 
@@ -61,7 +68,7 @@ export class PathSearch {
     return undefined;
   }
 
-  /** The result is known; further steps would be ignored. */
+  /** Whether the search has found its cheapest path, so that there is no need to offer further steps. */
   get isDone(): boolean {
     return this.#nearest !== undefined;
   }

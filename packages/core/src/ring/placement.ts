@@ -2,18 +2,24 @@
 import { readersOf, writersOf, type Assignment, type AssignmentPhase, type IsMember } from "./assignment.js";
 
 export interface Placement {
-  /** The epoch of the assignment that it was derived from; the larger epoch is the newer. */
+  /** The epoch of the assignment from which this placement was derived. A larger epoch is newer. */
   readonly epoch: number;
   readonly phase: AssignmentPhase;
   /** The owners that a read asks. */
   readonly reads: readonly string[];
-  /** How many removed members the assignment still names beside `reads`. Acknowledged writes may have counted on them. */
+  /**
+   * How many owners are left out of `reads` because they were removed from the cluster. Acknowledged writes may have
+   * counted them towards their quorum.
+   */
   readonly readsRemoved: number;
   /** One or two sets of owners; a write needs W durable replies from each. */
   readonly writes: readonly (readonly string[])[];
   /** All old and new owners, each once. */
   readonly all: readonly string[];
-  /** `reads` and `writes` with the removed members: the same on all members, whichever removals they have heard of. */
+  /**
+   * `reads` and `writes` as the assignment names them, including removed members. Unlike the filtered lists, these are
+   * the same on all nodes, whichever removals a node has heard of.
+   */
   readonly named: Pick<Placement, "reads" | "writes">;
 }
 
@@ -25,7 +31,8 @@ export function placementOf(assignment: Assignment, isMember: IsMember): Placeme
   const reads = readersOf(assignment, isMember);
   const named = { reads: readersOf(assignment, anyone), writes: writersOf(assignment, anyone) };
   const readsRemoved = named.reads.length - reads.length;
-  // With all its readers gone, the assignment may have been replaced long ago, and no replica would say so.
+  // If all owners that serve reads were removed, this assignment may have been replaced long ago, and no replica is
+  // left to tell us so. Then it must not be used for writes either.
   const writes = reads.length === 0 ? [] : sets;
   return { epoch, phase, reads, readsRemoved, writes, all: [...new Set(sets.flat())], named };
 }

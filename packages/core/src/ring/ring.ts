@@ -12,11 +12,11 @@ import { rebalance } from "./rebalance.js";
 import type { Table } from "./table.js";
 import { EMPTY_TABLE, hashText } from "./table.js";
 
-/** What is fixed when a cluster is founded. */
+/** The settings of the ring that are fixed when a cluster is bootstrapped. */
 export interface RingConfig {
-  /** Q: a power of two from 64 to 65,536. */
+  /** The number of partitions (Q in the paper): a power of two from 64 to 65,536. */
   readonly partitions: number;
-  /** N: how many members own each partition, when there are as many. */
+  /** The replication factor N: how many members own each partition, if the cluster has that many. */
   readonly replicas: number;
 }
 
@@ -28,21 +28,25 @@ export const REPLICAS_DEFAULT = 3;
 /** How many partitions' fallback lists a ring caches. */
 const FALLBACKS_KEPT_MAX = 1024;
 
+/** The result of replaying membership events: the members, and the table of each partition's owners. */
 interface Fold {
   readonly members: Members;
   readonly table: Table;
-  /** The fold before the last event that moved partitions, if that was a leave. Taking the leave back restores its table. */
+  /**
+   * The members and table from before the last event that moved partitions, if that event was a `leaving`. Cancelling
+   * the leave restores this table, so that the partitions return to their former owners.
+   */
   readonly beforeLeave?: Pick<Fold, "members" | "table"> | undefined;
 }
 
 /** The target ring of one membership log: which members should own each partition. Immutable; equal logs give equal rings. */
 export class Ring {
   /**
-   * Identifies the log together with Q and N: rings with equal versions are equal. Has no blanks, so that people can
-   * compare it in messages.
+   * Identifies the membership log together with the numbers of partitions and replicas, so rings with equal versions
+   * are equal. The text has no spaces, so that people can compare it in messages.
    */
   readonly version: string;
-  /** All members by name, the leaving ones included. */
+  /** All members, including those that are leaving, sorted by name. */
   readonly members: readonly Member[];
   readonly #owners: (readonly string[] | undefined)[];
   readonly #fallbacks = new Map<number, readonly string[]>();
@@ -50,9 +54,9 @@ export class Ring {
   /** Use {@link foldRing}. */
   constructor(
     readonly config: RingConfig,
-    /** The log in the order of the fold. */
+    /** The events of the membership log, in the order in which they were replayed. */
     readonly events: readonly MembershipEvent[],
-    /** The state of the fold after the last event. */
+    /** The members and the table of owners that result from replaying all events. */
     readonly state: Fold,
   ) {
     this.version = versionOf(config, events);
@@ -80,7 +84,7 @@ export class Ring {
     return owners;
   }
 
-  /** All other members, in the order in which they serve as fallbacks. */
+  /** All members that do not own the partition, in the order in which they serve as its fallbacks. */
   fallbacks(partition: number): readonly string[] {
     const known = this.#fallbacks.get(partition);
     if (known !== undefined) return known;
@@ -104,7 +108,10 @@ export class Ring {
   }
 }
 
-/** Whether Q is a power of two within its limits, and N a whole number from 1. */
+/**
+ * Whether the number of partitions is a power of two within its limits, and the number of replicas a whole number from
+ * 1.
+ */
 export function isRingConfig({ partitions, replicas }: RingConfig): boolean {
   const isPowerOfTwo = Number.isInteger(Math.log2(partitions));
   const isWithin = partitions >= PARTITIONS_MIN && partitions <= PARTITIONS_MAX;
@@ -112,8 +119,10 @@ export function isRingConfig({ partitions, replicas }: RingConfig): boolean {
 }
 
 /**
- * The ring of a log. The order and repetition of the events do not matter. `previous`, a ring of the same cluster, only
- * saves work: where its events are the first ones of this log, the fold continues from it.
+ * Computes the ring by replaying a membership log. The order and repetition of the events do not matter.
+ *
+ * `previous`, an earlier ring of the same cluster, only saves work: if its events are a prefix of this log, only the
+ * remaining events are replayed.
  */
 export function foldRing(events: Iterable<MembershipEvent>, config: RingConfig, previous?: Ring): Ring {
   const { partitions, replicas } = config;

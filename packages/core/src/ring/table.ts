@@ -2,7 +2,10 @@
 import { assert } from "../base/assert.js";
 import type { PlacedMember, Targets } from "./targets.js";
 
-/** A slot without an owner: occurs while a table is being computed, never in a finished one. */
+/**
+ * Marks a slot of a table that has no owner. Such slots occur while a table is being computed, but never in a finished
+ * table.
+ */
 export const VACANT = 0xffff;
 
 /** The owners of every partition. Slot `partition * width + i` holds the i-th owner, as an index into `members`. */
@@ -15,8 +18,9 @@ export interface Table {
 export const EMPTY_TABLE: Table = { members: [], width: 0, owners: new Uint16Array(0) };
 
 /**
- * A table that is being changed. It starts with the owners of the old one that are still members, and remembers the old
- * owners, because only a replica on a member that did not own the partition before has to be transferred.
+ * A mutable table of owners, in which the next ring is computed. It starts with those owners of the previous table that
+ * are still members. It also remembers the previous owners, because a replica needs a data transfer only if its member
+ * did not own the partition before.
  */
 export class Worktable {
   readonly width: number;
@@ -25,7 +29,10 @@ export class Worktable {
   readonly touched: Uint8Array;
   /** By member: how many replicas it holds. */
   readonly load: Int32Array;
-  /** By member: the partitions that it holds, and some that it no longer does. The order depends on the members alone. */
+  /**
+   * For each member, the partitions that it holds. Entries are never removed, so a list may include partitions that the
+   * member has since given away. Their order depends only on the set of members, so it is the same on all nodes.
+   */
   readonly partitionsOf: readonly number[][];
   readonly #before: Uint16Array;
   readonly #beforeWidth: number;
@@ -51,8 +58,8 @@ export class Worktable {
   }
 
   /**
-   * Copies the owners that are still members into the same slots. If partitions have fewer owners from now on, the gaps
-   * are closed.
+   * Copies the partition's previous owners that are still members into the same slots of this table. If partitions have
+   * fewer owners from now on, the remaining owners move up into the slots of departed ones.
    */
   #copyOwners(partition: number): void {
     const from = partition * this.#beforeWidth;
@@ -149,7 +156,8 @@ function* scatteredPartitions(partitions: number, members: readonly PlacedMember
 }
 
 /**
- * FNV-1a over UTF-16 code units, then {@link stir}. 32 bits; for spreading load only, keys have a hash of their own.
+ * A 32-bit hash: FNV-1a over UTF-16 code units, followed by {@link stir}. It serves only to spread load. Keys are
+ * hashed with another function.
  */
 export function hashText(text: string, seed: number): number {
   let hash = seed;

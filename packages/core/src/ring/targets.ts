@@ -16,13 +16,19 @@ export interface ZoneBounds {
   readonly most: number;
 }
 
-/** The goal for one set of members. Members and zones are numbered; `zoneOf` gives the zone of a member. */
+/**
+ * The load and zone spread that balancing aims for, given one set of members. Members and zones are identified by their
+ * indexes, and `zoneOf` gives the zone of each member.
+ */
 export interface Targets {
   /** Replicas of a partition: N, or all members when there are fewer. */
   readonly width: number;
   readonly zoneOf: readonly number[];
   readonly zones: readonly ZoneBounds[];
-  /** By member: its fair number of replicas, a fraction. A member is balanced when it holds this number rounded down or up. */
+  /**
+   * For each member, its fair number of replicas, which may be a fraction. A member is balanced when it holds this
+   * number rounded down or up.
+   */
   readonly ideal: readonly number[];
 }
 
@@ -36,10 +42,12 @@ export const fairLeast = (ideal: number): number => Math.floor(ideal + ROUNDING)
 export const fairMost = (ideal: number): number => Math.ceil(ideal - ROUNDING);
 
 /**
- * The targets for `members` in a ring of `partitions` with `replicas` each.
+ * Computes how many replicas each of the `members` should hold, in a ring of `partitions` partitions with `replicas`
+ * replicas each.
  *
- * They can be reached: giving each partition `ideal / partitions` of each member meets every constraint fractionally,
- * so by the integrality of flows there is a solution in whole replicas with each member within one of its ideal.
+ * These targets can always be reached. If fractions were allowed, giving each member `ideal / partitions` of every
+ * partition would meet all constraints. By the integrality theorem for network flows, there is then a solution in whole
+ * replicas in which each member is within one of its ideal.
  */
 export function targetsOf(members: readonly PlacedMember[], partitions: number, replicas: number): Targets {
   const names = [...new Set(members.map((member) => member.zone))].sort();
@@ -75,8 +83,8 @@ export function zoneBounds(sizes: readonly number[], width: number): readonly Zo
 }
 
 /**
- * The replicas of a zone when each unit of weight gets `level` replicas: no member holds a partition twice, and the
- * zone stays within its bounds.
+ * How many replicas a zone holds in total if each unit of weight gets `level` replicas. The result is capped so that no
+ * member holds a partition twice, and the zone stays within its `bounds` for each partition.
  */
 function zoneReplicas(weights: readonly number[], bounds: ZoneBounds, partitions: number, level: number): number {
   const wanted = weights.reduce((sum, weight) => sum + Math.min(weight * level, partitions), 0);

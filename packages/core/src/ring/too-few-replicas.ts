@@ -6,20 +6,26 @@ import type { PlacedMember } from "./targets.js";
 import { targetsOf } from "./targets.js";
 import { PARTITIONS_MAX } from "./ring.js";
 
-/** From this number on, rounding to whole replicas changes a member's share by less than 10 %. */
+/**
+ * If a member holds at least this many replicas, rounding to whole replicas changes its share of the load by less than
+ * 10 %.
+ */
 export const REPLICAS_PER_MEMBER_MIN = 10;
 
 export interface TooFewReplicas {
   /** The number of replicas that the member with the lowest share should hold. */
   readonly replicasPerMember: number;
   /**
-   * The Q at which every member would hold at least {@link REPLICAS_PER_MEMBER_MIN} replicas, or the largest Q if none
-   * does.
+   * The number of partitions with which the cluster should have been bootstrapped, so that every member holds at least
+   * {@link REPLICAS_PER_MEMBER_MIN} replicas. If no allowed number is enough, this is the largest one.
    */
   readonly foundWith: number;
 }
 
-/** Undefined when each of these members would hold enough replicas in a ring of Q partitions and N replicas. */
+/**
+ * Describes the shortfall if some member would hold too few replicas for an even load, with these numbers of partitions
+ * and replicas. Returns undefined if every member would hold enough.
+ */
 export function warnTooFewReplicas(
   members: readonly PlacedMember[],
   partitions: number,

@@ -2,7 +2,7 @@
 import type { Ring } from "./ring.js";
 import { fairLeast, targetsOf } from "./targets.js";
 
-/** A member that gets at least this part of what its weight asks for is not worth a warning. */
+/** No warning is given for a member that gets at least this fraction of the replicas that its weight asks for. */
 const MET_PART_MIN = 0.95;
 
 /**

@@ -1,4 +1,7 @@
-/** Tells an operator whom a change of the ring waits for, and what to do. Every entrance shows these words (I336). */
+/**
+ * Tells an operator which members a change of the ring is waiting for, and what to do. All APIs and commands show this
+ * same text (I336).
+ */
 import { advice } from "../base/advice.js";
 import { operands } from "../base/shell.js";
 import type { Member } from "./members.js";
@@ -10,8 +13,11 @@ export interface Awaited {
 }
 
 /**
- * Sentences without the last full stop, because a command may end them. Undefined if no member is awaited.
- * `areDown`: false if some have only missed an answer. They may be alive, and their removal would be refused.
+ * The message that says which members rebalancing is waiting for, or undefined if there are none. It has no final full
+ * stop, so that a command can append to it.
+ *
+ * `areDown` is false if some of these members have only failed to respond. They may be alive, and their removal would
+ * be refused, so the message then does not advise it.
  */
 export function waitingText(
   awaited: readonly Awaited[],

@@ -1,12 +1,16 @@
 /**
- * Actors and dots. An actor is one chain of writes in one lifetime of one key; a dot is one event of an actor, and
- * names one write (Almeida et al., "Dotted version vectors", §3). Decision 4 says why an actor is not a node (known
- * disaster 1).
+ * Actors and dots. An *actor* has one counter in a version vector. A *dot* is an actor with a value of that counter (an
+ * *event*), and identifies one write (Almeida et al., "Dotted version vectors", §3).
+ *
+ * An actor is not a node, but one chain of writes in one lifetime of one key on one node. If it were a node, then a
+ * node that had lost a key would count from 1 again, and other replicas would drop its new writes as old (decision 4,
+ * known disaster 1).
  */
 
 /**
- * A time during which a node held a key's record without losing any of it. `boot` counts the node's starts and is
- * durable; `birth` counts lifetimes within one start. So no lifetime is ever repeated, without any extra write to disk.
+ * A period during which a node held a key's record without losing any of it. `boot` counts the node's starts, and is
+ * durable. `birth` counts the lifetimes within one start. So the pair is never repeated, and starting a lifetime needs
+ * no extra write to disk.
  */
 export interface Lifetime {
   readonly boot: number;
@@ -14,8 +18,11 @@ export interface Lifetime {
 }
 
 /**
- * `instance`: 48 random bits of the data folder. `chain`: counts from 0. Each event of a chain replaces all earlier
- * events of that chain.
+ * What a version vector has a counter for: one chain of writes in one lifetime of a key on a node.
+ *
+ * `instance` is the random 48-bit ID of the node's data directory. `chain` numbers the lifetime's chains from 0. A
+ * *chain* is a series of writes in which each replaces all earlier ones, so concurrent writes through one node are in
+ * different chains.
  */
 export interface Actor extends Lifetime {
   readonly instance: number;
@@ -23,8 +30,9 @@ export interface Actor extends Lifetime {
 }
 
 /**
- * A class for speed. V8 lays out an object literal for small integers. After one such literal has held a larger number, it
- * converts each new one at its first use, and drops the code that it has optimized for them. Fields of a class take any number.
+ * An {@link Actor} as a class, for speed. V8 lays out an object literal for small integers. After one such literal has
+ * held a larger number, V8 converts each new one at its first use, and drops the code that it has optimized for them.
+ * The fields of a class take any number.
  */
 export class ChainActor implements Actor {
   constructor(
@@ -41,24 +49,36 @@ export interface Dot {
   readonly n: number;
 }
 
-/** Instances are 48 random bits; boots, births and events are limited to 48 bits too. */
+/**
+ * The largest instance ID, which has 48 random bits. An actor's `boot` and `birth`, and its event counter, are limited
+ * to 48 bits too.
+ */
 export const INSTANCE_MAX = 2 ** 48 - 1;
 export const COUNTER_MAX = INSTANCE_MAX;
 
-/** No member's instance. Its events stand for the history that copied versions had elsewhere (decision 62). */
+/**
+ * A reserved instance ID that no member has. When siblings are copied, as by an import, its events stand for the
+ * history that they had at their source, so that the copies merge in the same way (decision 62).
+ */
 export const COPIED_INSTANCE = 0xc0c0c0c0c0c0;
 
-/** Whether the actor's only event is the one with which such a history begins. */
+/**
+ * Whether this is the reserved actor whose only event begins the history of copied versions (see
+ * {@link COPIED_INSTANCE}).
+ */
 export function isStartOfCopy({ instance, chain }: Actor): boolean {
   return instance === COPIED_INSTANCE && chain === 0;
 }
 
-/** Differences of 48-bit numbers are exact. They are computed here, because every write compares many lifetimes. */
+/**
+ * Orders lifetimes by instance, boot and birth. It subtracts the fields directly, for speed, because every write
+ * compares many lifetimes. Differences of 48-bit numbers are exact.
+ */
 export function compareLifetimes(a: Lifetime & { instance: number }, b: Lifetime & { instance: number }): number {
   return a.instance - b.instance || a.boot - b.boot || a.birth - b.birth;
 }
 
-/** For maps and sets of lifetimes. */
+/** A string that identifies a lifetime, for use as a key in maps and sets. */
 export function lifetimeKey({ instance, boot, birth }: Lifetime & { instance: number }): string {
   return `${instance}.${boot}.${birth}`;
 }
@@ -76,7 +96,8 @@ let last = { instance: -1, text: "" };
 
 /** `<instance as 12 hex>.<boot>.<birth>`, and `.<chain>` when the chain is not the first. */
 export function formatActor(actor: Actor): string {
-  // A page of items names the same few instances again and again, and 48 bits are slow to format.
+  // Cache the last instance's hex text. A page of items names the same few instances again and again, and 48-bit
+  // numbers are slow to format.
   if (actor.instance !== last.instance)
     last = { instance: actor.instance, text: actor.instance.toString(16).padStart(12, "0") };
   const lifetime = `${last.text}.${actor.boot}.${actor.birth}`;

@@ -1,17 +1,21 @@
 /**
- * The counters of all chains of one lifetime, run-length encoded: a thousand blind puts are a thousand chains with the
- * counter 1, and thus a single run (decision 4 explains chains).
+ * The version vector counters of all chains of one lifetime of a key, run-length encoded. A chain is a series of writes
+ * in which each replaces the one before (decision 4). A thousand puts without a context start a thousand chains, each
+ * with the counter 1, and these are stored as a single run.
  */
 
 /**
- * `[length, counter, length, counter, …]` for the chains 0, 1, 2, … Canonical: lengths are positive, adjacent counters
- * differ, and the last one is not 0. A chain with the counter 0, or beyond the end, has no events.
+ * The version vector counters of the chains 0, 1, 2, … of one lifetime, run-length encoded as `[length, counter,
+ * length, counter, …]`. For example, `[2, 5, 1, 3]` gives chains 0 and 1 the counter 5, and chain 2 the counter 3.
+ *
+ * The form is canonical: lengths are positive, adjacent counters differ, and the last counter is not 0. A chain with
+ * the counter 0, or beyond the end, has no events.
  */
 export type ChainRuns = readonly number[];
 
 export const NO_CHAINS: ChainRuns = [];
 
-/** Runs with events of one chain only. */
+/** The run-length encoded counters in which `chain` has the given counter, and all other chains have 0. */
 export function singleChain(chain: number, counter: number): ChainRuns {
   return chain === 0 ? [1, counter] : [chain, 0, 1, counter];
 }
@@ -25,7 +29,7 @@ export function counterAt(runs: ChainRuns, chain: number): number {
   return 0;
 }
 
-/** The number of chains with events. */
+/** The number of chains whose counter is not 0. */
 export function eventfulChains(runs: ChainRuns): number {
   let count = 0;
   for (let i = 0; i < runs.length; i += 2) if (runs[i + 1] !== 0) count += runs[i] as number;
@@ -111,8 +115,9 @@ export function setBack(runs: ChainRuns, chain: number, counter: number): ChainR
 }
 
 /**
- * The lowest chain of `held` whose events are all covered by `context`. If no chain is, the number of chains, where a
- * new one starts.
+ * Chooses the chain that a new write continues: the lowest chain whose counter in `context` (what the writer has seen)
+ * is at least its counter in `held` (what the coordinator has). If there is none, returns the number of chains in
+ * `held`, which starts a new chain.
  */
 export function lowestCoveredChain(held: ChainRuns, context: ChainRuns): number {
   let chain = 0;

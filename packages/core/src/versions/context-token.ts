@@ -1,7 +1,7 @@
 /**
- * The causal context in the form that clients receive: opaque, versioned, and sealed for its key with a secret of the
- * cluster, so that a context of another key, or a modified one, is refused (I11, known disaster 8;
- * docs/formats/key-state.md).
+ * The causal context in the form that clients receive: an opaque, versioned token. It is *sealed*, that is, signed
+ * together with its key by a secret of the cluster, so that a modified token, or one of another key, is refused (I11,
+ * known disaster 8; docs/formats/key-state.md).
  */
 import { MalformedError, Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
@@ -16,19 +16,28 @@ const TOKEN_VERSION = 1;
 const HASH_BYTES = 16;
 const TOKEN_BYTES_MAX = Math.floor((sharedLimits.contextCharsMax * 3) / 4);
 
-/** Used instead of a token: the write replaces the versions that a quorum has now. No real token is this short. */
+/**
+ * A special value that a write can send in place of a context token. It means: replace whichever versions a quorum has
+ * now. No real token is this short.
+ */
 export const CURRENT_CONTEXT: Uint8Array = /* @__PURE__ */ Uint8Array.of(0);
 
 export function isCurrentContext(token: Uint8Array): boolean {
   return token.length === 1 && token[0] === 0;
 }
 
-/** Whether the token says {@link FOUND_NOTHING}, whose stamp and vector have one byte each. It does not verify the seal. */
+/**
+ * Whether the token encodes {@link FOUND_NOTHING}, the context of a read that found no trace of the key. It is
+ * recognized by its length (one byte each for stamp and vector) and its stamp. The token's signature is not verified.
+ */
 export function isTokenOfNothing(token: Uint8Array): boolean {
   return token.length === 1 + HASH_BYTES + 2 && token[1 + HASH_BYTES] === FOUND_NOTHING.stamp;
 }
 
-/** Whether the writer has read a version. With `replacesOwn`, the client library has added the context, and the program has read nothing. */
+/**
+ * Whether a write's context comes from a read that found some version. That is not so with `replacesOwn`: there the
+ * client library has added the context by itself, and the application has read nothing.
+ */
 export function followsRead(write: {
   readonly context: Uint8Array;
   readonly replacesOwn?: boolean | undefined;
@@ -69,7 +78,10 @@ export function sealEncoded(
   return tokenOf(primitives, secret, writer, from);
 }
 
-/** `writer` has the bytes to hash, with the token's body at `from`. */
+/**
+ * Signs the bytes in `writer`, and assembles the token from the format version, that signature and the body. The body
+ * (stamp and vector) is the part of `writer` that begins at `from`.
+ */
 function tokenOf(primitives: Primitives, secret: Uint8Array, writer: Writer, from: number): Uint8Array {
   const token = new Uint8Array(1 + HASH_BYTES + writer.length - from);
   token[0] = TOKEN_VERSION;
@@ -79,8 +91,8 @@ function tokenOf(primitives: Primitives, secret: Uint8Array, writer: Writer, fro
 }
 
 /**
- * Opens a token. Undefined if it is malformed or modified, or belongs to another key or cluster; without the right
- * secret these cases can't be distinguished.
+ * Verifies a context token's signature, and decodes it. Returns undefined if the token is malformed or modified, or
+ * belongs to another key or cluster. These cases cannot be told apart.
  */
 export function openContext(
   primitives: Primitives,
@@ -126,8 +138,8 @@ function hashOf(primitives: Primitives, secret: Uint8Array, keyId: Uint8Array, b
 }
 
 /**
- * Begins the bytes that are hashed; the token's body follows. They contain the length of the key's name, so that no
- * other key and body give the same bytes.
+ * Begins the bytes that a token's signature covers. The caller appends the token's body. The key's name is written with
+ * its length, so that no other pair of key and body gives the same bytes.
  */
 function hashedFor(primitives: Primitives, keyId: Uint8Array): Writer {
   const writer = scratchFor(primitives.text);

@@ -15,8 +15,8 @@ import { VersionVector, type LifetimeEvents } from "./version-vector.js";
 export interface CausalContext {
   readonly vector: VersionVector;
   /**
-   * The largest stamp of the versions covered. The client returns it with its next write, whose coordinator may not
-   * have seen these versions; under last-write-wins the new stamp must exceed theirs.
+   * The largest timestamp among the versions that the context covers. The client returns it with its next write, whose
+   * coordinator may not have seen these versions. Under last-write-wins, the new write's timestamp must exceed theirs.
    */
   readonly stamp: Stamp;
 }
@@ -25,8 +25,9 @@ export interface CausalContext {
 export const EMPTY_CONTEXT: CausalContext = { vector: VersionVector.EMPTY, stamp: NO_STAMP };
 
 /**
- * The context of a read over HTTP that found no trace of the key (I1130). It replaces nothing either. No version has its stamp,
- * which tells it from the context of a delete that had nothing to remove.
+ * The context of a read over HTTP that found no trace of the key (I1130). A write with it replaces nothing. Its
+ * timestamp 1, which no real version has, distinguishes it from {@link EMPTY_CONTEXT}, which is also the context of a
+ * delete that had nothing to remove.
  */
 export const FOUND_NOTHING: CausalContext = { vector: VersionVector.EMPTY, stamp: 1 as Stamp };
 
@@ -41,8 +42,11 @@ const TOKEN_HEADER_BYTES = 25;
 export const CONTEXT_VECTOR_BYTES_MAX = Math.floor((limits.contextCharsMax * 3) / 4) - TOKEN_HEADER_BYTES;
 
 /**
- * The context of a read that returned this state. The number of `expired` versions that the read has left out raises
- * the stamp by as many ticks. So equal contexts mean equal versions, which a person may choose by their numbers (I551).
+ * The causal context for a read that returned this state.
+ *
+ * `expired` is the number of expired versions that the read has left out. It is added to the context's timestamp, so
+ * that the context changes when a version expires. Equal contexts then mean equal lists of versions, which matters
+ * because a person who resolves a conflict may pick a version by its position (I551).
  */
 export function contextOf(state: KeyState, expired = 0): CausalContext {
   const vector = boundContextVector(
@@ -54,7 +58,10 @@ export function contextOf(state: KeyState, expired = 0): CausalContext {
   return { vector, stamp: stamp === NO_STAMP ? stamp : (Math.min(stamp + expired, STAMP_MAX) as Stamp) };
 }
 
-/** The context for a retry whose first attempt was found: covers that write and what the request's context covered. */
+/**
+ * The context to return for a retry whose first attempt was found, with the given `dot` and `stamp`. It covers that
+ * earlier write, and what the request's context covered.
+ */
 export function contextOfAdopted(request: CausalContext, dot: Dot, stamp: Stamp): CausalContext {
   return {
     vector: boundContextVector(request.vector.with(dot), [dot]),
@@ -63,9 +70,11 @@ export function contextOfAdopted(request: CausalContext, dot: Dot, stamp: Stamp)
 }
 
 /**
- * Shortens a vector until it fits into a token: first it drops chains without a dot in `keep`, then whole lifetimes,
- * oldest first. A write with a shortened context replaces fewer versions than its client saw; the others remain as
- * siblings, and the next read returns them again. What the versions in `read` have replaced goes last.
+ * Shortens a context's version vector until it fits into a token. A write with a shortened context replaces fewer
+ * versions than its client saw. The others remain as siblings, and the next read returns them again.
+ *
+ * First, entries without a dot in `keep` are dropped, and among them last those in the clocks of the versions in
+ * `read`. If that is not enough, entries with such a dot are dropped too, oldest first, unless `keep` is a single dot.
  */
 export function boundContextVector(
   vector: VersionVector,

@@ -1,6 +1,7 @@
 /**
- * Tells when a version's value was created: edits leave the stamp of the root in its change record alone. This reads only
- * the first bytes of the record (docs/formats/changes.md), because every reader of a state with expired siblings asks.
+ * Tells when a version's value was first created. The root of the version's change record has that timestamp, and later
+ * edits do not change it. Only the first bytes of the record are parsed (docs/formats/changes.md), because every read
+ * of a state with expired siblings needs this.
  */
 import { MalformedError, Reader } from "../base/bytes.js";
 import type { Stamp } from "../base/hlc.js";
@@ -15,12 +16,20 @@ const OTHER_REMOVALS = 16;
 const PLACEHOLDERS = 2;
 
 /**
- * Stands for the newest stamp that was read, which a creation does not have, so earlier releases read such a record as before.
- * It is hours after 1970 began, and the rounding of that field leaves it as it is.
+ * A marker in a change record, for a put whose writer had found the key absent. Such a version keeps its own expiry,
+ * and does not share that of its siblings.
+ *
+ * The marker is stored in the field for the newest timestamp that the writer had read. A write that creates a key has
+ * no such timestamp, so earlier releases read the record as before. As a timestamp, the marker is a few hours after
+ * 1970 began, and the rounding of that field does not change it.
  */
 export const EXPIRES_ALONE: number = 2 ** 35;
 
-/** Never too early: without a record it is the version's own stamp, and a full record may have a later one. */
+/**
+ * When the version's value was first created, before any edits. The result may be too late, but never too early:
+ * without a readable change record it is the version's own timestamp, and a record that has reached its size limit may
+ * have a later timestamp than the true one.
+ */
 export function creationStamp({ changes, stamp }: Pick<Sibling, "changes" | "stamp">): Stamp {
   if (changes === undefined) return stamp;
   try {
@@ -39,7 +48,10 @@ export function creationStamp({ changes, stamp }: Pick<Sibling, "changes" | "sta
   }
 }
 
-/** Whether the record is that of a put whose writer had found nothing. */
+/**
+ * Whether a change record belongs to a put whose writer had found the key absent. Such a version keeps its own expiry,
+ * and does not share that of its siblings.
+ */
 export function expiresAlone(changes: Uint8Array): boolean {
   try {
     return atNewest(changes)?.uvarint() === EXPIRES_ALONE;
@@ -49,7 +61,12 @@ export function expiresAlone(changes: Uint8Array): boolean {
   }
 }
 
-/** A reader at the record's newest stamp. Undefined for an unknown format. @throws MalformedError */
+/**
+ * Returns a reader that is positioned at the change record's field `newest`, the largest timestamp that the writer had
+ * read. Returns undefined for an unknown format.
+ *
+ * @throws MalformedError
+ */
 function atNewest(changes: Uint8Array): Reader | undefined {
   const reader = new Reader(noText, changes);
   let format = reader.u8();
@@ -64,7 +81,7 @@ function skipMarks(reader: Reader): void {
   for (let dots = reader.uvarint() - PLACEHOLDERS; dots > 0; dots--) {
     const isNewActor = reader.uvarint() === 0;
     if (isNewActor && reader.uvarint() === 0) reader.u48();
-    // A new actor has its boot, birth and chain before the event.
+    // Skip the dot's event number. An actor that appears for the first time has its boot, birth and chain before it.
     for (let numbers = isNewActor ? 4 : 1; numbers > 0; numbers--) reader.uvarint();
   }
 }

@@ -1,13 +1,15 @@
 /**
- * The context of a write of a document that is sent before the response to the write that it edits, because its page is about to end
- * (SPEC, I1491; docs/formats/key-state.md). Earlier releases refuse it as a bad context.
+ * A special context for a document write that builds on an earlier write whose response the client has not received
+ * yet. A client sends it when its web page is about to close and it cannot wait (SPEC, I1491;
+ * docs/formats/key-state.md). Earlier releases refuse it as a bad context.
  */
 import { OPERATION_ID_BYTES } from "./operation.js";
 
-/** No sealed context begins with this byte. */
+/** The first byte of a {@link FollowingContext} in encoded form. No ordinary context token begins with it. */
 const MARK = 2;
 const TOKEN_AT = 1 + OPERATION_ID_BYTES;
 
+/** The context of a write that builds on an earlier write whose response the client has not received yet. */
 export interface FollowingContext {
   /** The operation id of the earlier write. */
   readonly follows: Uint8Array;
@@ -19,7 +21,7 @@ export function followingContext({ follows, token }: FollowingContext): Uint8Arr
   return Uint8Array.of(MARK, ...follows, ...token);
 }
 
-/** Undefined for any other context. */
+/** Decodes what {@link followingContext} has encoded. Returns undefined for any other kind of context. */
 export function parseFollowingContext(context: Uint8Array): FollowingContext | undefined {
   if (context[0] !== MARK || context.length < TOKEN_AT) return undefined;
   return { follows: context.subarray(1, TOKEN_AT), token: context.subarray(TOKEN_AT) };

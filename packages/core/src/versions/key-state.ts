@@ -13,17 +13,22 @@ import type { Sibling } from "./sibling.js";
 import { VersionVector } from "./version-vector.js";
 
 /**
- * How a bucket resolves concurrent writes: `siblings` keeps them all, `lww` only the latest one (last write wins).
- * Equal on all nodes.
+ * How a bucket resolves concurrent writes: `siblings` keeps them all, `lww` only the latest one (last write wins). All
+ * nodes must use the same mode for a bucket.
  */
 export type ConflictMode = "siblings" | "lww";
 
 /**
- * Immutable and canonical: equal states have equal encodings. The vector covers every sibling's dot. A dot that it
- * covers, but that no sibling has, was replaced.
+ * The replicated state of one key: its current versions (siblings), and a version vector of all writes seen. The vector
+ * covers every sibling's dot. If it covers a dot that no sibling has, that write was replaced.
+ *
+ * A state is immutable and canonical: equal states have equal encodings.
  */
 export interface KeyState {
-  /** Sorted by `compareSiblings`. If a retried write got two dots, both are here; {@link versionsOf} returns one. */
+  /**
+   * The current versions, sorted by `compareSiblings`. If a retried write was applied twice, with two dots, both
+   * versions are here, and {@link versionsOf} returns only one of them.
+   */
   readonly siblings: readonly Sibling[];
   readonly vector: VersionVector;
 }
@@ -36,8 +41,8 @@ export function isEmpty(state: KeyState): boolean {
 }
 
 /**
- * The versions that a reader sees, including tombstones. Of a retried write with several dots, only the one with the
- * smallest dot.
+ * The versions that a reader sees, including tombstones. If a retried write was applied several times, only its version
+ * with the smallest dot is included.
  */
 export function versionsOf(state: KeyState): readonly Sibling[] {
   return withoutDuplicates(state.siblings);
@@ -63,8 +68,11 @@ export function isDead(state: KeyState, nowMs: number): boolean {
 }
 
 /**
- * The state as readers see it at `nowMs`: without expired versions, which the vector still covers. An edit that has outlived
- * its own expiry has the shared one. Never store the result.
+ * The state as readers see it at `nowMs`: without expired versions, which the vector still covers. Never store the
+ * result.
+ *
+ * Concurrent edits of a JSON value share the latest of their expiries. An edit that is alive only for that reason is
+ * returned with the shared expiry.
  */
 export function withoutExpired(state: KeyState, nowMs: number, sharedFromMs = 0): KeyState {
   if (!state.siblings.some((sibling) => isExpired(sibling, nowMs))) return state;
@@ -79,8 +87,11 @@ export function withoutExpired(state: KeyState, nowMs: number, sharedFromMs = 0)
 }
 
 /**
- * The stamp of the newest value that has passed its own expiry at `nowMs`; undefined if none has. `resolvers.lww()` hides
- * all older values (I282). If a shared expiry keeps that value alive, this adds one tick, so that the resolver hides it too.
+ * The timestamp of the newest value that has passed its own expiry at `nowMs`, or undefined if none has. The client's
+ * `resolvers.lww()` hides all values older than this, so that an overwritten value does not reappear (I282).
+ *
+ * That newest value may itself still be shown, because it shares a later expiry with a concurrent edit. The result is
+ * then one higher, so that the resolver hides that value too.
  */
 export function newestExpired(state: KeyState, nowMs: number, sharedFromMs = 0): Stamp | undefined {
   const newestOf = (values: readonly Sibling[], haveExpired: boolean): number =>
@@ -135,12 +146,13 @@ export function holdsDot(siblings: readonly Sibling[], dot: Dot): boolean {
 }
 
 /**
- * How many pairs of siblings are compared to find duplicates. Seven hundred siblings need less. A state that a faulty member has made up could have a million, and
- * comparing all of them would take hours. Then some duplicates remain visible.
+ * The most pairs of siblings that are compared to find duplicate versions of retried writes. Seven hundred siblings
+ * need fewer. But a faulty member could send a state with a million siblings, and comparing them all would take hours.
+ * Beyond this limit, some duplicates remain visible.
  */
 const COMPARISONS_MAX = 300_000;
 
-/** Up to so many siblings, comparing each pair takes less time than a map. */
+/** Up to this many siblings, searching for duplicates by comparing each pair is faster than building a map. */
 const FEW = 8;
 
 function shareACheck(siblings: readonly Sibling[]): boolean {
@@ -167,7 +179,10 @@ function withoutDuplicates(siblings: readonly Sibling[]): readonly Sibling[] {
   return distinct.length === siblings.length ? siblings : distinct;
 }
 
-/** Whether two siblings are attempts of one write. With different contents something is wrong, and both must remain visible. */
+/**
+ * Whether two siblings are duplicates, that is, attempts of the same write that got different dots. If their contents
+ * differ, something is wrong, so they do not count as duplicates and both remain visible.
+ */
 function areDuplicates(a: Sibling, b: Sibling): boolean {
   if (a.operation === undefined || b.operation === undefined || isCounting(a.operation)) return false;
   return compareOperations(a.operation, b.operation) === 0 && compareDots(a.dot, b.dot) !== 0 && sameContent(a, b);

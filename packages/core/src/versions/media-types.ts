@@ -1,7 +1,7 @@
-/** What a content type, and a glance at the bytes, say about a value. */
+/** Guesses what kind of data a value holds, from its content type and a few of its bytes. */
 import type { Sibling } from "./sibling.js";
 
-/** Content types that clients send for anything. */
+/** Generic content types that clients send for any kind of data, and that therefore say nothing about the value. */
 export const UNSPECIFIC = /^(|application\/octet-stream|application\/x-www-form-urlencoded|binary\/octet-stream)$/;
 export const JSON_TYPES = /^(application|text)\/json$|\+json$/;
 export const TEXTUAL = /^text\/|^application\/(xml|yaml|toml|javascript|sql|graphql)$|\+(xml|yaml)$/;
@@ -10,13 +10,15 @@ export function mediaTypeOf(contentType: string): string {
   return contentType.replace(/;.*$/s, "").trim().toLowerCase();
 }
 
-/** Does not parse the value. */
+/**
+ * Whether a value may be JSON, judged by its content type and its first and last characters. The value is not parsed.
+ */
 export function mayBeJson({ contentType, value }: Pick<Sibling, "contentType" | "value">): boolean {
   const type = mediaTypeOf(contentType);
   return JSON_TYPES.test(type) || ((TEXTUAL.test(type) || UNSPECIFIC.test(type)) && looksLikeJson(value));
 }
 
-/** An object or a list, by its first and last character. */
+/** Whether a value looks like a JSON object or array, judged only by its first and last non-blank characters. */
 export function looksLikeJson(value: Uint8Array): boolean {
   const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
   let first = 0;

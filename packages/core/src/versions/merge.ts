@@ -33,9 +33,12 @@ export function merge(a: KeyState, b: KeyState, mode: ConflictMode): KeyState {
 }
 
 /**
- * Applies the rules that go beyond merging. If a retried write got two dots and one of them was replaced, the other one
- * is removed too. So is a touch of a value that was deleted. With last-write-wins only one version remains, also if the
- * bucket had another mode when several were written. `past`: see {@link withoutReplacedDuplicates}.
+ * Removes the siblings that a merge keeps, but that are obsolete for another reason:
+ *
+ * - If a retried write got two dots and one of them was replaced, the other one is removed too. For `past`, see
+ *   {@link withoutReplacedDuplicates}.
+ * - A *touch*, which only changes the expiry of a value, is removed if that value was deleted.
+ * - With last-write-wins only one version remains, even if several were written while the bucket had another mode.
  *
  * The vector still covers the removed versions, so they remain removed when the result is merged with any other state.
  */
@@ -75,7 +78,10 @@ function wasReplaced(state: KeyState, { dot }: Sibling): boolean {
   return state.vector.covers(dot) && !holdsDot(state.siblings, dot);
 }
 
-/** The newest sibling; several if one dot has several contents. */
+/**
+ * The winner under last-write-wins: the sibling with the largest timestamp and dot. There are several only if damage
+ * has given one dot different contents.
+ */
 function newest(siblings: readonly Sibling[]): readonly Sibling[] {
   let best: Sibling[] = [];
   for (const sibling of siblings) {

@@ -1,4 +1,7 @@
-/** Orders of plain values, from which the canonical orders are built: equal states must have equal encodings (I12). */
+/**
+ * Comparison functions for plain values, and helpers for sorted lists. The canonical orders of siblings and vectors are
+ * built from them, so that equal states have equal encodings (I12).
+ */
 
 export function compareNumbers(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0;
@@ -8,7 +11,7 @@ export function compareBigints(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-/** By UTF-16 code units. Any total order would do, as long as all nodes use the same. */
+/** Compares strings by UTF-16 code units. Any total order would do, as long as all nodes use the same one. */
 export function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,6 +1,7 @@
 /**
- * A client's write whose version was replaced. The replacing version carries it in a few dozen bytes, which are only
- * decoded when a client retries (docs/formats/key-state.md).
+ * Encodes *past operations*: the deduplication records of writes whose versions were replaced. The replacing version
+ * carries each in a few dozen bytes, so that a retry of such a write is still recognized. They are stored as bytes, and
+ * decoded only on demand (docs/formats/key-state.md).
  */
 import { MalformedError, Reader, Writer } from "../base/bytes.js";
 import { readStamp, type Stamp } from "../base/hlc.js";
@@ -10,14 +11,14 @@ import { ChainActor, COUNTER_MAX, type Dot } from "./actor.js";
 import { OPERATION_ID_BYTES } from "./operation.js";
 import type { Operation } from "./operation.js";
 
-/** The dot and the stamp that a write got. */
+/** The deduplication record of a write: its idempotency key (`operation`), and the dot and timestamp of its version. */
 export interface PastOperation {
   readonly operation: Operation;
   readonly dot: Dot;
   readonly stamp: Stamp;
 }
 
-/** A buffer for each call would take longer than the encoding. */
+/** One buffer is shared by all calls, because allocating a new one would take longer than the encoding. */
 const writer = /* @__PURE__ */ new Writer(noText);
 
 /** Encodes operations one after another, each starting with its id. */
@@ -45,7 +46,10 @@ export function decodePast(bytes: Uint8Array): PastOperation[] {
   return operations;
 }
 
-/** Whether bytes from another member can be decoded: only such may be remembered. */
+/**
+ * Whether bytes from another member are a valid encoding of past operations (deduplication records). Check this before
+ * storing them, so that decoding them later cannot fail.
+ */
 export function isPast(bytes: Uint8Array): boolean {
   try {
     decodePast(bytes);

@@ -23,9 +23,15 @@ export interface VectorBound {
   readonly bytesMax: number;
   /** Dots that must remain covered: those of the current siblings. */
   readonly keep: readonly Dot[];
-  /** Lifetimes that go last, because other replicas may still hold their versions (I660). */
+  /**
+   * Selects the vector's entries (lifetimes) that are removed last, because other replicas may still hold their
+   * versions, which would then come back as siblings (I660).
+   */
   readonly isSpared?: ((events: LifetimeEvents) => boolean) | undefined;
-  /** The lifetime in which the caller creates dots. It is not shortened, because a dot might then be used twice. */
+  /**
+   * The vector's entry (lifetime) in which the caller creates new dots. It is never truncated, because a dot might then
+   * be used twice.
+   */
   readonly minting?: Lifetime & { readonly instance: number };
   /**
    * Whether an instance still belongs to a member. Actors of departed instances are removed first. Without this
@@ -34,7 +40,10 @@ export interface VectorBound {
   readonly isCurrentInstance?: ((instance: number) => boolean) | undefined;
 }
 
-/** `dropped`: the number of removed actors. If it is 0, `vector` is the original one. */
+/**
+ * The result of truncating a version vector. `dropped` is the number of removed actors. If it is 0, `vector` is the
+ * original one.
+ */
 export interface BoundedVector {
   readonly vector: VersionVector;
   readonly dropped: number;
@@ -86,8 +95,9 @@ function lifetimesByInstance({ lifetimes }: VersionVector): Map<number, number> 
 }
 
 /**
- * The bytes saved by removing all chains of a lifetime but those in `runs`. Can be negative, if a remaining chain takes
- * more bytes than the run that it was part of. With its last lifetime an instance's header is saved too.
+ * The encoded bytes that are saved by reducing a vector's entry `events` to the chains in `runs`. This can be negative,
+ * if a remaining chain takes more bytes than the run that it was part of. `left` counts each instance's remaining
+ * entries: removing the last one also saves the instance's header.
  */
 function savedBytes(events: LifetimeEvents, runs: ChainRuns, left: ReadonlyMap<number, number>): number {
   const before = eventsBytes(events);
@@ -96,9 +106,12 @@ function savedBytes(events: LifetimeEvents, runs: ChainRuns, left: ReadonlyMap<n
 }
 
 /**
- * The lifetimes in the order in which they are removed: those of departed instances first, the spared ones last. Within
- * each group, those go first that are followed by the most lifetimes of their instance. The starts of different instances
- * can't be compared, and one that restarts daily must not push out the recent lifetimes of the others.
+ * The entries (lifetimes) of a version vector in the order in which truncation removes them. Those of departed
+ * instances go first, and those that `bound.isSpared` selects go last.
+ *
+ * Within each group, an entry goes earlier the more newer entries its own instance has. Ordering by `boot` alone would
+ * not do: the restart counts of different instances can't be compared, and a node that restarts daily must not push out
+ * the recent entries of the others.
  */
 function inOrderOfRetirement(vector: VersionVector, bound: VectorBound): readonly LifetimeEvents[] {
   const { lifetimes } = vector;

@@ -1,8 +1,9 @@
 /**
- * The receipts in the states of available keys. Two dots of one write are one version wherever they meet (I13, known disaster 6).
+ * The deduplication records inside the states of eventually consistent keys. If a retried write was applied twice, with
+ * two dots, these records make any replica that has both treat them as one version (I13, known disaster 6).
  *
- * Each version carries its own operation and those of the versions that it replaced, so they are on the disk of every
- * replica that has the state. Earlier ones are in the journal (receipts/).
+ * Each version carries its own operation (idempotency key) and those of the versions that it replaced, so they are on
+ * the disk of every replica that has the state. Earlier ones are in the journal (receipts/).
  */
 import type { Stamp } from "../base/hlc.js";
 import { stampMs } from "../base/hlc.js";
@@ -17,30 +18,38 @@ import type { VersionVector } from "./version-vector.js";
 
 const NONE: readonly never[] = [];
 /**
- * How many operations of versions that others replaced before it a version carries at most: one of a fallback, and any other. Without a limit, a client that
- * writes with and without an operation in turn would make each next write larger.
+ * The most deduplication records that a new version inherits from those which the replaced versions carried:
+ * `FALLBACK_PASSES_MAX` if a fallback writes the version, and otherwise `PASSED_ON_MAX`. Without a limit, a client that
+ * alternates writes with and without an idempotency key would make each version larger than the last.
  */
 const FALLBACK_PASSES_MAX = 64;
 export const PASSED_ON_MAX = 256;
 
-/** What the version of a function says of operations, apart from its own. */
+/**
+ * Options for the deduplication records of a version that a function writes, that is, one which a replica computes from
+ * the key's current value.
+ */
 export interface Receipting {
   /**
-   * The write's name, if the version only carries its receipt, and has no operation. Its attempts then stay different
-   * versions, which they must if they may have started from different values.
+   * The write's idempotency key, if it is stored only among the version's deduplication records, and not as the
+   * version's own `operation`. Two attempts of the write then remain separate versions, and are not collapsed as
+   * duplicates. That is necessary if they may have been computed from different values.
    */
   readonly receipt?: Operation | undefined;
-  /** Lowers {@link PASSED_ON_MAX}. */
+  /** A lower limit than {@link PASSED_ON_MAX} on the deduplication records that the version inherits. */
   readonly passedOnMax?: number | undefined;
 }
 
 /**
- * How many steps the search for duplicates may take. A thousand siblings need less. A state that a faulty member has made up could need hours; then some
- * duplicates remain.
+ * The most steps that the search for duplicate versions of retried writes may take. A thousand siblings need fewer. But
+ * a state from a faulty member could need hours. Beyond this limit, some duplicates remain.
  */
 const STEPS_MAX = 2_000_000;
 
-/** The operations of a state's versions, and of the versions that these replaced. */
+/**
+ * All deduplication records in a state: those of the writes that created its versions, and those that the versions
+ * carry for writes which they replaced.
+ */
 export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly PastOperation[] {
   const operations: PastOperation[] = [];
   for (const { operation, dot, stamp, replaced } of siblings) {
@@ -51,12 +60,17 @@ export function operationsOf({ siblings }: Pick<KeyState, "siblings">): readonly
 }
 
 /**
- * The operations that a new version must carry: those of the versions it replaces, also old ones. An owner that was
- * away for hours may hold a duplicate of each. A replaced version without an operation passes on those that it carried
- * itself, except operations too old to be retried, and never more than the newest `passedOnMax`.
+ * The deduplication records that a new version must carry for the versions that it replaces.
  *
- * `all`: passes on all. A fallback does that, because the owners, which would remember them, have not seen its versions
- * yet. Other members may hold duplicates of any of these writes.
+ * It always carries the record of each replaced version's own write, however old that is, because an owner that was
+ * down for hours may return with a duplicate of that write.
+ *
+ * If a replaced version has no idempotency key, the new version also inherits the records that this version carried. It
+ * leaves out those too old to be retried, and takes at most the newest `passedOnMax`.
+ *
+ * With `all`, it inherits from every replaced version and regardless of age, up to `FALLBACK_PASSES_MAX`. A fallback
+ * does that, because the owners, which would remember these records, have not seen its versions yet. Other members may
+ * hold duplicates of any of these writes.
  */
 export function operationsReplaced(
   replaced: readonly Sibling[],
@@ -77,8 +91,9 @@ export function operationsReplaced(
 }
 
 /**
- * Of `known` operations, those whose versions a client has seen and `state` never contained. A write that replaces them
- * must name them, too.
+ * Selects from the `known` deduplication records those of versions that the client has seen (`seen`), but that the
+ * coordinator's `state` never contained. The client's write replaces these versions too, so it must carry their
+ * records.
  */
 export function operationsMissing(
   known: readonly PastOperation[],
@@ -89,14 +104,18 @@ export function operationsMissing(
   return missing.filter(({ dot }, at) => missing.findIndex((other) => compareDots(other.dot, dot) === 0) === at);
 }
 
-/** The operations that `states` name and `merged`, a later state, does not, each once. */
+/**
+ * The deduplication records that are in one of `states`, but no longer in the later state `merged`, each once. The
+ * caller must move them to the journal.
+ */
 export function operationsLeaving(states: readonly KeyState[], merged: KeyState): readonly PastOperation[] {
   const gone: Sibling[] = [];
   for (const { siblings } of states)
     for (const each of siblings) if (!holdsDot(merged.siblings, each.dot)) gone.push(each);
   const leaving = operationsOf({ siblings: gone });
   if (leaving.length === 0) return NONE;
-  // A round of patches names hundreds, which must not all be compared with each other.
+  // Group the records by their dot's counter. A batch of patches leaves hundreds of records, and comparing every pair
+  // would be too slow.
   const byCounter = new Map<number, PastOperation[]>();
   const isNew = (past: PastOperation): boolean => {
     const known = byCounter.get(past.dot.n) ?? [];
@@ -115,12 +134,14 @@ export function operationsLeaving(states: readonly KeyState[], merged: KeyState)
 }
 
 /**
- * If a retried write got two dots, and a client has seen one of them and replaced it, this removes the other one too:
- * the client replaced the write, not just one copy. The replacing version must be among the siblings and cover the
- * replaced dot, so at least that one always remains. The vector still covers what is removed, so it remains removed
- * after any merge.
+ * Removes duplicates of writes that were replaced. Suppose that a retried write was applied twice, with two dots, and a
+ * client has read one of these versions and replaced it. Then the other version is removed too, because the client
+ * meant to replace the write, and not just one copy of it.
  *
- * `past`: further replaced operations that this replica remembers.
+ * The replacing version must be among the siblings, and cover the replaced dot, so at least one sibling always remains.
+ * The vector still covers what is removed, so it remains removed after any merge.
+ *
+ * `past` looks up further deduplication records that this replica remembers for an operation.
  */
 export function withoutReplacedDuplicates(
   siblings: readonly Sibling[],
@@ -140,7 +161,8 @@ export function withoutReplacedDuplicates(
     left -= duplicates.length * siblings.length;
     return left < 0 ? NONE : siblings.filter((other) => !isOf(other, operation) && coversAny(other, duplicates));
   };
-  // Writes that replace all they find can each have replaced an attempt of the other. Then both stay.
+  // Two retried writes that each replace whatever they find can each have replaced an attempt of the other. Removing
+  // both would lose both writes, so in that case both stay.
   const isReplaced = (sibling: Sibling): boolean =>
     replacersOf(sibling).some((other) => !replacersOf(other).includes(sibling) && left >= 0);
   const kept = siblings.filter((sibling) => !isReplaced(sibling));

@@ -1,6 +1,7 @@
 /**
- * The edits of a JSON value expire together, so that their merge does not change without a write (I917, decision 29).
- * Each version stores its own expiry, and readers derive the shared one from the state alone.
+ * Concurrent edits of a JSON value all expire at the latest of their expiry times. Otherwise their merged value would
+ * change, without any write, when one of them expired (I917, decision 29). Each version stores its own expiry, and
+ * readers derive the shared one from the state alone.
  */
 import { stampMs } from "../base/hlc.js";
 import { COPIED_INSTANCE } from "./actor.js";
@@ -10,10 +11,12 @@ import { isRestoring } from "./operation.js";
 import type { Sibling } from "./sibling.js";
 
 /**
- * The versions in the same order, each with the expiry that holds for it. Never store the result.
+ * The versions in the same order, each with its effective expiry: concurrent edits of a JSON value get the latest of
+ * their expiry times. Never store the result.
  *
- * `sharedFromMs`: when the cluster left a release in which each edit expired by itself. What had ended by then is not
- * prolonged (I1168). A state that a node has shown to a reader no longer has such versions, and needs no time.
+ * `sharedFromMs` is when the cluster upgraded from a release in which each edit expired by itself. Edits that had
+ * expired by then are not revived (I1168). The argument can be left out for a state that a node has returned to a
+ * reader, because that no longer contains such edits.
  */
 export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0): readonly Sibling[] {
   if (versions.every(({ expiresAtMs }) => expiresAtMs === versions[0]?.expiresAtMs)) return versions;
@@ -24,7 +27,8 @@ export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0)
   let createdAtMs = Infinity;
   for (const edit of edits) {
     if (endOf(edit) < endOf(last)) {
-      // It belongs to an earlier value of the key, which a new one must not bring back (I918).
+      // An edit that had expired before the longer-lived edits' value was created belongs to an earlier value of the
+      // key, and must not be revived (I918). The same holds for one that had expired before `sharedFromMs`.
       if (endOf(edit) <= Math.max(createdAtMs, sharedFromMs)) break;
       prolonged.add(edit);
     }
@@ -33,14 +37,21 @@ export function withSharedExpiry(versions: readonly Sibling[], sharedFromMs = 0)
   return versions.map((each) => (prolonged.has(each) ? { ...each, expiresAtMs: last.expiresAtMs } : each));
 }
 
-/** A key's first update has a change record, and no context. A bucket without records has only contexts. */
+/**
+ * Whether a version is an edit of a JSON value, which shares its expiry with concurrent edits. It must have a context
+ * or a change record. Both are tested, because a key's first update has a change record but no context, and a bucket
+ * that keeps no change records has only contexts.
+ */
 export function isEdit(version: Sibling): boolean {
   const { deleted, changes, origin } = version;
   const hasRead = origin.context || (changes !== undefined && !expiresAlone(changes));
   return !deleted && hasRead && mayBeJson(version) && !isCopy(version);
 }
 
-/** An undo, and an import into a new key, give every version a record, and the expiry that held for its original. */
+/**
+ * Whether a version was copied by an undo, or by an import into a new key. Such a version always has a change record,
+ * but does not count as an edit: it already has the effective expiry of its original.
+ */
 function isCopy({ operation, clock, dot }: Sibling): boolean {
   const { lifetimes } = clock.before(dot);
   return (

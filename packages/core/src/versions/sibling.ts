@@ -9,29 +9,38 @@ import { compareBooleans, compareNumbers, compareStrings } from "./order.js";
 import { orderVectors } from "./version-vector.js";
 import type { VersionVector } from "./version-vector.js";
 
-/** Shows people why two versions are concurrent. */
+/** Where and by whom a version was written. It serves to show people why two versions are concurrent. */
 export interface Origin {
   /** The node that coordinated the write. */
   readonly node: string;
-  /** Whether that node was a fallback. */
+  /** Whether the coordinating node was a fallback, and not an owner of the key. */
   readonly fallback: boolean;
   /** Whether the write had a context, that is, followed a read. */
   readonly context: boolean;
   /** Who wrote, as the client said: the name of a program or a person. Undefined if it gave none. */
   readonly writer?: string;
-  /** The site of that node, where a read finds several versions in a linked bucket. It is not stored. */
+  /**
+   * The site of the coordinating node. It is not stored, but filled in when a read finds several versions in a linked
+   * bucket.
+   */
   readonly site?: string;
 }
 
-/** What a version repeats if it was written only to change when the value expires. */
+/**
+ * Marks a version as a *touch*: a write that repeats the current value only to change when it expires. It identifies
+ * the writes that really set that value.
+ */
 export interface Touch {
-  /** The dots of the writes that set the value: several if the touch has merged siblings. None of them is a touch. */
+  /**
+   * The dots of the writes that set the value. There are several if the value is a merge of siblings. None of these
+   * writes is itself a touch (a mere change of the expiry).
+   */
   readonly repeats: VersionVector;
-  /** The newest of their stamps. */
+  /** The newest timestamp among the writes in `repeats`. */
   readonly stamp: Stamp;
 }
 
-/** Immutable, and equal on every replica. A tombstone is a sibling with `deleted`. */
+/** One version of a key. It is immutable, and equal on every replica. A tombstone is a sibling with `deleted`. */
 export interface Sibling {
   readonly dot: Dot;
   /** The writes that the client had seen, and this dot. */
@@ -49,14 +58,17 @@ export interface Sibling {
   readonly value: Uint8Array;
   readonly origin: Origin;
   readonly operation?: Operation | undefined;
-  /** The operations of the versions that this one replaced, encoded by past-operation.ts, to recognise retries. */
+  /**
+   * The deduplication records of the writes that this version replaced, by which their retries are recognized. They are
+   * encoded by past-operation.ts.
+   */
   readonly replaced?: Uint8Array | undefined;
   /** The change record: which write last changed each path of the value. merging/ makes and reads it. Never empty. */
   readonly changes?: Uint8Array | undefined;
   readonly touch?: Touch | undefined;
 }
 
-/** What only a state of format 3 can say of a version. */
+/** The fields of a version that only format 3 of an encoded state can store. */
 export type Extension = Pick<Sibling, "changes" | "touch">;
 
 const NOTHING = new Uint8Array();
@@ -83,7 +95,10 @@ export function compareSiblings(a: Sibling, b: Sibling): number {
   );
 }
 
-/** When the version's value was set. A touch does not make a value newer. */
+/**
+ * When the version's value was set. For a *touch*, a write that only changed the expiry, this is the timestamp of the
+ * original write.
+ */
 export function valueStamp({ touch, stamp }: Sibling): Stamp {
   return touch === undefined ? stamp : touch.stamp;
 }
@@ -94,8 +109,9 @@ export function compareStamps(a: Sibling, b: Sibling): number {
 }
 
 /**
- * The order of versions for readers: by their stamps, except that an expiry comes first. A write that it
- * has not seen may have renewed the value, however long before (I472).
+ * Orders versions from oldest to newest for readers. They are ordered by timestamp, except that a tombstone written by
+ * a TTL expiry counts as oldest. A concurrent write may have renewed the value, and must then win even if it was made
+ * long before the expiry (I472).
  */
 export function compareAge(a: Sibling, b: Sibling): number {
   return compareBooleans(isExpiry(b), isExpiry(a)) || compareStamps(a, b);

@@ -18,13 +18,19 @@ import { decodeVector, encodeVector, skipVector } from "./vector-codec.js";
 import type { VersionVector } from "./version-vector.js";
 
 /**
- * `EXPIRING`: some sibling expires, and the header lists when values expire. `EXTENDED`: some sibling has a change
- * record or is a touch; the header is the same, and each sibling ends with more flags. The state determines the format,
- * so each state has one encoding.
+ * The formats of an encoded state. The state's content determines its format, so each state has exactly one encoding.
+ *
+ * - `STAYING`: no sibling expires, has a change record or is a touch (a write that only changes the expiry).
+ * - `EXPIRING`: some sibling expires, and the header lists the expiry times.
+ * - `EXTENDED`: some sibling has a change record or is a touch. The header is that of `EXPIRING`, and each sibling ends
+ *   with more flags.
  */
 const FORMAT = { STAYING: 1, EXPIRING: 2, EXTENDED: 3 } as const;
 
-/** The state of a register (consensus/register.ts) has the header of `EXPIRING`, and nothing else in common. */
+/**
+ * The format number of a register's state (consensus/register.ts). It has the same header as `FORMAT.EXPIRING`, and
+ * nothing else in common with the states in this file.
+ */
 const REGISTER_FORMAT = 4;
 
 /** Flags in a sibling's first byte. */
@@ -36,26 +42,32 @@ const WITH_OPERATION = 16;
 const WITH_EXPIRY = 32;
 const WITH_WRITER = 64;
 const WITH_REPLACED = 128;
-/** Flags behind a sibling's value. */
+/** Flags in the byte that follows a sibling's value, in the format `EXTENDED`. */
 const WITH_CHANGES = 1;
 const WITH_TOUCH = 2;
 
 type Writable<T> = { -readonly [F in keyof T]: T[F] };
 
-/** The smallest encoded sibling: an impossible count is refused before memory is allocated for it. */
+/**
+ * The size of the smallest encoded sibling. It lets the decoder refuse an impossible number of siblings before it
+ * allocates memory for them.
+ */
 const SIBLING_BYTES_MIN = 8;
 
 /** The header of an encoded state: how many values it has, and when they expire. */
 export interface LiveHeader {
   /** The number of versions with a value, including expired ones. */
   readonly valued: number;
-  /** When those of them that expire do: milliseconds since the epoch, in ascending order. */
+  /** The expiry times of the values that have one, in milliseconds since the epoch, in ascending order. */
   readonly expiries: readonly number[];
 }
 
 const NO_EXPIRIES: readonly number[] = [];
 
-/** How many of the values have not reached their own expiry at `nowMs`. More may be shown, unless it is 0 (I917). */
+/**
+ * How many of a state's values have not reached their own expiry at `nowMs`. A read may show more, because concurrent
+ * edits of a JSON value share the latest expiry (I917). But if the result is 0, a read shows none.
+ */
 export function liveAt({ valued: count, expiries }: LiveHeader, nowMs: number): number {
   let live = count;
   for (const expiresAtMs of expiries) if (expiresAtMs <= nowMs) live--;
@@ -128,7 +140,10 @@ export function peekSiblings(reader: Reader): number {
   return reader.uvarint();
 }
 
-/** `also`: a further format with the same header. */
+/**
+ * Reads the header of an encoded state. `also` is a further format number to accept, whose header is like that of
+ * `FORMAT.EXPIRING`.
+ */
 function decodeHeader(reader: Reader, also?: number): LiveHeader & { readonly format: number } {
   const format = reader.u8();
   if (format === FORMAT.STAYING) return { format, valued: reader.uvarint(), expiries: NO_EXPIRIES };
@@ -230,7 +245,10 @@ function decodeOrigin(reader: Reader, flags: number): Origin {
   return { node, fallback, context, writer };
 }
 
-/** Check the operations now, so that decoding them for a retry can't fail. */
+/**
+ * Reads a version's deduplication records as bytes. They are validated now, so that decoding them for a retry can't
+ * fail later.
+ */
 function decodeReplaced(reader: Reader): Uint8Array {
   const replaced = reader.blob();
   if (decodePast(replaced).length === 0) throw new MalformedError("an empty list of replaced operations");
@@ -263,7 +281,10 @@ function decodeOperation(reader: Reader): Operation {
   return { id: reader.raw(OPERATION_ID_BYTES), check: reader.u64() };
 }
 
-/** For plain-state.ts, which reads the same bytes without objects. */
+/**
+ * The constants of the encoding, exported for code that reads the same bytes without decoding them, such as
+ * plain-state.ts.
+ */
 export const stateLayout = {
   FORMAT,
   flag: { BY_FALLBACK, DELETED, OWN_CLOCK, WITH_CONTEXT, WITH_EXPIRY, WITH_OPERATION, WITH_REPLACED, WITH_WRITER },

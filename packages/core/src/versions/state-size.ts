@@ -1,4 +1,7 @@
-/** Measures an encoded state without decoding it. Its objects can take thirty times the memory of its bytes. */
+/**
+ * Measures an encoded state without decoding it, so that the memory for decoding can be estimated first. The decoded
+ * objects can take thirty times the memory of the bytes.
+ */
 import { MalformedError, Reader } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
 import { OPERATION_ID_BYTES } from "./operation.js";
@@ -8,23 +11,35 @@ import { SHOWN_ACTORS_MAX } from "./version-vector.js";
 export interface StateSize {
   bytes: number;
   siblings: number;
-  /** The runs of chains in the state's vector. */
+  /** The number of runs in the state's version vector, whose counters are run-length encoded (see chain-runs.ts). */
   vectorRuns: number;
-  /** In the clocks and touches of all siblings: their runs, and the actors that an envelope lists. */
+  /**
+   * The total number of runs in the run-length encoded vectors of all siblings: their clocks, and their
+   * `Touch.repeats`.
+   */
   clockRuns: number;
+  /** The total number of actors in the siblings' clocks, as a response would list them one by one. */
   clockActors: number;
-  /** Siblings whose clock is the state's vector. After a merge, each has a copy of its own. */
+  /**
+   * The number of siblings whose clock equals the state's vector, and is therefore not encoded separately. After a
+   * merge, each may need a copy of its own.
+   */
   sharedClocks: number;
-  /** Of the replaced operations. */
+  /** The total size of the deduplication records that the siblings carry for replaced writes. */
   receiptBytes: number;
-  /** The longest content type or name. */
+  /** The size of the longest content type, node name or writer name. */
   textBytes: number;
 }
 
 const { FORMAT, flag, extension } = stateLayout;
 const CHECK_BYTES = 8;
 
-/** Stops once the siblings or the runs exceed `most`. @throws MalformedError, but not for all that is malformed */
+/**
+ * Counts the parts of an encoded state without decoding it. Stops early once the number of siblings, or of runs in its
+ * vectors, exceeds `most`.
+ *
+ * @throws MalformedError for some malformed states, but not for all
+ */
 export function sizeOfState(body: Uint8Array, most = Infinity): StateSize {
   const reader = new Reader(noText, body);
   const format = reader.u8();
@@ -45,7 +60,7 @@ export function sizeOfState(body: Uint8Array, most = Infinity): StateSize {
   };
   for (let left = siblings > most ? 0 : siblings; left > 0 && size.clockRuns <= most; left--) {
     const flags = reader.u8();
-    // The dot and the stamp.
+    // Skip the dot (three numbers) and the timestamp.
     skipNumbers(reader, 4);
     const clock = flags & flag.OWN_CLOCK ? sizeOfVector(reader, most) : vector;
     size.clockRuns += clock.runs;

@@ -6,7 +6,10 @@ import { MalformedError } from "../base/bytes.js";
 import type { Reader } from "../base/bytes.js";
 
 const ASCII_MAX = 64;
-/** The size of a cache, a power of two. States repeat the same few names of nodes and content types. */
+/**
+ * The number of slots in the cache of decoded strings, a power of two. States repeat the same few node names and
+ * content types.
+ */
 const CACHE_SLOTS = 64;
 const cached: (string | undefined)[] = new Array<string | undefined>(CACHE_SLOTS).fill(undefined);
 

@@ -1,6 +1,6 @@
 /**
- * A touch repeats a value only to change when it expires. So it must not bring back what a concurrent delete has
- * removed (I281).
+ * A *touch* is a write that repeats a key's value only to change when it expires. It must not bring back a value that a
+ * concurrent delete has removed (I281).
  */
 import { Reader, Writer } from "../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../base/hlc.js";
@@ -9,7 +9,10 @@ import { valueStamp, type Sibling, type Touch } from "./sibling.js";
 import { decodeVector, encodeVector } from "./vector-codec.js";
 import { VersionVector } from "./version-vector.js";
 
-/** Marks a write as a touch of the versions that its client has read (`PutCommand.touch`). */
+/**
+ * Encodes the field `PutCommand.touch`, which marks a write as changing only the expiry of the versions that its client
+ * has `read`. It holds the dots and the newest timestamp of the writes that really set the value.
+ */
 export function touchOf(read: readonly Sibling[]): Uint8Array {
   let repeats = VersionVector.EMPTY;
   let stamp = NO_STAMP;
@@ -39,7 +42,10 @@ export function decodeTouch(reader: Reader): Touch {
   return { stamp: readStamp(reader), repeats: decodeVector(reader) };
 }
 
-/** Removes each touch whose values the tombstones among the siblings have deleted. */
+/**
+ * Removes each *touch* (a version that only changed a value's expiry) if the tombstones among the siblings cover all
+ * writes that set its value. Otherwise the touch would bring a deleted value back.
+ */
 export function withoutDeletedTouches(siblings: readonly Sibling[]): readonly Sibling[] {
   if (siblings.length < 2 || siblings.every(({ touch }) => touch === undefined)) return siblings;
   const tombstones = siblings.filter(({ deleted }) => deleted);
@@ -49,7 +55,10 @@ export function withoutDeletedTouches(siblings: readonly Sibling[]): readonly Si
   return kept.length === siblings.length ? siblings : kept;
 }
 
-/** By halves, because adding thousands of clocks one by one would copy their union as often. */
+/**
+ * The union of the siblings' clocks. It is computed by divide and conquer, because adding thousands of clocks one by
+ * one would copy the growing union each time.
+ */
 function seenBy(siblings: readonly Sibling[]): VersionVector {
   const half = siblings.length >>> 1;
   return half === 0

@@ -8,7 +8,10 @@ import { LifetimeEvents, VersionVector } from "./version-vector.js";
 
 const INSTANCE_BYTES = 6;
 
-/** Layout: a list of instances, each with its lifetimes, each with its runs. */
+/**
+ * Encodes a version vector as a list of instances. Each instance has a list of its lifetimes, and each lifetime has its
+ * run-length encoded counters.
+ */
 export function encodeVector(writer: Writer, vector: VersionVector): void {
   const { lifetimes } = vector;
   writer.uvarint(countInstances(lifetimes));
@@ -44,8 +47,8 @@ function endOfInstance(lifetimes: readonly LifetimeEvents[], start: number): num
 /** @throws MalformedError for bytes that {@link encodeVector} would not have written */
 export function decodeVector(reader: Reader): VersionVector {
   const instances = reader.count(INSTANCE_BYTES);
-  // Usually the final length: an instance rarely has several lifetimes, and a growing array would reserve space for
-  // sixteen.
+  // Allocate one slot for each instance. That is usually the final length, because an instance rarely has several
+  // lifetimes, and an array that grows from empty would reserve space for sixteen.
   const lifetimes = new Array<LifetimeEvents>(instances);
   let end = 0;
   let previousInstance = -1;
@@ -70,7 +73,10 @@ export function skipVector(reader: Reader): void {
   }
 }
 
-/** Returns the end of the instance's lifetimes in `into`. */
+/**
+ * Decodes the lifetimes of one instance into `into`, beginning at the index `start`. Returns the index after the last
+ * one.
+ */
 function decodeInstance(reader: Reader, instance: number, into: LifetimeEvents[], start: number): number {
   const count = reader.count(5);
   if (count === 0) throw new MalformedError("an instance without lifetimes");

@@ -1,7 +1,9 @@
 /**
- * Version vectors: sets of events that contain, with each event, all earlier ones of the same actor (Dynamo §4.4;
- * Parker et al. 1983). Thanks to chains every clock has this form, so "happened before" is the same as "is dominated"
- * (decision 4).
+ * Version vectors: sets of events (writes) that contain, with each event, all earlier ones of the same actor (Dynamo
+ * §4.4; Parker et al. 1983).
+ *
+ * A write continues an actor's chain only if its writer has seen all of that chain, and otherwise starts a new chain.
+ * So every clock has this form without gaps, and "happened before" is the same as "is dominated" (decision 4).
  */
 import type { Actor, Dot, Lifetime } from "./actor.js";
 import { compareLifetimes, formatActor } from "./actor.js";
@@ -19,7 +21,10 @@ import {
 import type { ChainRuns } from "./chain-runs.js";
 import { compareNumbers } from "./order.js";
 
-/** The events of one lifetime. A class for the same reason as `ChainActor`. */
+/**
+ * One entry of a version vector: the counters of all chains of writes in one lifetime of the key on one node. It is a
+ * class because V8 handles large numbers faster in a class than in an object literal (see `ChainActor`).
+ */
 export class LifetimeEvents implements Lifetime {
   constructor(
     readonly instance: number,
@@ -29,25 +34,37 @@ export class LifetimeEvents implements Lifetime {
   ) {}
 }
 
-/** How two vectors relate. `before`: the other one contains all of this one's events, and more. */
+/**
+ * How a version vector relates to another. `before` means that the other contains all of its events and more, and
+ * `after` is the reverse.
+ */
 export type CausalOrder = "equal" | "before" | "after" | "concurrent";
 
-/** Vectors with more lifetimes are searched by halves. Only a faulty member makes up one with thousands. */
+/**
+ * A vector with more entries (lifetimes) than this is searched by binary search, and a smaller one linearly. Only a
+ * faulty member would send a vector with thousands.
+ */
 const LINEAR_MAX = 16;
 
-/** Immutable. Lookups are linear in most vectors, because these have only one to three lifetimes. */
+/**
+ * An immutable version vector, whose counters are grouped by lifetime of the key on a node. Most vectors have only one
+ * to three lifetimes, so lookups are usually linear.
+ */
 export class VersionVector {
   static readonly EMPTY = new VersionVector([]);
 
   /** `lifetimes` must be sorted and distinct, with canonical runs that are not empty. */
   private constructor(readonly lifetimes: readonly LifetimeEvents[]) {}
 
-  /** For decoders, which check the requirements of the constructor. */
+  /**
+   * Creates a vector without checking its entries. The caller, such as a decoder, must ensure that they are sorted and
+   * distinct, with canonical runs that are not empty.
+   */
   static ofLifetimes(lifetimes: readonly LifetimeEvents[]): VersionVector {
     return lifetimes.length === 0 ? VersionVector.EMPTY : new VersionVector(lifetimes);
   }
 
-  /** Contains the dot and all earlier ones of its actor. */
+  /** The smallest vector that covers the dot: it contains that dot and all earlier ones of its actor. */
   static of(dot: Dot): VersionVector {
     const { instance, boot, birth, chain } = dot.actor;
     return new VersionVector([new LifetimeEvents(instance, boot, birth, singleChain(chain, dot.n))]);
@@ -57,7 +74,10 @@ export class VersionVector {
     return this.lifetimes.length === 0;
   }
 
-  /** The chains of one lifetime; {@link NO_CHAINS} if the vector has no events of it. */
+  /**
+   * The run-length encoded counters of one lifetime's chains, or {@link NO_CHAINS} if the vector has no events of that
+   * lifetime.
+   */
   runsOf(instance: number, lifetime: Lifetime): ChainRuns {
     if (this.lifetimes.length > LINEAR_MAX) {
       const { boot, birth } = lifetime;
@@ -222,10 +242,16 @@ function orderRuns(a: ChainRuns, b: ChainRuns): number {
   return compareNumbers(a.length, b.length);
 }
 
-/** A few kilobytes of runs can stand for millions of actors, whose list would fill the memory. */
+/**
+ * The most actors of a version's clock that a response lists. Clocks are run-length encoded, so a few kilobytes can
+ * stand for millions of actors, whose list would fill the memory.
+ */
 export const SHOWN_ACTORS_MAX = 65_536;
 
-/** The clock that an answer lists for a version: only its dot if there are too many actors. */
+/**
+ * The clock that a response shows for a version: its real clock, or only its dot if the clock has too many actors to
+ * list.
+ */
 export function shownClock(clock: VersionVector, dot: Dot): VersionVector {
   const actors = clock.lifetimes.reduce((sum, { runs }) => sum + eventfulChains(runs), 0);
   return actors > SHOWN_ACTORS_MAX ? VersionVector.of(dot) : clock;

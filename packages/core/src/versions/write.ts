@@ -22,19 +22,20 @@ import type { VersionVector } from "./version-vector.js";
 
 export interface WriteRequest extends Extension, Receipting {
   readonly mode: ConflictMode;
-  /** The instance of the coordinator's data folder. */
+  /** The instance ID of the coordinator's data directory. */
   readonly instance: number;
   /**
-   * The lifetime stored with the local record. Undefined without one, or if this node no longer trusts the actors of
-   * that start.
+   * The key's current lifetime on this node, from its local record. It determines the actor of the new dot. Undefined
+   * if there is no local record, or if this node no longer trusts the actors from the run of its process in which that
+   * lifetime began.
    */
   readonly lifetime: Lifetime | undefined;
-  /** A new lifetime, never used for any key; needed if `lifetime` can't be continued. */
+  /** A lifetime that was never used for any key. The write creates its dot in it if `lifetime` can't be continued. */
   readonly fresh: Lifetime;
   readonly context: CausalContext;
   /**
-   * Must exceed {@link stampFloor} with last-write-wins. Otherwise it should, so that timestamps shown to people follow
-   * causality.
+   * The timestamp of the new version. Under last-write-wins it must exceed {@link stampFloor}. In other buckets it
+   * should too, so that the timestamps shown to people follow causality.
    */
   readonly stamp: Stamp;
   /** Whether the write is a tombstone. */
@@ -45,7 +46,10 @@ export interface WriteRequest extends Extension, Receipting {
   readonly value: Uint8Array;
   readonly origin: Origin;
   readonly operation?: Operation | undefined;
-  /** Operations of versions that the context covers, and that the coordinator's state never contained. */
+  /**
+   * The deduplication records of versions that the context covers, but that the coordinator's state never contained.
+   * The new version replaces these versions too, so it carries their records.
+   */
   readonly missing?: readonly PastOperation[];
   readonly isCurrentInstance?: (instance: number) => boolean;
 }
@@ -55,24 +59,30 @@ export interface WriteResult {
   readonly dot: Dot;
   /** The context for the client: covers this write and what the request's context covered, and nothing else. */
   readonly context: CausalContext;
-  /** Must be stored in the same batch as the state. Equals the request's `fresh` if a new lifetime was started. */
+  /**
+   * The lifetime in which the dot was created. The caller must store it in the same batch as the state. It equals the
+   * request's `fresh` if a new lifetime was started.
+   */
   readonly lifetime: Lifetime;
   /** The number of actors removed because the vector was too large, for a metric. */
   readonly retired: number;
 }
 
 /**
- * The stamp that a write must exceed, so that causality outranks clocks: the largest that its context covers or its
- * coordinator holds (I14).
+ * The lower bound that a new write's timestamp must exceed: the largest timestamp that its context covers or its
+ * coordinator holds. So a write is newer than all that it replaces, even if the coordinator's clock is behind (I14).
  */
 export function stampFloor(state: KeyState, context: CausalContext): Stamp {
   return Math.max(newestStamp(state), context.stamp) as Stamp;
 }
 
 /**
- * Checks the local lifetime when a vector arrives, from a peer's state or a client's context. `local` is the vector
- * held before. If the arriving vector has events of this lifetime that this node does not know, the node has forgotten
- * some of its own writes. Then the result is undefined, and the next write starts a new lifetime (known disaster 2).
+ * Decides whether this node may keep creating dots in the key's current `lifetime`, after a vector has `arrived` in a
+ * peer's state or a client's context. `local` is the vector that it held before.
+ *
+ * If the arriving vector has events of this lifetime that `local` lacks, the node has forgotten some of its own writes,
+ * and could reuse their dots. Then the result is undefined, and the next write starts a new lifetime (known disaster
+ * 2). Otherwise it is `lifetime`.
  */
 export function lifetimeAfterMerge(
   local: VersionVector,
@@ -86,9 +96,12 @@ export function lifetimeAfterMerge(
 }
 
 /**
- * Applies a client's write to the coordinator's state. The caller must first look the operation up (`earlierAttempt`)
- * and, if it finds a dot, use that instead. Writing the operation a second time would create a duplicate, which
- * disappears together with the first attempt when that is replaced.
+ * Applies a client's write to the coordinator's state: creates its dot and its version, and removes the siblings that
+ * its context covers.
+ *
+ * The caller must first search for an earlier attempt of the write (`earlierAttempt`), and use that attempt's dot if it
+ * finds one. Applying the write again would create a duplicate version, which stays until the first attempt's version
+ * is replaced.
  */
 export function write(state: KeyState, request: WriteRequest): WriteResult {
   const { context, mode, instance, touch } = request;
@@ -97,7 +110,8 @@ export function write(state: KeyState, request: WriteRequest): WriteResult {
   assert(!isLww || isNewest, "a stamp exceeds all that its write replaces");
   assert(request.operation === undefined || !isKnown(state, request.operation), "an operation is minted once");
 
-  // With last-write-wins, a write replaces everything that its coordinator holds, except that a touch yields to a newer value.
+  // Under last-write-wins, a write replaces everything that its coordinator holds. The exception is a touch, which only
+  // changes the expiry of the value that its client read: it must not replace a newer value.
   const yields = touch !== undefined && state.siblings.some((sibling) => valueStamp(sibling) > touch.stamp);
   const seen = isLww && !yields ? state.vector.union(context.vector) : context.vector;
   const lifetime = lifetimeToMint(state, request, seen);
@@ -141,13 +155,19 @@ export function isKnown(state: KeyState, wanted: Operation): boolean {
   );
 }
 
-/** Whether no version that this node knows of the key claims to be of this lifetime. */
+/**
+ * Whether neither the key's state nor the client's context has any write of the given instance and lifetime, so that
+ * new dots can safely be created in it.
+ */
 export function isUnused(lifetime: Lifetime, instance: number, state: KeyState, context: CausalContext): boolean {
   const isIn = (vector: VersionVector): boolean => vector.runsOf(instance, lifetime).length > 0;
   return !isIn(state.vector) && !isIn(context.vector);
 }
 
-/** The current lifetime, or a new one if this node has forgotten part of it or it has too many chains. */
+/**
+ * Chooses the lifetime in which the write's dot is created. That is the key's current lifetime on this node, unless
+ * there is none, the node has forgotten some of its writes, or it has too many chains. Then it is `request.fresh`.
+ */
 function lifetimeToMint(state: KeyState, request: WriteRequest, seen: VersionVector): Lifetime {
   const { instance, fresh } = request;
   const current = lifetimeAfterMerge(state.vector, instance, request.lifetime, seen);
@@ -162,8 +182,11 @@ function lifetimeToMint(state: KeyState, request: WriteRequest, seen: VersionVec
 }
 
 /**
- * Continues the lowest chain that the writer has seen to its end, or else starts a new chain. So no clock has gaps: a
- * clock that covers a dot covers all earlier ones of its actor, because their writers had seen them.
+ * Creates the dot for a new write. A node's writes of a key form *chains*, each with its own counter in the vector. The
+ * write continues the lowest chain that its writer has seen to the end, or else starts a new chain.
+ *
+ * So no clock has gaps: a clock that covers a dot may cover all earlier dots of that chain, because each of their
+ * writers had seen the one before.
  */
 function nextDot(state: KeyState, minting: Lifetime & { readonly instance: number }, seen: VersionVector): Dot {
   const { instance, boot, birth } = minting;

@@ -1,4 +1,7 @@
-/** The past operations of a plain state (plain-state.ts), as places in its bytes. The object is used again for each state. */
+/**
+ * The deduplication records (past-operation.ts) inside a state that the fast path reads (plain-state.ts). They are not
+ * decoded, but kept as offsets into the state's bytes. One object is reused for each state.
+ */
 import { STAMP_MAX, stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
 import { COUNTER_MAX } from "../actor.js";
@@ -7,19 +10,25 @@ import type { Cursor } from "./cursor.js";
 
 export const NO_RECEIPTS: readonly Uint8Array[] = [];
 export const OPERATION_BYTES = OPERATION_ID_BYTES + 8;
-/** Those of two states are compared with each other, so a state with more takes the general path. A full round has 161. */
+/**
+ * The most deduplication records in a state that the fast path handles. It compares those of two states pair by pair,
+ * so a state with more takes the general path. A full round of batched patches leaves 161.
+ */
 const RECEIPTS_MAX = 192;
 
 export class PlainReceipts {
   size = 0;
-  /** The largest of their stamps. */
+  /** The largest timestamp among the deduplication records. */
   newest = 0 as Stamp;
   #bytes: Uint8Array = new Uint8Array();
-  /** Where each begins, and where the last one ends. */
+  /** The offset at which each deduplication record begins, followed by the offset at which the last one ends. */
   readonly #starts = new Int32Array(RECEIPTS_MAX + 1);
   readonly #stamps = new Float64Array(RECEIPTS_MAX);
 
-  /** Reads a blob of past-operation.ts. Returns false if it is malformed, or has too many. */
+  /**
+   * Reads a version's deduplication records, as past-operation.ts encodes them, preceded by their length. Returns false
+   * if they are malformed, or if there are more than `RECEIPTS_MAX`.
+   */
   read(cursor: Cursor): boolean {
     const end = cursor.uvarint() + cursor.at;
     let size = 0;
@@ -44,18 +53,18 @@ export class PlainReceipts {
     return cursor.at === end;
   }
 
-  /** Whether one of them is of the operation with this id. */
+  /** Whether one of the deduplication records has this idempotency key. */
   names(id: Uint8Array): boolean {
     return this.#has(id, 0, id.length);
   }
 
-  /** Whether one of them is this encoded past operation. */
+  /** Whether one of the deduplication records equals the encoded record in `bytes` from `from` to `end`. */
   includes(bytes: Uint8Array, from: number, end: number): boolean {
-    // No encoded operation is the beginning of another.
+    // Comparing prefixes is enough, because no encoded record is a prefix of another.
     return this.#has(bytes, from, end);
   }
 
-  /** Those that `other` lacks, as views of the state's bytes. */
+  /** The deduplication records that this state has and `other` lacks, as views of this state's bytes. */
   without(other: PlainReceipts): readonly Uint8Array[] {
     let lacking: Uint8Array[] | undefined;
     for (let at = 0; at < this.size; at++) {
@@ -65,7 +74,11 @@ export class PlainReceipts {
     return lacking ?? NO_RECEIPTS;
   }
 
-  /** Returns those that a version with this stamp passes on, as retries.ts chooses them, or else all the others. */
+  /**
+   * Divides the deduplication records when a new version with the timestamp `stamp` replaces this state, and returns
+   * one part. `passed on` are those that the new version keeps: the first `passedOnMax` that are recent enough to be
+   * retried, as in retries.ts. `leaving` are all the others.
+   */
   select(which: "passed on" | "leaving", stamp: Stamp, passedOnMax: number): readonly Uint8Array[] {
     const sinceMs = stampMs(stamp) - limits.operationMemoryMs;
     let selected: Uint8Array[] | undefined;
@@ -80,10 +93,13 @@ export class PlainReceipts {
     return this.#bytes.subarray(this.#starts[at], this.#starts[at + 1]);
   }
 
-  /** Whether one of them begins with this range of `bytes`. Making views to compare them would take longer. */
+  /**
+   * Whether one of the deduplication records begins with the given range of `bytes`. It compares in place, because
+   * creating views would take longer.
+   */
   #has(bytes: Uint8Array, from: number, end: number): boolean {
     const own = this.#bytes;
-    // The ids of one client differ in their last byte.
+    // Compare the last byte of the id first, because that is where the ids of one client differ.
     const last = OPERATION_ID_BYTES - 1;
     for (let at = 0; at < this.size; at++) {
       const shift = (this.#starts[at] as number) - from;

@@ -23,7 +23,7 @@ import type { VersionVector } from "../version-vector.js";
 const TEXT_BYTES_MAX = 64;
 const { extension, flag, FORMAT } = stateLayout;
 const PLAIN_FLAGS = flag.BY_FALLBACK | flag.WITH_CONTEXT | flag.WITH_OPERATION | flag.WITH_WRITER | flag.WITH_REPLACED;
-/** The flags that must agree with the header. */
+/** The flags of a version that must agree with what the state's header says. */
 const HEADER_FLAGS = flag.DELETED | flag.WITH_EXPIRY;
 const NOTHING = new Uint8Array();
 const scratch = /* @__PURE__ */ new Writer(noText);
@@ -34,7 +34,7 @@ export interface ReplacingWrite extends Extension, Receipting {
   readonly lifetime: Lifetime;
   readonly stamp: Stamp;
   readonly node: string;
-  /** The client's name. */
+  /** The name of the program or person that writes, as the client gave it. */
   readonly writer: string | undefined;
   /** Whether the client sent a context. */
   readonly withContext: boolean;
@@ -45,20 +45,33 @@ export interface ReplacingWrite extends Extension, Receipting {
   readonly operation: Operation | undefined;
 }
 
-/** A decoded plain state. The object is used again for each state that is read. */
+/**
+ * A view of an encoded *plain* state: one with a single version, whose writer had seen all earlier writes. The fast
+ * path reads such a state without creating objects, and reuses one `PlainState` for each.
+ */
 export class PlainState {
   readonly #cursor = new Cursor();
   readonly #vector = new PlainVector();
-  /** Only used to move past a version's own clock, and the dots that a touch repeats. */
+  /**
+   * A scratch vector that is used only to skip two encoded vectors: a version's own clock, and the dots of the writes
+   * whose expiry it changes (`Touch.repeats`).
+   */
   readonly #clock = new PlainVector();
   #vectorAt = 0;
   #vectorEnd = 0;
-  /** The index of the lifetime that wrote the version. Its last event is the version's dot. */
+  /**
+   * The index in `#vector` of the entry (lifetime) that wrote the version. That entry's counter is the version's dot.
+   */
   #writer = 0;
-  /** The offset of the version's operation; 0 if it has none. */
+  /**
+   * The offset of the version's operation (its idempotency key and check) in the state's bytes, or 0 if it has none.
+   */
   #operationAt = 0;
   readonly #past = new PlainReceipts();
-  /** When the value was set: before {@link stamp} if the version is a touch. */
+  /**
+   * When the value was set. This is earlier than {@link stamp} if the version only changed the value's expiry (a
+   * touch).
+   */
   #valueStamp = 0;
   /** When the version was written; 0 if the key does not exist. */
   stamp = 0 as Stamp;
@@ -72,8 +85,9 @@ export class PlainState {
   }
 
   /**
-   * Reads a stored state that will be replaced as a whole. Its version may have won against a concurrent one, and then has
-   * seen less than the state's vector. So a merge may use the result, a write only with last-write-wins, and a read never.
+   * Like {@link read}, for a stored state that will be replaced as a whole. It also accepts a single version that has
+   * won against a concurrent one, and whose clock therefore covers less than the state's vector. So the result may be
+   * used for a merge, for a write only under last-write-wins, and never for a read.
    */
   readToReplace(bytes: Uint8Array): boolean {
     return this.#read(bytes, PLAIN_FLAGS | flag.OWN_CLOCK);
@@ -105,14 +119,17 @@ export class PlainState {
     return !this.isDeleted && this.expiresAtMs === Infinity;
   }
 
-  /** As reapable.ts computes it. */
+  /**
+   * The time from which this state may be garbage collected, in milliseconds since the epoch, or Infinity if its value
+   * never expires. It must equal what `reapableFromMs` in reapable.ts computes for the decoded state.
+   */
   get reapableFromMs(): number {
     const expiredMs = this.isDeleted ? 0 : this.expiresAtMs + limits.clockSkewMaxMs;
     const ownMs = this.#operationAt === 0 ? 0 : stampMs(this.stamp) + limits.operationMemoryMs;
     return Math.max(expiredMs, ownMs, this.#past.size > 0 ? stampMs(this.#past.newest) + limits.operationMemoryMs : 0);
   }
 
-  /** Represents a key that does not exist. */
+  /** Resets this object, so that it represents a key that does not exist. */
   clear(): void {
     this.#vector.size = 0;
     this.#operationAt = 0;
@@ -126,17 +143,23 @@ export class PlainState {
     return this.#cursor.bytes.subarray(this.#vectorAt, this.#vectorEnd);
   }
 
-  /** The node that has created the version. */
+  /** The instance ID of the node that created the version. */
   get instance(): number {
     return this.#vector.instanceAt(this.#writer);
   }
 
-  /** Whether the version has the operation with this id, or a receipt of it. */
+  /**
+   * Whether the write with this idempotency key created the version, or is among the deduplication records that the
+   * version carries.
+   */
   names(id: Uint8Array): boolean {
     return this.#isAt(this.#operationAt, id) || this.#past.names(id);
   }
 
-  /** Whether the version is an earlier write of the client that sends `operation`. */
+  /**
+   * Whether the version was written earlier by the same client that sends the given operation. A client's operation ids
+   * share their first bytes, and end in a counter.
+   */
   isOwnOf({ id }: Operation): boolean {
     if (this.#operationAt === 0) return false;
     const bytes = this.#cursor.bytes;
@@ -146,19 +169,19 @@ export class PlainState {
     return at >= OPERATION_CLIENT_BYTES && (bytes[from + at] as number) < (id[at] ?? 0);
   }
 
-  /** Whether the state has seen exactly these events. */
+  /** Whether the state's version vector equals `vector`. */
   hasVector(vector: VersionVector): boolean {
     return this.#vector.equals(vector);
   }
 
-  /** Whether the state has seen these events, and perhaps others. */
+  /** Whether the state's version vector covers every write in `vector`. */
   hasSeen(vector: VersionVector): boolean {
     return this.#vector.hasSeen(vector);
   }
 
   /**
-   * Whether merging `held` with this state would give exactly this state, in both conflict modes. This is so if this
-   * state has seen everything that `held` has, and its version is unknown there and has a newer stamp.
+   * Whether merging the stored state `held` with this state would give exactly this state, in both conflict modes. That
+   * is so if this state's vector covers all of `held`, and its version is unknown to `held` and has a newer timestamp.
    */
   replaces(held: PlainState): boolean {
     const isNewer = this.stamp > held.stamp && this.#valueStamp >= held.#valueStamp;
@@ -166,21 +189,23 @@ export class PlainState {
     return isNews && this.#vector.covers(held.#vector);
   }
 
-  /** Whether both states have seen the same events of this lifetime. */
+  /** Whether the version vectors of both states have the same counter for the given instance and lifetime. */
   agreesOn(other: PlainState, instance: number, lifetime: Lifetime): boolean {
     return this.#vector.eventsOf(instance, lifetime) === other.#vector.eventsOf(instance, lifetime);
   }
 
   /**
-   * Encodes the state after a write that replaces this one, and returns where in it the version vector is.
-   * Returns undefined and writes nothing if only the general path can do this.
+   * Encodes into `into` the state that results when `write` replaces this state. Returns the start and end of the
+   * version vector within the new state. Returns undefined, and writes nothing, if the fast path cannot handle this
+   * write.
    */
   write(into: Writer, write: ReplacingWrite): { readonly at: number; readonly end: number } | undefined {
     const { instance, lifetime, stamp, operation, writer, value, expiresAtMs } = write;
     const place = this.#vector.placeOf(instance, lifetime);
     const isKnown = this.#vector.hasAt(place, instance, lifetime);
     const isPlain = isPlainText(write.contentType) && isPlainText(write.node) && isPlainText(writer ?? "");
-    // The new stamp must be larger. This is impossible if the old version has the largest possible stamp.
+    // The new timestamp must exceed the old one. If it does not, as when the old version already has the largest
+    // possible timestamp, the general path handles the write.
     const isNewest = stamp > this.stamp && (write.touch?.stamp ?? stamp) >= this.#valueStamp;
     if (!isPlain || !isNewest || (!isKnown && this.#vector.isFull)) return undefined;
     const start = into.length;
@@ -226,12 +251,18 @@ export class PlainState {
     return { at, end };
   }
 
-  /** The receipts that a {@link write} with these fields takes out of the state. They are views of its bytes. */
+  /**
+   * The deduplication records that this state carries, and that a {@link write} with this timestamp would not carry on.
+   * The caller must move them to the journal. They are views of this state's bytes.
+   */
   leavingAt(stamp: Stamp, passedOnMax = PASSED_ON_MAX): readonly Uint8Array[] {
     return this.#past.select("leaving", stamp, this.#operationAt === 0 ? passedOnMax : 0);
   }
 
-  /** The receipts that this state has and `next` lacks. Usually that is the one which this version has replaced. */
+  /**
+   * The deduplication records that this state has and the state `next` lacks. Usually that is just the record of the
+   * write which this state's version replaced.
+   */
   leavingFor(next: PlainState): readonly Uint8Array[] {
     const leaving = this.#past.without(next.#past);
     if (this.#operationAt === 0) return leaving;
@@ -240,7 +271,10 @@ export class PlainState {
     return next.#past.includes(scratch.buffer, 0, scratch.length) ? leaving : [...leaving, scratch.take()];
   }
 
-  /** Leaves the past operations of the new version in `scratch`. `n`: the number of its dot. */
+  /**
+   * Encodes into `scratch` the deduplication records that the new version must carry. `n` is the counter of the new
+   * version's dot.
+   */
   #writeReceipts({ receipt, stamp, instance, lifetime, passedOnMax = PASSED_ON_MAX }: ReplacingWrite, n: number): void {
     scratch.reset();
     if (receipt !== undefined) {
@@ -252,7 +286,10 @@ export class PlainState {
     else for (const each of this.#past.select("passed on", stamp, passedOnMax)) scratch.raw(each);
   }
 
-  /** Appends the version's operation to `scratch`, in the form in which later versions contain it. The version must have one. */
+  /**
+   * Appends to `scratch` the deduplication record of the write that created this version, in the form in which a later
+   * version carries it. The version must have an operation.
+   */
   #writeOwnOperation(): void {
     const vector = this.#vector;
     const at = this.#writer;
@@ -269,7 +306,8 @@ export class PlainState {
     if ((flags & HEADER_FLAGS) !== (this.isDeleted ? flag.DELETED : isExpiring ? flag.WITH_EXPIRY : 0)) return false;
     if ((flags & ~(allowedFlags | HEADER_FLAGS)) !== 0 || this.#writer >= this.#vector.size || cursor.uvarint() !== 0)
       return false;
-    // In a plain state, the version is the last event of its lifetime.
+    // In a plain state, the version is the latest write of its actor, so its dot must equal that actor's counter in the
+    // vector.
     if (cursor.uvarint() !== this.#vector.counterAt(this.#writer)) return false;
     const stamp = cursor.uvarint();
     if ((flags & flag.OWN_CLOCK) !== 0 && !this.#clock.read(cursor)) return false;
@@ -305,7 +343,9 @@ export class PlainState {
   }
 }
 
-/** Appends the stamp and the dot of a past operation to `scratch`. */
+/**
+ * Appends to `scratch` the second half of a deduplication record: the timestamp and the dot of its write, in chain 0.
+ */
 function writePlace(stamp: Stamp, instance: number, boot: number, birth: number, n: number): void {
   scratch.uvarint(stamp);
   scratch.u48(instance);

@@ -1,24 +1,29 @@
 /**
- * The version vector of a plain state (plain-state.ts): a few lifetimes, each with one chain and so one counter. The
- * arrays of numbers are used again for each vector.
+ * The version vector of a state on the fast path (plain-state.ts). It has only a few lifetimes, each with a single
+ * chain and therefore a single counter. Its arrays are reused for each vector that is read.
  */
 import type { Writer } from "../../base/bytes.js";
 import type { Cursor } from "./cursor.js";
 import { COUNTER_MAX, type Lifetime } from "../actor.js";
 import type { VersionVector } from "../version-vector.js";
 
-/** The most lifetimes of a plain state. Those with more take the general path. */
+/**
+ * The most entries (lifetimes) that a version vector may have on the fast path. States with more take the general path.
+ */
 const LIFETIMES_MAX = 8;
 
 export class PlainVector {
-  /** The lifetimes, in the order of the encoding. */
+  /** The number of entries (lifetimes) in the vector. The arrays hold them in the order of the encoding. */
   size = 0;
   readonly #instances = new Float64Array(LIFETIMES_MAX);
   readonly #boots = new Float64Array(LIFETIMES_MAX);
   readonly #births = new Float64Array(LIFETIMES_MAX);
   readonly #counters = new Float64Array(LIFETIMES_MAX);
 
-  /** Reads a vector. Returns false if it is not a plain one. */
+  /**
+   * Reads an encoded version vector. Returns false if it is malformed, or too complex for the fast path: it has more
+   * than `LIFETIMES_MAX` entries, or an entry with several chains.
+   */
   read(cursor: Cursor): boolean {
     this.size = 0;
     const instances = cursor.uvarint();
@@ -45,12 +50,12 @@ export class PlainVector {
     return this.#births[place] as number;
   }
 
-  /** The last event that this vector has seen of the lifetime at this index. */
+  /** The counter of the vector's entry at this index. */
   counterAt(place: number): number {
     return this.#counters[place] as number;
   }
 
-  /** The last event that this vector has seen of a lifetime; 0 if none. */
+  /** The vector's counter for the given instance and lifetime, or 0 if it has no such entry. */
   eventsOf(instance: number, { boot, birth }: Lifetime): number {
     for (let i = 0; i < this.size; i++) if (this.#isLifetime(i, instance, boot, birth)) return this.counterAt(i);
     return 0;
@@ -67,7 +72,7 @@ export class PlainVector {
     return true;
   }
 
-  /** Whether this vector has seen everything that a decoded one has. */
+  /** Whether this vector covers every write in the given vector. */
   hasSeen({ lifetimes }: VersionVector): boolean {
     for (const lifetime of lifetimes) {
       const { instance, runs } = lifetime;
@@ -77,7 +82,7 @@ export class PlainVector {
     return true;
   }
 
-  /** Whether this vector has seen everything that the other one has. */
+  /** Whether this vector covers every write in `other`. */
   covers(other: PlainVector): boolean {
     let i = 0;
     for (let j = 0; j < other.size; j++) {
@@ -87,7 +92,7 @@ export class PlainVector {
     return true;
   }
 
-  /** Whether the other vector has seen the last event of the lifetime at this index. */
+  /** Whether `other` covers the latest write of this vector's entry at the index `place`. */
   isSeenAt(place: number, other: PlainVector): boolean {
     const lifetime = { boot: this.bootAt(place), birth: this.birthAt(place) };
     return other.eventsOf(this.instanceAt(place), lifetime) >= this.counterAt(place);
@@ -104,14 +109,14 @@ export class PlainVector {
     return place < this.size && this.#isLifetime(place, instance, boot, birth);
   }
 
-  /** Whether {@link writeNext} can add another lifetime. */
+  /** Whether the vector has its maximum number of entries, so that {@link writeNext} cannot add another lifetime. */
   get isFull(): boolean {
     return this.size === LIFETIMES_MAX;
   }
 
   /**
-   * Writes the vector with one more event of a lifetime. `place`: the lifetime's index, or the one at which to insert
-   * it.
+   * Encodes this vector with the counter of one lifetime increased by one. If the vector has no entry for that
+   * lifetime, one is inserted with the counter 1. `place` is the entry's index, or the index at which to insert it.
    */
   writeNext(into: Writer, place: number, instance: number, lifetime: Lifetime): void {
     const isKnown = this.hasAt(place, instance, lifetime);
@@ -120,7 +125,7 @@ export class PlainVector {
     let previous = -1;
     /** Where the current instance's number of lifetimes is written in `into`. */
     let lifetimesAt = 0;
-    /** That number so far. */
+    /** The number of lifetimes written so far for the current instance. */
     let lifetimes = 0;
     const total = this.size + (isKnown ? 0 : 1);
     into.u8(0);

@@ -16,10 +16,12 @@ export const contentKinds = ["json", "text", "image", "binary", "mixed"] as cons
 export type ContentKind = (typeof contentKinds)[number];
 
 /**
+ * Why a key has concurrent versions, as it is explained to a person:
+ *
  * - `delete`: a writer changed the key while another one deleted it.
  * - `no-read`: a writer had read nothing.
- * - `stand-in`: a fallback took one of the writes, since it could reach no owner of the key.
- * - `same-version`: all writers had seen the same.
+ * - `stand-in`: a fallback coordinated one of the writes, since it could reach no owner of the key.
+ * - `same-version`: all writers had seen the same versions.
  * - `old-version`: a writer had seen less than another one.
  * - `crossed`: each writer had seen a write that the other one had not.
  * - `unknown`: the clocks no longer say what a writer had seen, or are too many to compare.
@@ -36,29 +38,35 @@ export const conflictReasons = [
 ] as const;
 export type ConflictReason = (typeof conflictReasons)[number];
 
-/** What the writers of some versions had seen, the same for all of them. */
+/** A group of concurrent versions whose writers had all seen the same earlier writes. Those writes are their *base*. */
 export interface Base {
-  /** Positions in `versions`. */
+  /** The versions in this group, as indexes into {@link ConflictStory.versions}. */
   readonly versions: readonly number[];
-  /** Positions of the bases that this one contains, and more. */
+  /** The groups whose writers had seen strictly less than this group's, as indexes into {@link ConflictStory.bases}. */
   readonly after: readonly number[];
-  /** Nothing had been seen. */
+  /** Whether the writers of this group had seen no earlier write. */
   readonly blind: boolean;
 }
 
 export interface ConflictStory {
-  /** The oldest first. A delete is among them only if it raced an update. */
+  /** The concurrent versions, oldest first. A delete is included only if it conflicts with a concurrent update. */
   readonly versions: readonly Sibling[];
   readonly reason: ConflictReason;
   readonly bases: readonly Base[];
 }
 
-/** In a table, the newest version hides the others if it is a delete. In other buckets, a value outlives a concurrent delete. */
+/**
+ * Whether a concurrent delete hides the key's values from readers. That happens only in a DynamoDB table, if the delete
+ * is the newest version. In other buckets, a value survives a concurrent delete.
+ */
 export function isHiddenByDelete(bucket: string, state: KeyState): boolean {
   return isItemsBucket(bucket) && versionsOf(state).toSorted(compareAge).at(-1)?.deleted === true;
 }
 
-/** As {@link racedAmong}. A delete that hides a value always counts. */
+/**
+ * The tombstones of a state that conflict with a concurrent update (see {@link racedAmong}). If a delete hides a value,
+ * as it can in a DynamoDB table, all tombstones count.
+ */
 export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[] {
   if (state.siblings.length < 2 || !state.siblings.some(({ deleted }) => deleted)) return [];
   const versions = versionsOf(state);
@@ -66,7 +74,11 @@ export function racedDeletes(bucket: string, state: KeyState): readonly Sibling[
   return versions.some(({ deleted }) => !deleted) ? versions.filter(({ deleted }) => deleted) : [];
 }
 
-/** The deletes that raced an update: its writer had read something that they delete. So a new creation races none, nor do its edits. */
+/**
+ * The deletes among the versions that conflict with a concurrent update: the update's writer had read a write that the
+ * delete removes, but had not seen the delete. So a write that creates the key anew conflicts with no delete, and
+ * neither do later edits of it.
+ */
 export function racedAmong<Version extends Pick<Sibling, "dot" | "clock"> & { readonly deleted?: boolean }>(
   versions: readonly Version[],
 ): readonly Version[] {
@@ -90,7 +102,10 @@ function pastOf({ clock, dot }: Pick<Sibling, "dot" | "clock">): VersionVector {
   return VersionVector.ofLifetimes(clock.before(dot).lifetimes.filter(({ instance }) => instance !== COPIED_INSTANCE));
 }
 
-/** A thousand usual clocks need fewer steps. */
+/**
+ * The most steps that are spent on comparing what the writers of a key's versions had seen. A thousand clocks of the
+ * usual size need fewer. Beyond this, the reason for the conflict is reported as `unknown`.
+ */
 const COMPARED_MAX = 4_000_000;
 
 function areComparable(pasts: readonly VersionVector[], bases: number): boolean {
@@ -121,7 +136,8 @@ function reasonOf(
 ): ConflictReason {
   if (versions.length < 2) return "none";
   if (versions.some(({ deleted }) => deleted)) return "delete";
-  // A client sent a context, and nothing of it is left: the vector became too large, and its oldest events were dropped.
+  // A writer sent a context, yet its version's clock shows no earlier write. So the vector was truncated, and no longer
+  // tells what the writer had seen.
   if (versions.some(({ origin }, at) => origin.context && pasts[at]?.isEmpty === true)) return "unknown";
   if (pasts.some((past) => past.isEmpty)) return "no-read";
   if (versions.some(({ origin }) => origin.fallback)) return "stand-in";
@@ -145,7 +161,7 @@ export function isJsonOrText(contentType: string): boolean {
   return JSON_TYPES.test(type) || TEXTUAL.test(type);
 }
 
-/** By the content type; where that says nothing, by the value's first bytes. */
+/** Classifies a value by its content type, or by its first bytes if the content type is a generic one. */
 export function kindOfValue(
   { contentType, value }: Pick<Sibling, "contentType" | "value">,
   text: TextCodec,
@@ -161,7 +177,7 @@ export function kindOfValue(
 function looksLikeText(value: Uint8Array, text: TextCodec): boolean {
   const start = value.subarray(0, SNIFFED_BYTES);
   if (start.some((byte) => byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d)) return false;
-  // The last character may be cut, and is then the only one that is replaced.
+  // Invalid UTF-8 decodes to U+FFFD. That is tolerated only at the end of the sample, which may cut a character in two.
   const decoded = text.decode(start, 0, start.length);
   const broken = decoded.indexOf("\ufffd");
   return broken === -1 || (value.length > SNIFFED_BYTES && broken >= decoded.length - 3);

@@ -1,9 +1,15 @@
-/** Collects versions of a key that do not stand together, such as overwritten ones, so that they can be sent and shown like siblings. */
+/**
+ * Packs versions of a key that never coexisted, such as overwritten ones, into one state, so that they can be sent and
+ * shown like siblings.
+ */
 import type { KeyState } from "../key-state.js";
 import { compareSiblings, type Sibling } from "../sibling.js";
 import { VersionVector } from "../version-vector.js";
 
-/** A state that has each of the versions once. It must never be stored as the key's state: that would bring them back. */
+/**
+ * A state that has each of the given past versions once, for sending and showing them. It must never be stored as the
+ * key's state, because that would bring replaced versions back.
+ */
 export function stateOfPast(versions: readonly Sibling[]): KeyState {
   const siblings = [...versions].sort(compareSiblings).filter((version, at, all) => {
     const before = all[at - 1];

@@ -5,8 +5,9 @@ import type { Sibling } from "../sibling.js";
 import { VersionVector } from "../version-vector.js";
 
 /**
- * The versions, with tombstones, that a read with the context `seen` has returned. `states` are states of the key, and
- * are taken only until the answer is certain. Undefined if they lack one of these versions.
+ * Reconstructs the versions, including tombstones, that a read returned, from the vector `seen` of its context. They
+ * are searched in `states`, which are current or earlier states of the key, and which are iterated only until the
+ * result is certain. Returns undefined if the states lack one of these versions.
  */
 export function seenVersions(seen: VersionVector, states: Iterable<KeyState>): readonly Sibling[] | undefined {
   const found: Sibling[] = [];

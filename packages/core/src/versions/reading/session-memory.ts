@@ -5,23 +5,30 @@
 import { sharedLimits } from "../../base/limits.js";
 import { VersionVector } from "../version-vector.js";
 
-/** What an answer, or the session, has seen of a key. */
+/** The writes of a key that one response reflects, or that the session has seen so far. */
 export interface Knowledge {
   readonly vector: VersionVector;
-  /** Part of it was read from or written to fallbacks, so the primaries may not have it yet. */
+  /**
+   * Whether some of these writes were read from or written to fallbacks, so that the primary replicas may not have them
+   * yet.
+   */
   readonly byFallbacks: boolean;
 }
 
 /**
- * `shows-enough`: return the result. `knows-less`: repeat the read with all primaries. `was-reaped`: all primaries have
- * answered, so the versions that they lack were deleted and reaped; return the result and forget the key.
+ * What a session does with a read's result, after comparing it with what it had seen of the key before:
+ *
+ * - `shows-enough`: the result covers all of that, so return it.
+ * - `knows-less`: the result lacks writes, so repeat the read with all primary replicas.
+ * - `was-reaped`: all primary replicas have responded, so the missing versions were deleted and garbage collected.
+ *   Return the result, and forget the key.
  */
 export type ReadVerdict = "shows-enough" | "knows-less" | "was-reaped";
 
 const NOTHING: Knowledge = { vector: VersionVector.EMPTY, byFallbacks: false };
 
 export class SessionMemory {
-  /** By `bucket/key`, least recently used first. */
+  /** What the session has seen of each key, by `bucket/key`, least recently used first. */
   readonly #known = new Map<string, Knowledge>();
 
   constructor(readonly keysMax: number = sharedLimits.clientSessionKeysMax) {}
@@ -31,7 +38,10 @@ export class SessionMemory {
     return this.#known.size;
   }
 
-  /** What the session has seen of a key. Call this when a read starts: it need not include writes that finish while it runs. */
+  /**
+   * What the session has seen of a key. Call this when a read starts, because the read is not required to reflect
+   * writes that finish while it runs.
+   */
   known(name: string): Knowledge {
     return this.#known.get(name) ?? NOTHING;
   }
@@ -39,8 +49,9 @@ export class SessionMemory {
   /**
    * Compares a read's result with what the session had seen before.
    *
-   * `ofAll`: all primaries have answered, and no fallback. Together they know every write acknowledged by primaries,
-   * unless it was reaped. Writes that only fallbacks have must be handed over first.
+   * `ofAll` says that all primary replicas have responded, and no fallback. Together they have every write that
+   * primaries acknowledged, so a write that they all lack was deleted and garbage collected. That does not follow if
+   * fallbacks were involved, because these may not have handed the write over yet.
    */
   judge(known: Knowledge, read: Knowledge, ofAll: boolean): ReadVerdict {
     if (read.vector.dominates(known.vector)) return "shows-enough";
@@ -63,7 +74,10 @@ export class SessionMemory {
   }
 }
 
-/** Combines two observations. What primaries have confirmed no longer depends on fallbacks. */
+/**
+ * Combines what the session had seen of a key with a new observation. `byFallbacks` is cleared once primary replicas
+ * have confirmed all writes that were seen.
+ */
 function joined(before: Knowledge, news: Knowledge): Knowledge {
   const isAll = news.vector.dominates(before.vector);
   const isNothingNew = before.vector.dominates(news.vector);
