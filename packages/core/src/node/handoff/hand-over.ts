@@ -1,4 +1,7 @@
-/** Sends this node's state of a key to an owner. A node that is no owner sends its receipts first (I590). */
+/**
+ * Sends this node's state of a key to one of its owners. If this node is not an owner itself, it first sends the
+ * partition's deduplication records, so that the owner can recognize retries of the state's writes (I590).
+ */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import type { Task } from "../../base/task.js";
@@ -14,10 +17,13 @@ export interface HandOverParts {
   readonly journalCopies: JournalCopies;
 }
 
-/** `kept`: the owner has the state on its disk. `full`: it has no room for the state, or has not taken the receipts. */
+/**
+ * The result of sending a state to an owner. `kept`: the owner has the state on its disk. `full`: the owner has no room
+ * for the state, or has not stored the deduplication records that must precede it. `failed`: any other failure.
+ */
 export type HandedOver = "kept" | "full" | "failed";
 
-/** Gives true if the owner has the state on its disk. */
+/** Sends a key's state to the owner `to`, and returns true if the owner has it on its disk. */
 export function* sendToOwner(parts: HandOverParts, to: string, key: KeyId, body: Uint8Array): Task<boolean> {
   return (yield* handOver(parts, to, key, body)) === "kept";
 }
@@ -34,7 +40,9 @@ export function* handOver(
   const reply = yield* ask(peers, to, message, limits.handoffTimeoutMs);
   // If the partition has begun to change owners in the meantime, the new owners may not get this state.
   if (placements.of(key.partition).epoch !== epoch) return "failed";
-  // An owner answers so when it has stored a stray (plans/stray-fence.ts).
+  // An owner responds with `kind-fixed` after storing a *stray*: a key that was written as a plain one by a member that
+  // did not yet know that the bucket is consistent or ordered (plans/stray-fence.ts). The state has arrived, so this
+  // counts as success.
   const isStray = reply.kind === "failed" && reply.failure.code === "kind-fixed";
   const status = reply.kind === "stored" ? reply.status : undefined;
   return isStray || status === "durable" ? "kept" : status === "full" ? "full" : "failed";

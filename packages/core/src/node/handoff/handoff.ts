@@ -1,8 +1,10 @@
 /**
- * Hands over hints (Dynamo §4.6): sends the state to the member that the hint is for, as soon as that seems up. If this
- * member no longer owns the partition, or the hint has waited longer than `hintRedirectAfterMs`, any owner receives the
- * state. A hint ends only when an owner has confirmed that the state is on its disk (I34). The copy stays:
- * rebalancing/sweeper.ts decides when a fallback may delete it.
+ * Hinted handoff (Dynamo §4.6): sends each hinted state to the member that its hint is for, as soon as that member
+ * seems up. If the member no longer owns the partition, or the hint has waited longer than `hintRedirectAfterMs`, the
+ * state goes to any owner instead.
+ *
+ * A hint is removed only when an owner has confirmed that the state is on its disk (I34). This node's copy of the state
+ * remains: rebalancing/sweeper.ts decides when a fallback may delete it.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -26,7 +28,10 @@ import type { OutageLog } from "./outage-log.js";
 
 /** How often `finish` checks whether all deliveries have ended. */
 const LOOK_MS = 5;
-/** There may be a million hints that cannot be delivered now, so a pass lets other work run after this many. */
+/**
+ * After skipping this many hints that cannot be delivered now, the loop over a member's hints yields to other work.
+ * There may be a million such hints.
+ */
 const SKIPPED_AT_ONCE = 1_000;
 
 export interface HandoffOptions extends HandOverParts {
@@ -36,9 +41,9 @@ export interface HandoffOptions extends HandOverParts {
   readonly budget: Budget;
   readonly hints: Hints;
   readonly outages: OutageLog;
-  /** Owns the passes over the hints, and their deliveries. */
+  /** The scope in which the tasks that deliver hints run, and with which they are cancelled. */
   readonly scope: Scope;
-  /** Called when a hint no longer needs this record. */
+  /** Called when a hint for this record has been delivered, so that the record may no longer be needed on this node. */
   readonly onEnded: (key: KeyId, record: LocalRecord) => void;
 }
 
@@ -46,10 +51,13 @@ export class Handoff {
   /** Set when this node leaves the cluster: every hint goes to any owner immediately. */
   isUrgent = false;
   readonly #options: HandoffOptions;
-  /** The instances of the members for which a pass is running. */
+  /** The instance ids of the members for which a *pass* is running: an attempt to deliver all hints for one member. */
   readonly #passes = new Set<number>();
   readonly #backoff: Backoff;
-  /** The instances of the members whose last pass ended at a full disk. */
+  /**
+   * The instance ids of the members for which the last attempt to deliver hints has failed because the receiver's disk
+   * was full.
+   */
   readonly #full = new Set<number>();
   /** The number of hints that an owner has confirmed. */
   #replayed = 0;
@@ -78,8 +86,8 @@ export class Handoff {
   }
 
   /**
-   * This job also runs if hints are switched off: there may be some from an earlier start, or from a coordinator that
-   * stopped being an owner during a write.
+   * The background job that delivers hints at regular intervals. It runs even if hints are switched off, because there
+   * may be hints from before the restart, or from a write during which this node stopped being an owner.
    */
   *run(): Task {
     const { clock, settings } = this.#options.environment;
@@ -90,8 +98,8 @@ export class Handoff {
   }
 
   /**
-   * Tries to deliver all hints once more, and ends when all deliveries have, or after `withinMs`. It is a stage of the
-   * node's stop, so run it outside the jobs: a fatal error may end those meanwhile.
+   * Tries once more to deliver all hints, as a step of stopping the node. Ends when all deliveries have ended, or after
+   * `withinMs`. Do not run it as one of the node's background jobs, because a fatal error may cancel those meanwhile.
    */
   *finish(withinMs: number): Task {
     const { clock } = this.#options.environment;
@@ -100,7 +108,10 @@ export class Handoff {
     while (this.#passes.size > 0 && clock.monotonicMs() < untilMs) yield* sleep(clock, LOOK_MS, "the last hints");
   }
 
-  /** Each member has its own pass, so that a slow member does not delay the hints for the others. */
+  /**
+   * Starts a task that delivers the hints for each member that is due for an attempt. Each member has its own task, so
+   * that a slow member does not delay the hints for the others.
+   */
   #startPasses(): void {
     const { environment, hints, scope } = this.#options;
     const nowMs = environment.clock.monotonicMs();
@@ -114,8 +125,11 @@ export class Handoff {
   }
 
   /**
-   * Hints keep the expired values of their partition from being removed. A full member needs that space before it can take
-   * the hints. So the other owners get these, and anti-entropy brings them to that member later (I946).
+   * Makes one attempt to deliver all hints for a member.
+   *
+   * A member with a full disk could cause a deadlock: it cannot accept the hints until its expired values are removed,
+   * and pending hints block that removal in their partition. So in that case the hints of the blocked (`awaited`)
+   * partitions are delivered to other owners, and anti-entropy brings the writes to the full member later (I946).
    */
   *#pass({ instance }: HintTarget): Task {
     const { environment, hints } = this.#options;
@@ -159,7 +173,10 @@ export class Handoff {
     return outcome;
   }
 
-  /** Gives `kept` unless the owner or this node's disk has failed, so that the pass should end. */
+  /**
+   * Delivers one hint to the member `to`, and removes it. Returns `kept` unless the receiver or this node's disk has
+   * failed. Any other result stops the delivery of the member's further hints.
+   */
   *#deliver(hint: QueuedHint, to: string): Task<HandedOver> {
     const { environment, placements, replica, budget, hints } = this.#options;
     const key = placements.keyOf(hint.id);
@@ -192,17 +209,20 @@ export class Handoff {
     // the hint waits for the end of the change.
     if (phase !== STABLE) return undefined;
     const isOld = this.#isOld(hint) || this.isUrgent;
-    // Find the member by its instance, because a hint that was repaired has no name.
+    // The member is looked up by its instance id, because a hint that was rebuilt after damage does not have its name.
     const name = membership.memberTable.nameOf(target.instance);
     if (name !== undefined && all.includes(name) && !isOld) return membership.seemsAlive(name) ? name : undefined;
     const alive = reads.filter((owner) => (owner === environment.self ? !this.isUrgent : membership.seemsAlive(owner)));
-    // The first choice is the original member, if it is up after all, or the new instance with its name, which lacks
-    // the most.
+    // Any owner may take the hint now. The first choice is the member that it was meant for, if that is up after all,
+    // or the new instance that has replaced it under the same name, which lacks the most data.
     const preferred = alive.find((owner) => owner === (name ?? target.name));
     return preferred ?? (hints.mayBeCounted(hint) ? undefined : alive[0]);
   }
 
-  /** An owner that is up, other than the member that the hint is for. This node comes first, since its copy needs no space. */
+  /**
+   * Returns an owner that is up, other than the member that the hint is for, or undefined if the hint must wait. If
+   * this node is an owner, it chooses itself: it already has the state, so that needs no disk space.
+   */
   #otherOwner(hint: QueuedHint): string | undefined {
     const { environment, membership, placements, hints } = this.#options;
     const { reads, phase } = placements.of(hint.partition);
@@ -223,8 +243,9 @@ export class Handoff {
   }
 
   /**
-   * Removes the hint from the disk, in one write with what `decide` makes of the key's record. `decide` drops it from the
-   * queue, or keeps it by giving undefined. A hint that a later write has renewed stays. Gives `failed` if the write does.
+   * Removes a hint from the disk, in one batch with the change that `decide` returns for the key's record. `decide`
+   * must either drop the hint from the queue in memory, or return undefined to keep the hint. A hint that a later write
+   * has renewed is kept too. Returns `failed` if the disk refuses the batch.
    */
   *#removeHint(
     key: KeyId,
@@ -240,7 +261,9 @@ export class Handoff {
         if (decided === undefined) done(true);
         return decided && { ...decided, meta: [{ name: hint.name, value: undefined }] };
       };
-      // A stop does not recall the write, so the callback tells the queue: the hint counts as in flight until then (I50).
+      // The queue is updated in this callback and not in the task, because the write goes on even if the task is
+      // cancelled. Until the write has ended, the hint counts as a state in flight, which keeps tombstones from being
+      // removed (I50).
       replica.modify(key, change, (status) => {
         if (status === "durable") {
           onRemoved?.();
@@ -253,7 +276,10 @@ export class Handoff {
     return isSettled ? "kept" : "failed";
   }
 
-  /** An owner has the state on its disk. The record stays, and the sweeper hears of it once the hint has left the queue. */
+  /**
+   * Drops a hint from the queue after an owner has confirmed its state, and returns the record unchanged. `onEnded` is
+   * called afterwards, so that the sweeper, which deletes the copies on fallbacks, no longer sees the hint.
+   */
   #afterDelivery(key: KeyId, hint: QueuedHint, held: Held): Decided {
     const { hints, onEnded } = this.#options;
     const record = recordOf(held);
@@ -264,8 +290,9 @@ export class Handoff {
   }
 
   /**
-   * The state was missing or damaged. If this node is an owner, the other owners repair the record, and the hint is
-   * delivered then. A fallback's copy is lost.
+   * Decides about a hint whose record is missing or damaged. If the record is damaged and this node is an owner, the
+   * hint is kept: the other owners will repair the record, and it is delivered then. Otherwise the hint is dropped, and
+   * a fallback's damaged copy counts as lost.
    */
   #withoutState(key: KeyId, hint: QueuedHint, held: Held): Decided {
     const { environment, placements, hints } = this.#options;

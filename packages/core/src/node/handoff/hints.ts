@@ -35,8 +35,8 @@ export interface HintsOptions {
 export class Hints {
   readonly queue: HintQueue;
   /**
-   * Limits the memory of writes that are answered but still wait for owners, to store hints for those that do not
-   * reply.
+   * Limits the memory of writes that have responded to their client but still wait for the remaining owners, in order
+   * to store hints for those that do not reply.
    */
   readonly waits: RepairWaits;
   /** How many hints were refused because there was no space for them. */
@@ -47,7 +47,7 @@ export class Hints {
   readonly #startedAtMs: number;
   /** For each partition, the number of writes that may still need a hint. */
   readonly #expected: Uint32Array;
-  /** Set when this member has left the cluster. New hints would be lost with it. */
+  /** Set when this node has left the cluster. It then accepts no new hints, because it would never deliver them. */
   isClosed = false;
 
   constructor(options: HintsOptions) {
@@ -60,8 +60,9 @@ export class Hints {
   }
 
   /**
-   * A write begins. Only its end tells which owners lack it, and their hints need this node's copy. So that copy must
-   * remain until {@link release}, even if the partition has other owners by then (I483).
+   * Called when a write to the partition begins. Which owners have missed the write is known only at its end, and the
+   * hints for them then need this node's copy of the key. So this node keeps its copies of the partition until
+   * {@link release} is called, even if it is no longer an owner by then (I483).
    */
   expect(partition: number): void {
     this.#expected[partition] = (this.#expected[partition] as number) + 1;
@@ -81,9 +82,9 @@ export class Hints {
   }
 
   /**
-   * Whether a coordinator may still count this copy towards W, because this node's reply may be on its way. Until then,
-   * the state must not be delivered to another owner than the one that it replaces: otherwise one disk would count as
-   * two (I34).
+   * Whether the write's coordinator may still count this node's hinted copy towards W, because this node's reply may
+   * still be on its way. As long as that is so, the hint may only be delivered to the owner that it is for. If it went
+   * to another owner, which the coordinator also counts, two acknowledged copies would end up on one disk (I34).
    */
   mayBeCounted(hint: QueuedHint): boolean {
     const { clock, settings } = this.#options.environment;
@@ -96,7 +97,10 @@ export class Hints {
     return { ...NO_BACKLOG, hints: count, hintBytes: bytes, oldestHintMs: Math.floor(oldestSinceMs) };
   }
 
-  /** The current instances of these members. Former members, and those whose join is not known yet, are left out. */
+  /**
+   * Returns the hint targets (name and current instance id) for these members. Former members, and those whose join
+   * this node has not heard of yet, are left out.
+   */
   targetsOf(names: readonly string[]): readonly HintTarget[] {
     const targets: HintTarget[] = [];
     for (const name of names) {

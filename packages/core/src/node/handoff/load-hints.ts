@@ -12,7 +12,10 @@ export interface LoadOptions {
   readonly log: Log;
 }
 
-/** A damaged hint is restored from its name and from the record that it belongs to. */
+/**
+ * Reads all hints from the disk. A damaged hint is rebuilt from its metadata name and from the record that it belongs
+ * to.
+ */
 export function* loadHints({ primitives, storage, log }: LoadOptions): Task<readonly QueuedHint[]> {
   const found: QueuedHint[] = [];
   const damaged: string[] = [];
@@ -30,7 +33,10 @@ export function* loadHints({ primitives, storage, log }: LoadOptions): Task<read
   return found;
 }
 
-/** The name of a hint contains the partition, the hash and the instance. The record at that place contains the key. */
+/**
+ * Rebuilds a damaged hint, and adds it to `found`. The name under which it is stored contains the partition, the key's
+ * hash and the target's instance id. The key itself is taken from the record with that hash.
+ */
 function* recover(storage: Storage, name: string, found: QueuedHint[]): Task {
   const place = parseHintName(name);
   if (place === undefined) return;

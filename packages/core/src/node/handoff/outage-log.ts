@@ -9,22 +9,25 @@ import type { Environment } from "../environment.js";
 import type { Membership } from "../membership/membership.js";
 import type { Hints } from "./hints.js";
 
-/** For how many rounds of gossip a new start waits for the first sign of a member, before it calls the member silent. */
+/**
+ * After this node's start, a member that has not been heard from at all is logged as unreachable only after this many
+ * gossip rounds.
+ */
 const ROUNDS_TO_BE_HEARD = 30;
 
 interface Outage {
   /** When the last message from the member arrived, on the monotonic clock. */
   readonly startedAtMs: number;
-  /** What the log entries contain. */
+  /** The member's status as it was last logged. */
   status: "suspect" | "down";
-  /** Whether the last entry says why connections fail. */
+  /** Whether the last log entry gave the reason why connections to the member fail. */
   isExplained: boolean;
   /** When the member answered again; undefined before. */
   backAtMs: number | undefined;
   /** The number of this node's hints that the member, or another owner, has confirmed since the outage began. */
   handedOver: number;
   handedOverBytes: number;
-  /** The number of hints on the other members when it came back. */
+  /** The total number of hints that the other members had when this member came back. */
   elsewhere: number;
 }
 
@@ -36,7 +39,10 @@ export interface OutageLogOptions {
 
 export class OutageLog {
   readonly #options: OutageLogOptions;
-  /** By the member's name, because the outage also ends if a new, empty instance replaces the member. */
+  /**
+   * The current outages, by the member's name. They are not kept by instance id, because an outage also ends if a new,
+   * empty instance replaces the member.
+   */
   readonly #outages = new Map<string, Outage>();
   readonly #beganAtMs: number;
 
@@ -81,7 +87,8 @@ export class OutageLog {
     const { environment, membership } = this.#options;
     const known = this.#outages.get(name);
     const isKnown = known !== undefined && known.backAtMs === undefined;
-    // The cause may show only later, such as when the member comes back with a certificate that TLS refuses.
+    // The reason why connections fail may become known only later, for example when the member comes back with a
+    // certificate that TLS refuses. It is then worth another log entry.
     const isExplained = membership.obstacleTo(name) !== undefined;
     if (isKnown && known.status === status && (known.isExplained || !isExplained)) return;
     const { heardMsAgo, why } = membership.health(name);
@@ -114,7 +121,8 @@ export class OutageLog {
       const owed = { hintsHere: pending + outage.handedOver, hintsElsewhere: elsewhere };
       return environment.log("info", "member back", { member: name, awayMs, ...owed });
     }
-    // The others report only the sum of their hints, which does not become zero while another member is down.
+    // The other members report only their total number of hints, which stays above zero while any further member is
+    // down. In that case only this node's own hints are waited for.
     const isOtherAway = [...this.#outages.values()].some(({ backAtMs }) => backAtMs === undefined);
     if (pending > 0 || (elsewhere > 0 && !isOtherAway)) return;
     this.#outages.delete(name);
@@ -127,7 +135,7 @@ export class OutageLog {
     });
   }
 
-  /** The hints that this node keeps for the member, also for its earlier instances. */
+  /** The number of hints that this node keeps for the member, including those for its earlier instances. */
   #pendingFor(name: string): number {
     const { queue } = this.#options.hints;
     let count = 0;
@@ -135,7 +143,9 @@ export class OutageLog {
     return count;
   }
 
-  /** The hints that the other reachable members have reported, for all members together. */
+  /**
+   * The total number of hints that the other reachable members have reported, whichever members those hints are for.
+   */
   #hintsElsewhere(): number {
     const { environment, membership } = this.#options;
     let count = 0;

@@ -1,6 +1,6 @@
 /**
- * A member that starts, or was paused, has missed changes: a bucket may be deleted, or have other settings. So requests
- * wait for a moment, until another member has sent all that this one lacks.
+ * Delays requests briefly after this node has started or its process was paused, until another member has gossiped
+ * everything that this node has missed. A bucket may have been deleted meanwhile, or have different settings.
  */
 import { limits } from "../../base/limits.js";
 import type { Ack } from "../../gossip/messages.js";
@@ -9,12 +9,20 @@ import type { FactStore } from "./facts/fact-store.js";
 import type { Membership } from "./membership.js";
 import type { Pauses } from "./clock/pauses.js";
 
-/** Deltas get at least half of a message. If they leave room for the longest entry there, none was left out. */
+/**
+ * A gossip response whose entries take at most this many bytes was not truncated. Entries may use at least half of a
+ * message, and this size still leaves room there for the longest possible entry.
+ */
 const WHOLE_BYTES = limits.gossipMessageBytesMax / 2 - limits.gossipValueBytesMax - 2 * limits.gossipKeyBytesMax;
-/** More than the numbers of a delta or of an entry take. */
+/**
+ * An upper bound on the encoded size of a gossip delta's or entry's header, that is, of everything but keys and values.
+ */
 const HEAD_BYTES = 32;
 
-/** Whether the answer to a round of gossip contains all that its sender knew and this node did not. */
+/**
+ * Whether a gossip response contains everything that its sender knew and this node did not, that is, whether nothing
+ * was left out for lack of room.
+ */
 export function isWhole({ deltas }: Ack): boolean {
   const entries = deltas.flatMap((delta) => delta.entries);
   const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
@@ -50,7 +58,10 @@ export class CatchUp {
     this.#clock.after(limits.clockWaitMs, () => this.#end(waiting));
   }
 
-  /** The next round of gossip may be almost an interval away. */
+  /**
+   * Starts to catch up after this process was paused. It gossips at once, because the next regular round may be almost
+   * a whole interval away.
+   */
   beginAfterPause(): void {
     this.begin();
     this.#membership.spread();

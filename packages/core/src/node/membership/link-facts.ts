@@ -1,4 +1,7 @@
-/** The links that are in force on this member. Each part of a link is a fact `fact/link/ID/PART`, which any member may publish. */
+/**
+ * The links to other sites (cross-cluster replication) that are in effect on this member. A link's configuration
+ * consists of several parts. Each is gossiped as a fact `fact/link/ID/PART`, which any member may publish.
+ */
 import { compareBytes, equalBytes, Reader, Writer } from "../../base/bytes.js";
 import { fail, ok } from "../../base/failure.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
@@ -20,9 +23,15 @@ export class LinkFacts {
   readonly #parts = new Map<string, Partial<SiteLink>>();
   readonly #links = new Map<string, SiteLink>();
   readonly #byBucket = new Map<string, readonly SiteLink[]>();
-  /** By bucket, until the next change. Each write asks. */
+  /**
+   * A cache for `narrowCallOf`, by bucket, because every write needs that result. It is cleared whenever a link
+   * changes.
+   */
   #narrowCalls: ReadonlyMap<string, SiteLink> | undefined;
-  /** By id, until the next change. Each tick asks for every link. */
+  /**
+   * A cache for `successorOf`, by the link's id, because that is called periodically for every link. It is cleared
+   * whenever a link changes.
+   */
   readonly #successors = new Map<string, SiteLink | undefined>();
   readonly listeners = new Set<() => void>();
 
@@ -43,7 +52,10 @@ export class LinkFacts {
     return [...this.#links.values()];
   }
 
-  /** A link is a new object after each change. */
+  /**
+   * Returns the link with this id. Each change of a link creates a new object, so callers can detect changes by
+   * comparing references.
+   */
   get(id: string): SiteLink | undefined {
     return this.#links.get(id);
   }
@@ -52,7 +64,10 @@ export class LinkFacts {
     return this.#byBucket.get(bucket) ?? NO_LINKS;
   }
 
-  /** The narrow link by which this site calls another for the bucket. */
+  /**
+   * Returns a link for this bucket that is *narrow* (limited to a key prefix, or read-only), and on which this site is
+   * the one that opens the connection.
+   */
   narrowCallOf(bucket: string): SiteLink | undefined {
     this.#narrowCalls ??= new Map(
       this.all()
@@ -68,7 +83,7 @@ export class LinkFacts {
     return this.#successors.get(link.id);
   }
 
-  /** Answers when the part is on this member's disk. */
+  /** Publishes one part of a link's configuration, and calls `reply` when it is on this member's disk. */
   publish<Part extends keyof LinkParts>(id: string, part: Part, content: LinkParts[Part], reply: Reply<true>): void {
     const key = `${linkPrefix}${id}/${part}`;
     const writer = new Writer(this.primitives.text);
@@ -84,7 +99,10 @@ export class LinkFacts {
     });
   }
 
-  /** An author that was started from an old copy of its folder takes facts back. This member then publishes them (I80). */
+  /**
+   * Handles a gossiped change of a fact about a link. If no member publishes the newest known value any more, this
+   * member publishes it. That happens when the fact's author was started from an old copy of its data directory (I80).
+   */
   #heard(key: string, value: Uint8Array | undefined): void {
     if (value !== undefined) this.#learn(key, value);
     const known = this.#newest.get(key)?.value;
@@ -122,7 +140,7 @@ export class LinkFacts {
   }
 }
 
-/** Undefined if the fact is invalid, or of a later release. */
+/** Decodes a fact about a link. Returns undefined if it is invalid, or in the format of a later release. */
 export function readLinkFact(
   { text }: Primitives,
   key: string,

@@ -32,12 +32,18 @@ import { RingStatus } from "./gossip/ring-status.js";
 
 export interface MembershipOptions {
   readonly environment: Environment;
-  /** The environment's clock. Gossip gives it the readings of the other members' clocks. */
+  /**
+   * The same clock as `environment.clock`, with the methods by which gossip passes it the readings of the other
+   * members' clocks.
+   */
   readonly clock: ClusterClock;
   readonly scope: Scope;
   readonly facts: FactStore;
   readonly calls: Calls;
-  /** The current start of this node, preceded by the earlier ones that no other member has confirmed. */
+  /**
+   * The starts of this node that it reports to the others, oldest first. The last is the current start. Those before it
+   * are earlier starts for which the cluster has not confirmed that the data directory is not an old copy.
+   */
   readonly starts: readonly StartMark[];
   /** The work that this node still has to do for other members. */
   readonly backlog: () => Backlog;
@@ -48,7 +54,10 @@ export interface MembershipOptions {
   readonly onAssignments: (name: string, digest: bigint) => void;
   /** Another process gossips with this node's instance id: this node must stop. */
   readonly onRival: () => void;
-  /** Other members believe a false claim about the number of this instance's starts. */
+  /**
+   * Called when other members believe that this node has been started `boot` times, although that claim does not come
+   * from this data directory or a copy of it.
+   */
   readonly onFalseClaim: (boot: number) => void;
   /** Called when a round of gossip begins. `lateMs`: how late it is, because this process was paused. */
   readonly onRound: (lateMs: number) => void;
@@ -139,17 +148,20 @@ export class Membership {
     this.#countClocks();
     clock.start();
     this.#ringStatus.report();
-    // Gossip reports only changes. So what the others reported before this start is compared now: this node may have
-    // lost assignments through a damaged record.
+    // Gossip reports only changes, so the digests of assignments that the others had reported before this start are
+    // compared with this node's now. This node may have lost assignments through a damaged record.
     for (const { instance } of this.memberTable.members())
       if (instance !== identity.instance) this.#heardRing(instance);
-    // The first address goes to disk at once: if the members exchange their addresses soon after, they find each other
-    // only at their former ones.
+    // A node's very first address is stored at once, without waiting for contact with another member. If the members
+    // swap addresses at a restart soon after, each needs its former address to find the others.
     if (former === undefined) store.publish(facts.addressKey, this.#ownAddressFact(), () => {});
     this.#options.scope.start(this.#gossip(former === addresses.address ? undefined : former));
   }
 
-  /** `former`: this node's address before this start, if it has changed. */
+  /**
+   * Runs the gossip rounds. `former` is this node's address before this start, if it has changed. That address is
+   * contacted first, in case the original of this data directory still runs there.
+   */
   *#gossip(former: Address | undefined): Task {
     const { instance } = this.#options.environment.identity;
     if (former !== undefined)
@@ -173,14 +185,20 @@ export class Membership {
     return this.seemsOf(name) === "up";
   }
 
-  /** Whether most members seem alive, with this one. It stays true until the silence of the others is noticed. */
+  /**
+   * Whether a majority of the members, counting this node, seems alive. After a network partition this stays true until
+   * the failure detector notices the others' silence.
+   */
   seesMajority(): boolean {
     const members = this.memberTable.members();
     const { self } = this.#options.environment;
     return members.filter(({ name }) => name === self || this.seemsAlive(name)).length >= majority(members.length);
   }
 
-  /** The member has sent a request. That counts as a heartbeat only if those are overdue, because their rhythm judges it. */
+  /**
+   * Called when a member has sent a request. The request counts as a heartbeat only if the member does not seem up.
+   * Otherwise it would distort the intervals between heartbeats, from which the failure detector learns what is normal.
+   */
   heardFrom(name: string): void {
     const member = this.memberTable.member(name);
     if (member !== undefined) this.#liveness.heardIfOverdue(member.instance);
@@ -203,7 +221,7 @@ export class Membership {
     return this.#options.clock.isTied;
   }
 
-  /** A new stamp that exceeds `floor` and all earlier stamps. */
+  /** Returns a new timestamp of the hybrid logical clock, higher than `floor` and than all earlier timestamps. */
   stamp(floor: Stamp = NO_STAMP): Stamp {
     return this.#hlc.next(this.#options.clock.wallMs(), floor);
   }
@@ -219,24 +237,34 @@ export class Membership {
     return this.#options.clock.wasTold;
   }
 
-  /** While this is above 0, nothing that a retry needs is given up for its age (I348, I373). */
+  /**
+   * For how much longer the age of deduplication records cannot be trusted, because a member whose clock is far behind
+   * may have written them. While this is above 0, nothing that a retry needs is discarded because of its age (I348,
+   * I373).
+   */
   get ageDoubtMs(): number {
     return this.#options.clock.ageDoubtMs;
   }
 
-  /** How far this machine's clock is ahead, if it is too wrong to decide which write is the newest; otherwise 0. */
+  /**
+   * By how many milliseconds this machine's clock is ahead of the cluster's time (negative if behind), if it is too
+   * wrong to order writes by last-write-wins. Otherwise 0.
+   */
   get clockOffMs(): number {
     return this.#options.clock.offMs;
   }
 
-  /** What the members' clocks show, as long as they have not agreed on the time. */
+  /**
+   * The range of times that the members' clocks show, as long as the members have not agreed on the time. Otherwise
+   * undefined.
+   */
   get clockDoubt(): ClockDoubt | undefined {
     return this.#options.clock.doubt;
   }
 
   /**
-   * Tells the others which assignments this node knows, and how many partitions it still has to receive. So all members
-   * know when the cluster is settled.
+   * Gossips which assignments this node knows, and how many partitions it still has to move or receive. From these
+   * reports every member can tell when rebalancing has finished.
    */
   reportProgress(progress: Omit<facts.RingState, "version">): void {
     if (this.#ringStatus.progressed(progress)) this.spread();
@@ -247,7 +275,7 @@ export class Membership {
     return this.#ringStatus.allKnow();
   }
 
-  /** Whether at least one other member knows them. */
+  /** Whether at least one other member knows all membership events that this node knows. */
   someKnowRing(): boolean {
     return this.#ringStatus.someKnow();
   }
@@ -267,7 +295,11 @@ export class Membership {
     return this.memberTable.members().length > 1 && !this.#contact.hasMet;
   }
 
-  /** Tells a member whether its data folder was started since. If so, it first gets the marks that prove it. */
+  /**
+   * Tells a starting member whether its data directory is an old copy, which is the case if this node knows a later
+   * start of the same instance. If so, the member is first sent the signed records of those starts, so that it can
+   * verify the claim.
+   */
   judgeStart(question: AskStart, link: Link): StartAnswer {
     const answer = this.memberTable.boots.judge(question.instance, question.starts);
     if (answer === "later")
@@ -309,7 +341,7 @@ export class Membership {
     return fact && facts.decodeVersion(this.#options.environment.primitives, fact);
   }
 
-  /** Whether other machines can use the member without tokens or TLS, as it has said itself. */
+  /** Whether the member has reported that other machines can reach it without tokens or TLS. */
   isExposed(name: string): boolean {
     const member = this.memberTable.member(name);
     return member !== undefined && this.#options.facts.gossip.get(member.instance, facts.exposedKey)?.[1] === 1;
@@ -332,7 +364,7 @@ export class Membership {
     return this.#saidToBeAt(address)[0]?.name;
   }
 
-  /** This node has connected to itself at `address`. */
+  /** Called when a connection to `address` has turned out to lead to this node itself. */
   metItself(address: Address): void {
     this.#contact.metItself(address);
   }
@@ -357,8 +389,9 @@ export class Membership {
   }
 
   /**
-   * Takes the signs of life in a message. They do not wait for this node's disk, as its facts do: a later message could then overtake them, and an
-   * old report of a hanging disk would stand for ever (I331).
+   * Processes the heartbeats and disk reports of a gossip message immediately. Unlike the message's durable facts, they
+   * do not wait for this node's disk. Otherwise a later message could overtake them, and an outdated report of a
+   * hanging disk would stay in effect permanently (I331).
    */
   #notice({ heard, changes }: Received): void {
     this.#liveness.heard(heard);

@@ -1,6 +1,7 @@
 /**
- * A member's zone and weight are recorded when it joins, and a later setting alone does not change them: that moves
- * replicas, and a mistyped flag or a rescheduled pod must not begin a move.
+ * Changes this member's zone and weight, if the operator has explicitly asked for that. Both are recorded when a member
+ * joins, and a different setting at a later start does not change them by itself. A change moves replicas, and a
+ * mistyped flag or a rescheduled pod must not cause that.
  */
 import { sleep, wait, type Task } from "../../base/task.js";
 import type { Member } from "../../ring/members.js";
@@ -11,7 +12,7 @@ import type { Membership } from "./membership.js";
 
 const AGAIN_MS = 500;
 
-/** What the log says of a setting that differs from the recorded one. */
+/** The log messages for a `--zone` or `--weight` that differs from the recorded value. */
 const TOLD = {
   zone: {
     ignored: "--zone is ignored: this member stays in its zone; to move it, start it with --zone and --change-zone",
@@ -44,7 +45,7 @@ export function* settleOwnPlacing({ environment, membership, boot }: OwnPlacingO
     };
     const changed = SETTINGS.filter((setting) => wanted[setting] !== own[setting]);
     if (changed.length > 0) {
-      // An old copy of a data folder must change nothing.
+      // Wait until the data directory is known not to be an old copy, which must not change the membership.
       if (boot.isInQuestion) continue;
       const stamp = membership.stamp(memberTable.newestStamp);
       const event = { kind: "changed", stamp, by: identity.instance, name, ...wanted } as const;
@@ -58,7 +59,10 @@ export function* settleOwnPlacing({ environment, membership, boot }: OwnPlacingO
   }
 }
 
-/** A restart needs no settings that the folder knows, so only those that were given are compared. */
+/**
+ * Warns of a `--zone` or `--weight` that differs from the recorded value, and so has no effect. A restart need not
+ * repeat these flags, so only those that were given are compared.
+ */
 function warnOfIgnored({ settings, log }: Environment, recorded: Pick<Member, "zone" | "weight">): void {
   const given = { zone: settings.zone === defaultSettings.zone ? undefined : settings.zone, weight: settings.weight };
   for (const setting of SETTINGS) {

@@ -1,4 +1,8 @@
-/** The names of sites by instance, as facts `fact/site/INSTANCE`. What a neighbour calls this site is `fact/site/own/LINK`. The rules are in links/directory.ts. */
+/**
+ * Remembers to which site each node instance in linked clusters belongs, so that a reader can be told which site wrote
+ * a version. The names are gossiped within the cluster as facts `fact/site/INSTANCE`. The name that a linked site uses
+ * for this site is the fact `fact/site/own/LINK`. The rules are in links/directory.ts.
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import { directoryLimits, replaces, type Naming, type ToldInstance } from "../../links/directory.js";
 import { isCalling, linkNameProblem, type SiteLink } from "../../links/link.js";
@@ -12,24 +16,33 @@ import { FACT_VERSION } from "./facts/facts.js";
 import type { LinkFacts } from "./link-facts.js";
 import type { Membership } from "./membership.js";
 
-/** Of two members' facts, that with the higher serial counts. */
+/**
+ * The name of a site, as it is gossiped. If two members publish different facts under one key, the one with the higher
+ * `serial` wins.
+ */
 type Fact = Naming & { readonly serial: number };
 
 const PREFIX = "fact/site/";
 const OWN = "own/";
 const EXAMPLE: Fact = { site: "", hops: 0, link: "", serial: 0 };
-/** If both ends have the same name for a link, that cannot tell them apart. No link can have this one. */
+/**
+ * The name for this site if no linked site provides a usable one, for example because both ends have given their link
+ * the same name. It is not a valid name for a link, so no other site can have it.
+ */
 const THIS_SITE = "this site";
 
 export class SiteNames {
-  /** By the end of the fact's key. `change`: the value of `#changes` when it was learned. */
+  /**
+   * The known site names, by the fact's key without `PREFIX`. `change` is the value that `#changes` had when the fact
+   * was learned.
+   */
   readonly #known = new Map<string, { readonly fact: Fact; readonly change: number }>();
   readonly #countByLink = new Map<string, number>();
   readonly #saving = new Set<string>();
   #changes = 0;
   #own: { readonly ring: Ring; readonly instances: ReadonlySet<number> } | undefined;
   #ownName: string | undefined;
-  /** The links over which this site has heard of sites that are not its neighbours. */
+  /** A cache of the links over which this site has heard of sites to which it is not directly linked. */
   #relaying: ReadonlySet<string> | undefined;
 
   constructor(
@@ -42,7 +55,10 @@ export class SiteNames {
     links.listeners.add(() => (this.#ownName = undefined));
   }
 
-  /** `Got.merging` with the sites that have written this state, if its bucket is linked. */
+  /**
+   * If the bucket is linked, adds the site's name for each instance in the state's version vector to `merging`, the
+   * JSON with merge settings in the response to a read (`Got.merging`).
+   */
   addedTo(merging: string | undefined, bucket: string, { vector }: KeyState): string | undefined {
     if (this.links.of(bucket).length === 0) return merging;
     const sites = Object.fromEntries(vector.lifetimes.map(({ instance }) => [instance, this.#nameOf(instance)]));
@@ -55,7 +71,10 @@ export class SiteNames {
     return this.#relaying.has(id);
   }
 
-  /** For one connection. Each call of the result sends what is new since the last. */
+  /**
+   * Returns a function that tells the site at the other end of `link` which instances belong to which sites. Create one
+   * for each connection. Each call of it sends only what has changed since its previous call.
+   */
   teller(link: SiteLink, send: (instances: readonly ToldInstance[]) => void): () => void {
     let toldOwn = 0;
     let toldChanges = 0;
@@ -74,10 +93,13 @@ export class SiteNames {
     };
   }
 
-  /** `ownName`: what the other site calls this one. */
+  /**
+   * Processes what the site at the other end of the link `over` has said about which instances belong to which sites.
+   * `ownName` is that site's name for this one.
+   */
   hear(over: SiteLink, ownName: string, instances: readonly ToldInstance[]): void {
     const { id: link, terms } = over;
-    // A read-only caller writes no version, and must not rename the sites that do.
+    // A site that connects over a read-only link writes no versions, and must not be able to rename the sites that do.
     if (terms.readOnly && !isCalling(over)) return;
     this.#consider(OWN + link, { site: ownName, hops: 0, link });
     for (const { instance, hops, site } of instances) {
@@ -89,11 +111,15 @@ export class SiteNames {
   #nameOf(instance: number): string | undefined {
     const heard = this.#known.get(String(instance))?.fact;
     if (!this.#ownInstances.has(instance)) return heard?.site;
-    // Sites that were restored from one backup have the same instances.
+    // If a linked site has reported this instance too, its site is unknown: sites that were restored from the same
+    // backup have the same instances.
     return heard && this.links.get(heard.link) ? undefined : (this.#ownName ??= this.#findOwnName());
   }
 
-  /** A site that has invited this one comes first: it tells its other neighbours the same name. */
+  /**
+   * Chooses a name for this site from those that its linked sites use for it. A site that has invited this one is
+   * preferred, because it passes the same name on to its other linked sites.
+   */
   #findOwnName(): string {
     const all = this.links.all();
     all.sort((a, b) => Number(isCalling(b)) - Number(isCalling(a)) || (a.terms.name < b.terms.name ? -1 : 1));
@@ -102,7 +128,7 @@ export class SiteNames {
     return names.find((name) => !taken.has(name)) ?? THIS_SITE;
   }
 
-  /** Those of former members too, whose versions remain. */
+  /** The instance ids of this cluster's members. Former members are included, because their versions remain. */
   get #ownInstances(): ReadonlySet<number> {
     const { ring } = this.membership.memberTable;
     if (this.#own?.ring !== ring)
@@ -113,7 +139,10 @@ export class SiteNames {
     return this.#own.instances;
   }
 
-  /** A neighbour learns nothing of links that share no key with its own. */
+  /**
+   * Whether a site name that was learned over one link may be passed on over the link in the first argument. That is
+   * only so if the two are different links that replicate some of the same keys.
+   */
   #concerns({ id, terms }: SiteLink, { link }: Naming): boolean {
     const other = link === id ? undefined : this.links.get(link)?.terms;
     if (other === undefined || !other.buckets.some((each) => terms.buckets.includes(each))) return false;
@@ -130,14 +159,20 @@ export class SiteNames {
     this.#save(key);
   }
 
-  /** Of two links to one site, such as `hq` and `hq-prices`, the one that is not read-only gives it its name. */
+  /**
+   * Whether the link over which the `known` name was learned still has a claim to name the site. It has none if it was
+   * removed. Of two links to the same site, such as `hq` and `hq-prices`, a read-only one gives way to one that is not.
+   */
   #stands(known: Naming, heard: Naming): boolean {
     const old = this.links.get(known.link)?.terms;
     const other = this.links.get(heard.link)?.terms;
     return old !== undefined && !(old.readOnly && other?.readOnly === false && heard.hops === known.hops);
   }
 
-  /** One write of a key at a time, so that a faulty site cannot pile them up. */
+  /**
+   * Publishes the site name under `key` as a fact. Only one write for each key runs at a time, so that a faulty site
+   * that keeps sending changes cannot pile up writes.
+   */
   #save(key: string): void {
     const known = this.#known.get(key);
     if (known === undefined || this.#saving.has(key)) return;
@@ -147,7 +182,7 @@ export class SiteNames {
     this.#saving.add(key);
     this.facts.publish(PREFIX + key, writer.take(), (error) => {
       this.#saving.delete(key);
-      // The next connection brings the name again.
+      // If the write has failed, forget the name. The other site sends it again on its next connection.
       if (error !== undefined) this.#set(key, undefined);
       else if (this.#known.get(key) !== known) this.#save(key);
       else if (this.#saving.size === 0) this.membership.spread();

@@ -1,4 +1,4 @@
-/** Writes to the log when a member turns slow, and when that ends (I1441). This node counts as a member too. */
+/** Writes to the log when a member becomes slow, and when it has recovered (I1441). That includes this node itself. */
 import type { Environment } from "../environment.js";
 import type { Membership } from "./membership.js";
 import type { SlowMembers } from "./slow-members.js";
@@ -11,7 +11,7 @@ export interface SlowLogOptions {
 
 export class SlowLog {
   readonly #options: SlowLogOptions;
-  /** By member, when the log said that it is slow, on the monotonic clock. */
+  /** For each member that was logged as slow, when that happened, on the monotonic clock. */
   readonly #sinceMs = new Map<string, number>();
 
   constructor(options: SlowLogOptions) {

@@ -1,7 +1,8 @@
 /**
- * This node's view of which members are slow (decision 99). It judges them as a client does (base/slow-peers.ts). Beyond
- * that, members tell each other their suspicions. So all of them check a member at about the same time, and a slow member
- * learns that it is slow, and hands over its roles.
+ * This node's view of which members are slow (decision 99). It measures their response times in the same way as a
+ * client (base/slow-peers.ts). In addition, members tell each other whom they find slow. So all of them check that
+ * member at about the same time, and the member itself learns that it is slow, and hands over its roles, such as being
+ * a proposer.
  */
 import { NO_REPORT, SILENT_MS, type PeerReport, type Promptness } from "../../base/promptness.js";
 import { SlowPeers } from "../../base/slow-peers.js";
@@ -17,27 +18,39 @@ export interface SlowMembersOptions {
   readonly peers: Pick<Peers, "askWithin" | "tell">;
   readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
   readonly releases: Pick<Releases, "protocolOf">;
-  /** How long this node's disk takes at present. */
+  /** How long an fsync or a read takes on this node's disk at present, in milliseconds. */
   readonly diskMs: () => number;
 }
 
-/** The protocol from which on peers know the messages `status` and `seems-slow`. */
+/** The first protocol version that has the messages `status` and `seems-slow`. */
 const PROTOCOL = 6;
-/** A slow member is told so at this interval, and believes it for longer, because it may stand still in between. */
+/**
+ * A member that seems slow is told so every `everyMs`. It treats each such message as valid for the longer `validMs`,
+ * because its process may stall between two of them.
+ */
 const TELL = { everyMs: 500, validMs: 2_000 };
-/** While a member is slow and requests flow, one of those that notice it reminds all others at about this interval. */
+/**
+ * While a member is slow and the cluster is serving requests, one of the members that notice it tells all others again
+ * at about this interval.
+ */
 const REMIND_MS = 3_000;
 
-/** Gossip has no request id, and no request has this one. */
+/**
+ * The request id under which a gossip exchange is timed. Gossip messages have no id of their own, and no real request
+ * has this one.
+ */
 const GOSSIP_ID = -1;
 
 interface Known {
   readonly name: string;
   readonly promptness: Promptness;
-  /** When this node last told it that it is slow, and when it last told this node the same. */
+  /**
+   * `toldAtMs` is when this node last told the member that it seems slow. `accusedAtMs` is when the member last told
+   * this node that this node seems slow.
+   */
   toldAtMs: number;
   accusedAtMs: number;
-  /** When this node last told or heard that all should check it. */
+  /** When this node last sent or received the announcement to all members that this member seems slow. */
   announcedAtMs: number;
 }
 
@@ -59,7 +72,7 @@ export class SlowMembers {
     });
   }
 
-  /** The record of another member. */
+  /** Returns the object that tracks how promptly another member responds. */
   of(name: string): Promptness {
     return this.#knownOf(name).promptness;
   }
@@ -73,7 +86,10 @@ export class SlowMembers {
     return promptness;
   }
 
-  /** Whether the member should not have a role. This node is slow if most other members say so. */
+  /**
+   * Whether the member is slow, and so should not have a role such as proposer. This node counts itself as slow if most
+   * other members say so.
+   */
   isSlow(name: string): boolean {
     return name === this.#options.self ? this.#isAccused() : this.#byName.get(name)?.promptness.isSlow === true;
   }
@@ -82,26 +98,38 @@ export class SlowMembers {
     return this.#byName.get(name)?.promptness.isSilent === true;
   }
 
-  /** Members with a lower rank are asked first. It is 0 for a prompt one. */
+  /**
+   * Returns the member's rank for choosing among members: 0 if it responds promptly, and higher if it is late or slow.
+   * Members with a lower rank are asked first.
+   */
   rankOf(name: string): number {
     return name === this.#options.self ? Number(this.#isAccused()) : (this.#byName.get(name)?.promptness.rank ?? 0);
   }
 
-  /** Keeps the order among equals. */
+  /**
+   * Sorts members by their rank, so that those that respond promptly come first. Members of equal rank keep their
+   * order.
+   */
   promptFirst(names: readonly string[]): readonly string[] {
     return names.every((name) => this.rankOf(name) === 0)
       ? names
       : names.toSorted((a, b) => this.rankOf(a) - this.rankOf(b));
   }
 
-  /** The order in which the members take a role. Unlike {@link promptFirst}, a member that is only late keeps its place. */
+  /**
+   * Moves slow members to the end of the list, for choosing who takes a role such as proposer. Unlike in
+   * {@link promptFirst}, a member keeps its place if a response is merely overdue and it has not been judged slow.
+   */
   slowLast(names: readonly string[]): readonly string[] {
     return names.some((name) => this.isSlow(name))
       ? names.toSorted((a, b) => Number(this.isSlow(a)) - Number(this.isSlow(b)))
       : names;
   }
 
-  /** Calls `run` if the member falls further behind than it is now, unless the result is called before. */
+  /**
+   * Calls `run` once if the member's rank gets worse than it is now, because it becomes late or slow. The returned
+   * function cancels this.
+   */
   whenBehind(name: string, run: () => void): () => void {
     if (name === this.#options.self) return () => {};
     const promptness = this.of(name);
@@ -109,15 +137,18 @@ export class SlowMembers {
     return promptness.until(() => promptness.rank > rank, run);
   }
 
-  /** Calls `run` if the member falls silent or seems down, unless the result is called before. */
+  /** Calls `run` once if the member stops responding or seems down. The returned function cancels this. */
   whenSilent(name: string, run: () => void): () => void {
     const promptness = this.of(name);
     return promptness.until(() => promptness.isSilent || promptness.line.isDown(), run);
   }
 
   /**
-   * Whether a request that cannot be hedged must wait for a verdict on the member. If so, `chooseAgain` is called soon.
-   * `hasRole`: no other member should take the request while this one is only late.
+   * Whether a request that can be sent to only one member (it cannot be hedged) should wait until it is known whether
+   * the member `name` is slow. If so, `chooseAgain` is called as soon as that is known.
+   *
+   * `hasRole` means that the request belongs to this member, for example as the proposer. It then also waits while the
+   * member is late but not yet judged slow, so that it is not sent elsewhere too early.
    */
   defers(name: string, hasRole: boolean, chooseAgain: () => void): boolean {
     const { clock } = this.#options;
@@ -129,7 +160,10 @@ export class SlowMembers {
     return true;
   }
 
-  /** The answer to a ping. */
+  /**
+   * Returns the response to a ping. If the caller's protocol allows it, the response includes this node's disk latency,
+   * and whether the other members find this node slow.
+   */
   reportTo({ role, name, process }: Hello): Message {
     const { releases, diskMs } = this.#options;
     const protocol = role === "client" ? process : releases.protocolOf(name);
@@ -148,13 +182,19 @@ export class SlowMembers {
     known.promptness.suspect();
   }
 
-  /** Gossip is timed like a request, so that an idle cluster notices a slow member too, without further messages. */
+  /**
+   * Times each gossip exchange like a request, so that even an idle cluster notices a slow member, without extra
+   * messages.
+   */
   gossiped(name: string, step: "asked" | "heard"): void {
     if (step === "asked") this.of(name).expect(GOSSIP_ID);
     else this.#byName.get(name)?.promptness.answered(GOSSIP_ID);
   }
 
-  /** This process has stood still. The others would notice that only by their requests, which come too late for the first ones. */
+  /**
+   * Called after this process has stalled. Tells the other members that this node seems slow, so that they check it
+   * now. Otherwise they would only find out when their next requests to it are delayed.
+   */
   suspectSelf(): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#announcedAtMs < REMIND_MS) return;
@@ -167,7 +207,8 @@ export class SlowMembers {
     const nowMs = this.#options.clock.monotonicMs();
     if (!promptness.isSlow || nowMs - known.toldAtMs < TELL.everyMs) return;
     known.toldAtMs = nowMs;
-    // What a member says of itself is not said back to it, or the verdict would keep itself alive.
+    // Only a verdict from this node's own measurements is sent. If a member's own report that it is slow were sent back
+    // to it, the two nodes would keep confirming each other forever.
     if (promptness.isFoundSlow) {
       const isNews = known.announcedAtMs < promptness.suspectedAtMs || nowMs - this.judge.usedAtMs < REMIND_MS;
       const isForAll = isNews && nowMs - known.announcedAtMs >= REMIND_MS;
@@ -182,7 +223,11 @@ export class SlowMembers {
       if (this.#understands(member)) this.#options.peers.tell(member, { kind: "seems-slow", name });
   }
 
-  /** One accuser is not enough: the trouble may be its own, or that of the line between the two. */
+  /**
+   * Whether this node should consider itself slow: at least two of the other live members, and more than half of them,
+   * have recently said so. One is not enough, because the problem may be on that member, or in the network between the
+   * two.
+   */
   #isAccused(): boolean {
     if (this.#accusedAtMs === -Infinity) return false;
     const sinceMs = this.#options.clock.monotonicMs() - TELL.validMs;

@@ -1,8 +1,10 @@
 /**
- * The facts of all members about buckets, merged by bucket, and the facts that this member publishes (decision 61).
+ * Merges what all members publish about each bucket, and publishes this member's own entries (decision 61). Each entry
+ * is in a numbered fact, a *slot* (facts/bucket-entry.ts).
  *
- * Releases up to 0.1 publish all settings of a bucket as one fact. Such a fact counts as a change of every setting.
- * Releases 0.2 and 0.3 have repeated the merged settings in that form for them. Such a *mirror* counts as no change.
+ * Releases up to 0.1 published all settings of a bucket as one fact with one timestamp. Such a fact counts as a change
+ * of every setting. Releases 0.2 and 0.3 repeated the merged settings in that old format, for members of 0.1. Such a
+ * *mirror* does not count as a change.
  */
 import { NO_STAMP, type Stamp } from "../../../base/hlc.js";
 import type { Primitives } from "../../../base/primitives.js";
@@ -11,33 +13,40 @@ import { entryOf, mergeEntries, newestStampOf, NO_ENTRY, type BucketEntry } from
 import type { FactStore } from "../facts/fact-store.js";
 import * as facts from "../facts/facts.js";
 
-/** One fact of one member. */
+/** A decoded fact about a bucket, as one member has published it. */
 interface Published {
   readonly by: number;
   readonly key: string;
-  /** Empty if the fact is about no bucket any more. */
+  /** The bucket that the fact describes. Empty if the fact is a free slot, was withdrawn or is unreadable. */
   readonly bucket: string;
   readonly entry: BucketEntry;
-  /** Rises with each value of the fact. */
+  /** Increases with each new value of the fact, so a lower number shows that its author has lost data. */
   readonly serial: number;
-  /** If it is a fact of the earlier form. */
+  /** Set if the fact is in the format of release 0.1, which has all settings of the bucket under one timestamp. */
   readonly whole?: facts.BucketFact;
 }
 
 type Done = (error: StorageError | undefined) => void;
 
-/** Takes the place of a fact of the earlier form. No release can read it, so it has no effect. */
+/**
+ * The value that replaces a bucket's fact in the format of release 0.1, since gossip cannot remove a fact. No release
+ * can decode this value, so it has no effect.
+ */
 const WITHDRAWN = Uint8Array.of(0);
 
 export class BucketFacts {
-  /** By `instance/key`. */
+  /** The facts of all members about buckets, by `instance/key`. */
   readonly #all = new Map<string, Published>();
   readonly #ofBucket = new Map<string, Set<Published>>();
   readonly #freeSlots: string[] = [];
   #slots = 0;
   #serial = 0;
 
-  /** `onChange` gets each bucket whose facts have changed, with what an author has lost of it (I80). */
+  /**
+   * `onChange` is called for each bucket whose gossiped facts have changed. `lost` is set if a member has gone back to
+   * an older fact, because it was started from an old copy of its data directory. It is the entry that this member had
+   * published before, which must not be undone (I80).
+   */
   constructor(
     readonly primitives: Primitives,
     readonly store: FactStore,
@@ -71,7 +80,7 @@ export class BucketFacts {
     return this.#ownSlot(bucket)?.entry ?? NO_ENTRY;
   }
 
-  /** The stamp that the next change must exceed. */
+  /** The highest timestamp in any member's facts about the bucket. The next change must have a higher one. */
   newestStamp(bucket: string): Stamp {
     const stamps = this.#of(bucket).map(({ entry, whole }) => whole?.stamp ?? newestStampOf(entry));
     return Math.max(NO_STAMP, ...stamps) as Stamp;
@@ -86,13 +95,16 @@ export class BucketFacts {
     });
   }
 
-  /** What keeps an entry from being published, such as its size. */
+  /** Returns why the entry cannot be published, for example because it is too large, or undefined if it can. */
   problemOf(bucket: string, entry: BucketEntry): string | undefined {
     const slot = facts.encodeSlot(this.primitives, { ...entry, bucket, serial: Number.MAX_SAFE_INTEGER });
     return facts.factProblem(this.primitives, `${facts.slotPrefix}0`, slot);
   }
 
-  /** Replaces this member's entry. An empty one frees its slot. Calls for one bucket must not overlap. */
+  /**
+   * Publishes this member's entry for the bucket, in place of its previous one. An empty entry frees the numbered fact
+   * (slot) for another bucket. Calls for the same bucket must not overlap.
+   */
   publish(bucket: string, entry: BucketEntry, done: Done): void {
     const isEmpty = entry.settings.size === 0 && entry.resetAt === NO_STAMP;
     const held = this.#ownSlot(bucket)?.key;
@@ -105,7 +117,10 @@ export class BucketFacts {
     });
   }
 
-  /** Withdraws this member's fact of the earlier form. The settings in it must be in its entry by now. */
+  /**
+   * Withdraws this member's fact about the bucket in the format of release 0.1, if it has one. The caller must have
+   * published the settings that are still valid in the current format first.
+   */
   withdrawWhole(bucket: string, done: Done): void {
     const key = facts.bucketPrefix + bucket;
     if (this.#of(bucket).some((each) => each.by === this.#self && each.key === key))

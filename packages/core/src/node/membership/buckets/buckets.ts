@@ -35,23 +35,32 @@ import { TableDefinitions, tableEntryOf } from "./table-definitions.js";
 export interface BucketsOptions {
   readonly environment: Environment;
   readonly facts: FactStore;
-  /** A new stamp above `floor`. */
+  /** Returns a new timestamp that is higher than `floor`. */
   readonly stamp: (floor: Stamp) => Stamp;
-  /** Called when this node learns of a deletion, and for each one that it knows at its start. */
+  /**
+   * Called when this node learns of a bucket's deletion, and at its start for each deletion that it knows. `isOwn` says
+   * whether this member publishes the deletion.
+   */
   readonly onDeleted: (bucket: string, isOwn: boolean) => void;
 }
 
-/** Returns this member's new entry, given the one that changes nothing. */
+/**
+ * A change of what this member publishes about a bucket. It gets an entry with the settings that are in effect, and
+ * returns the entry to publish, or an error.
+ */
 type Edit = (entry: BucketEntry) => Outcome<BucketEntry>;
 
-/** Why a change is too late. It is asked after the change has got its stamp, so no delay can come between the two. */
+/**
+ * Returns an error if a request to change a bucket has waited too long to be applied. It is called after the change has
+ * got its timestamp, so that a pause after the check cannot give an old request a newer timestamp.
+ */
 export type LateCheck = () => Outcome<never> | undefined;
 
 const NEVER_LATE: LateCheck = () => undefined;
 
 export class Buckets {
   readonly definitions = new TableDefinitions();
-  /** How many deletions this node has heard of since its start. */
+  /** How many deletions of buckets, other than those of DynamoDB tables, this node has heard of since its start. */
   deletionsHeard = 0;
   readonly #options: BucketsOptions;
   readonly #facts: BucketFacts;
@@ -62,13 +71,16 @@ export class Buckets {
   readonly #indexed = new Map<string, BucketConfig>();
   readonly #merging = new WeakMap<BucketConfig, string>();
   readonly #deletedAt = new Map<string, Stamp>();
-  /** Those of them that held the items of a table, by {@link uniqueOfTable}. */
+  /** The deleted buckets that held the items of a DynamoDB table, by the table's unique id ({@link uniqueOfTable}). */
   readonly #deletedTables = new Map<string, string>();
-  /** The same stamps, which stay after a deletion was carried out, for as long as an earlier write may be retried. */
+  /**
+   * The timestamp of each bucket's last deletion. Unlike in `#deletedAt`, it stays after the deleted keys have been
+   * removed, for as long as an earlier write may be retried.
+   */
   readonly #lastDeletedAt = new Map<string, Stamp>();
   /** For each deleted bucket, {@link deletionsHeard} just after its deletion. */
   readonly #heardAs = new Map<string, number>();
-  /** The buckets whose entry is being written, with the edits that wait for that. */
+  /** For each bucket whose entry is being written to disk, the queue of further edits that wait for that write. */
   readonly #turns = new Map<string, (() => void)[]>();
   /** The number of buckets whose first settings are being written. */
   #arriving = 0;
@@ -124,14 +136,20 @@ export class Buckets {
     return [...this.#kinds.values()].some(isConsistentKind);
   }
 
-  /** Whether the id was built by a member that had not heard yet that its bucket is consistent, or ordered. */
+  /**
+   * Whether a key's id has the wrong form for its bucket, because the member that built it had not yet heard that the
+   * bucket is consistent or ordered.
+   */
   isStray(id: Uint8Array): boolean {
     const kind = this.#kinds.size > 0 ? this.#kinds.get(this.#names.of(id)) : undefined;
     if (kind === undefined) return false;
     return (isConsistentKind(kind) && !isRegister(id)) || (isOrderedKind(kind) && !isItem(id));
   }
 
-  /** Whether the id is of a table that was dropped, or of its stream. Its bucket is never used again, unlike others that are deleted. */
+  /**
+   * Whether the key belongs to a deleted DynamoDB table, or to that table's stream. Unlike other deleted buckets, a
+   * table's bucket is never used again.
+   */
   isDropped(id: Uint8Array): boolean {
     if (this.#deletedAt.size === 0) return false;
     const named = this.#names.of(id);
@@ -147,7 +165,10 @@ export class Buckets {
     return unique && this.#deletedTables.get(unique);
   }
 
-  /** Whether this node has heard of a deletion of the key's bucket since {@link deletionsHeard} was `heard`. For tables see {@link isDropped}. */
+  /**
+   * Whether this node has heard of a deletion of the key's bucket since its counter {@link deletionsHeard} had the
+   * value `heard`. This does not cover DynamoDB tables: see {@link isDropped}.
+   */
   isDeletedSince(id: Uint8Array, heard: number): boolean {
     return heard < this.deletionsHeard && this.isBucketDeletedSince(this.#names.of(id), heard);
   }
@@ -161,26 +182,34 @@ export class Buckets {
     return this.#names.of(id);
   }
 
-  /** The mode of the bucket that a key's id (`bucket/key`) names. */
+  /** The conflict mode (siblings or last-write-wins) of the bucket that a key's id (`bucket/key`) names. */
   modeOf(id: Uint8Array): ConflictMode {
     return this.configOf(id).conflicts;
   }
 
-  /** Versions of the bucket with a stamp up to this one are deleted. */
+  /**
+   * The timestamp of the bucket's deletion: its versions with a timestamp up to this one are deleted. `NO_STAMP` if no
+   * deletion is in effect.
+   */
   deletedAt(bucket: string): Stamp {
     return this.#deletedAt.get(bucket) ?? NO_STAMP;
   }
 
-  /** The stamp that a write of this key must exceed, so that no deletion of a bucket covers it. */
+  /**
+   * The timestamp that a new version of this key must exceed, so that it does not count as deleted along with a bucket.
+   */
   floorOf(id: Uint8Array): Stamp {
     if (this.#deletedAt.size === 0) return NO_STAMP;
     const bucket = this.#names.of(id);
     if (bucket !== SYSTEM_BUCKET) return this.deletedAt(bucket);
-    // Its keys may belong to any bucket.
+    // A key in the system bucket may hold data about any other bucket, so the latest of all deletions counts.
     return [...this.#deletedAt.values()].reduce((a, b) => (a > b ? a : b));
   }
 
-  /** The stamp of the last deletion of the key's bucket, while the receipts of writes from before it may be found (I1145). */
+  /**
+   * The timestamp of the last deletion of the key's bucket, if it is so recent that deduplication records from before
+   * it may still exist. Otherwise `NO_STAMP`. Retries ignore those records (I1145).
+   */
   recentDeletionOf(id: Uint8Array): Stamp {
     const stamp = this.#lastDeletedAt.size === 0 ? undefined : this.#lastDeletedAt.get(this.#names.of(id));
     return stamp !== undefined && this.#isRecent(stamp) ? stamp : NO_STAMP;
@@ -201,7 +230,7 @@ export class Buckets {
     return this.#options.environment.clock.wallMs() < stampMs(stamp) + limits.receiptLifeMs;
   }
 
-  /** The deletions that this member publishes. */
+  /** The bucket deletions that this member publishes, with their timestamps. */
   ownDeletions(): Map<string, Stamp> {
     const own = [...this.#deletedAt.keys()].map((bucket) => [bucket, this.#facts.own(bucket).deletedAt] as const);
     return new Map(own.filter(([, stamp]) => stamp !== NO_STAMP));
@@ -212,12 +241,15 @@ export class Buckets {
     return this.#facts.hasOutdated(bucket);
   }
 
-  /** The change of whole settings that has the same result now. */
+  /**
+   * Converts an edit that changes individual merge rules or indexes (`parts`) into a change of the whole settings
+   * `merge` and `indexes` that has the same result on the bucket's current settings.
+   */
   wholeChangeOf(bucket: string, { parts, ...change }: BucketEdit): BucketChange {
     return parts === undefined ? change : { ...change, ...wholesAfter(this.#facts.merged(bucket), parts) };
   }
 
-  /** Changes the named settings, and answers when that is on this member's disk. */
+  /** Changes the given settings of a bucket, and calls `reply` when the change is on this member's disk. */
   set(
     bucket: string,
     { consistency, ordered, parts, ...settings }: BucketEdit,
@@ -234,7 +266,8 @@ export class Buckets {
         ...(consistency === "consistent" && !isConsistentKind(kind) && { consistency }),
         ...(ordered === true && !isOrderedKind(kind) && { ordered }),
       };
-      // Another change may have come first while this one waited for its turn.
+      // The result is computed and validated only now, because another change may have been applied while this one
+      // waited in the queue.
       const wholes = this.wholeChangeOf(bucket, { parts });
       const problem = bucketChangeProblem(wholes);
       if (problem !== undefined) return fail("bad-parameter", problem);
@@ -260,12 +293,18 @@ export class Buckets {
     return fail("too-large", detail);
   }
 
-  /** Like {@link set}. It has no effect if a later revision or a deletion is in force. */
+  /**
+   * Publishes a DynamoDB table's definition with the settings of its bucket, and calls `reply` when they are on this
+   * member's disk. It has no effect if a later revision of the table, or its deletion, is in effect.
+   */
   defineTable(table: TableBucket, reply: Reply<true>): void {
     this.#edit(table.bucket, (entry) => ok(mergeEntries(entry, tableEntryOf(table))), reply);
   }
 
-  /** Deletes the settings and all versions up to a new stamp above `floor`. Answers when that is on this member's disk. */
+  /**
+   * Deletes a bucket: its settings, and all versions up to a new timestamp, which is higher than `floor`. Calls `reply`
+   * when the deletion is on this member's disk.
+   */
   delete(bucket: string, floor: Stamp, reply: Reply<true>, late = NEVER_LATE): void {
     const edit: Edit = () => {
       const deletedAt = this.#options.stamp(Math.max(floor, this.deletedAt(bucket)) as Stamp);
@@ -275,14 +314,20 @@ export class Buckets {
     this.#edit(bucket, edit, reply);
   }
 
-  /** Ends a deletion, unless the bucket was deleted again since. Its stamp stays as `resetAt`, where it hides nothing any more. */
+  /**
+   * Stops publishing a bucket's deletion once it has been carried out, unless the bucket was deleted again since. The
+   * timestamp is kept as `resetAt`, for retries, where it no longer hides any version.
+   */
   endDeletion(bucket: string, deletedAt: Stamp): void {
     const edit: Edit = (entry) =>
       ok(entry.deletedAt === deletedAt ? { ...entry, deletedAt: NO_STAMP, resetAt: deletedAt } : entry);
     this.#edit(bucket, edit, () => {});
   }
 
-  /** Stops publishing the stamps of ended deletions that no retry needs any more. */
+  /**
+   * Stops publishing the timestamps of completed bucket deletions, once no write from before them can be retried any
+   * more.
+   */
   forgetOldDeletions(): void {
     const isOver = ({ deletedAt, resetAt }: BucketEntry): boolean =>
       deletedAt === NO_STAMP && resetAt !== NO_STAMP && !this.#isRecent(resetAt);
@@ -291,13 +336,20 @@ export class Buckets {
       if (isOver(this.#facts.own(bucket))) this.#edit(bucket, edit, () => {});
   }
 
-  /** The author of an entry was started from an old copy of its folder. This member publishes the entry instead (I80). */
+  /**
+   * Publishes a bucket's entry that another member has lost, because that member was started from an old copy of its
+   * data directory. Otherwise its change would be undone (I80).
+   */
   #adopt(bucket: string, lost: BucketEntry): void {
     const edit: Edit = (entry) => ok(mergeEntries(entry, lost));
     this.#edit(bucket, edit, () => {});
   }
 
-  /** Withdraws this member's settings from before a deletion, and repeats its parts where release 0.4 reads them. */
+  /**
+   * Publishes this member's entry for the bucket again, if it is outdated. That is so if it has settings from before
+   * the bucket's deletion, or if this member has changed a single merge rule or index that is not yet repeated in the
+   * whole setting, which is all that release 0.4 reads.
+   */
   #tidy(bucket: string): void {
     const isDue = this.#facts.hasOutdated(bucket, this.#self) || owesRepetition(this.#facts.merged(bucket), this.#self);
     if (isDue && !this.#turns.has(bucket)) this.#edit(bucket, ok, () => {});
@@ -323,7 +375,11 @@ export class Buckets {
     turn();
   }
 
-  /** The entry contains all settings in force with their own stamps, so it can replace this member's fact of the earlier form. */
+  /**
+   * Applies `edit`, and publishes the result as this member's entry for the bucket. The entry includes all settings
+   * that are in effect, each with its original timestamp. So nothing is lost if this member then withdraws its fact in
+   * the format of release 0.1.
+   */
   #write(bucket: string, edit: Edit, done: Reply<true>): void {
     const facts = this.#facts;
     const edited = edit({ ...facts.own(bucket), settings: facts.merged(bucket).settings });
@@ -371,7 +427,8 @@ export class Buckets {
 
   #configOf(entry: BucketEntry, n: number): BucketConfig {
     const values = settingsOf(entry);
-    // Another member may have made a change that does not suit a consistent bucket before it knew that this is one.
+    // A consistent bucket ignores the settings that do not apply to it. Another member may have set them before it
+    // learned that the bucket is consistent.
     const { consistency, ordered } = values;
     const suiting =
       consistency === "consistent"
@@ -395,7 +452,10 @@ export class Buckets {
     return config;
   }
 
-  /** What the answer to a read of this key says about merging (`Got.merging`). */
+  /**
+   * The merge settings of the key's bucket, as the JSON that is sent with the response to a read (`Got.merging`).
+   * Undefined if they are the defaults.
+   */
   mergingOf(id: Uint8Array): string | undefined {
     return this.#configs.size > 0 ? this.#merging.get(this.configOf(id)) : undefined;
   }
@@ -413,7 +473,7 @@ const TOO_MANY = fail(
 
 function notKept(error: StorageError, effect: "none" | "unknown"): Outcome<never> {
   const detail = "this node could not write the change of the bucket to its disk; try another node";
-  // A flush that has failed may have stored the change, which then applies after the restart.
+  // A write whose fsync has failed may still have reached the disk. The change then applies after the restart.
   if (error === "failed") return fail("storage-failed", detail, "unknown");
   return fail("storage-full", `${detail}, or ${WAYS_OUT}`, effect);
 }

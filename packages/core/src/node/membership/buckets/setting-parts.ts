@@ -1,18 +1,28 @@
 /**
- * A stamp for each merge rule and each index, so that changes of different ones never undo each other (I1201, decision 90).
+ * Gives each merge rule and each index of a bucket its own timestamp, so that concurrent changes of different ones
+ * never undo each other (I1201, decision 90).
  *
- * A *part* is a setting named like `merge /stock` or `indexes byDue`, whose value is null after a removal. It overrides the *whole*
- * setting, `merge` or `indexes`, unless that is newer. Release 0.4 reads only the whole, so the parts are repeated in it.
+ * A *part* is a setting for one rule or index, named like `merge /stock` or `indexes byDue`. Its value is null after a
+ * removal. It overrides that rule or index in the *whole* setting, `merge` or `indexes`, unless the whole setting is
+ * newer. Release 0.4 reads only whole settings, so the parts are repeated in them.
  */
 import type { Stamp } from "../../../base/hlc.js";
 import type { BucketChange, SettingParts } from "../../api/api.js";
 import { bucketChangeProblem, PARTED, type Parted } from "../../api/bucket-change.js";
 import { isNewer, mergeEntries, NO_ENTRY, valuesOf, type BucketEntry, type Setting } from "../facts/bucket-entry.js";
 
-/** A part's stamp exceeds all known ones by this much, so that concurrent repetitions do not overtake it while a clock is ahead. */
+/**
+ * The change of a single merge rule or index (a *part*) gets a timestamp that exceeds the bucket's known ones by at
+ * least this much. Other members may concurrently republish the whole setting, each time with a timestamp that is
+ * higher by one, and a newer whole setting would drop the part. The lead only matters if the known timestamps are in
+ * the future, because a clock was ahead.
+ */
 export const PART_STAMP_LEAD = 64;
 
-/** The values of the settings, with their parts applied. */
+/**
+ * Returns the values of a bucket's settings, with the changes of individual merge rules and indexes applied to `merge`
+ * and `indexes`.
+ */
 export function settingsOf(entry: BucketEntry): BucketChange {
   const values: Record<string, unknown> = valuesOf(entry);
   for (const setting of PARTED) {
@@ -23,7 +33,8 @@ export function settingsOf(entry: BucketEntry): BucketChange {
     for (const [name, value] of parts) {
       if (value === null) continue;
       const more = new Map(all).set(name, value);
-      // Concurrent additions may together exceed a limit.
+      // Concurrent additions may each be valid, but together exceed a limit. A rule or index that does not fit is left
+      // out.
       if (bucketChangeProblem({ [setting]: Object.fromEntries(more) }) === undefined) all = more;
     }
     values[setting] = Object.fromEntries(all);
@@ -31,7 +42,10 @@ export function settingsOf(entry: BucketEntry): BucketChange {
   return values;
 }
 
-/** The whole settings that result from a change of parts. They may be invalid. Those of which it names no part are left out. */
+/**
+ * Returns the complete values that `merge` and `indexes` have after the changes of individual rules and indexes in
+ * `parts`. A setting that `parts` does not touch is left out. The result is not validated.
+ */
 export function wholesAfter(entry: BucketEntry, parts: SettingParts): BucketChange {
   const before = settingsOf(entry);
   const wholes: Record<string, unknown> = {};
@@ -41,7 +55,8 @@ export function wholesAfter(entry: BucketEntry, parts: SettingParts): BucketChan
       if (parts.mode !== "patch") {
         if (!all.has(name) && (parts.mode === "add" || !mayBeRemoved(entry, setting, name))) all.set(name, value);
       } else if (value === null) all.delete(name);
-      // A rule has one member, so another kind of rule replaces it.
+      // An index is patched field by field. A merge rule is an object with a single field, which names its kind, so it
+      // is replaced completely.
       else all.set(name, patched(setting === "indexes" ? all.get(name) : undefined, value));
       wholes[setting] = Object.fromEntries(all);
     }
@@ -49,13 +64,15 @@ export function wholesAfter(entry: BucketEntry, parts: SettingParts): BucketChan
   return wholes;
 }
 
-/** RFC 7386, for values that have no objects in them. */
+/** Applies a JSON Merge Patch (RFC 7386) to a value that has no nested objects. */
 function patched(old: unknown, patch: unknown): unknown {
   if (typeof patch !== "object") return patch;
   return Object.fromEntries(Object.entries({ ...(old as object), ...patch }).filter(([, value]) => value !== null));
 }
 
-/** Gives a part to each rule and index in which `change` differs from the entry. */
+/**
+ * Adds a separate setting (a *part*) to the entry for each merge rule and index that `change` adds, changes or removes.
+ */
 export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp, by: number): BucketEntry {
   const before = settingsOf(entry);
   const settings = new Map<string, Setting>();
@@ -69,35 +86,49 @@ export function withParts(entry: BucketEntry, change: BucketChange, stamp: Stamp
   return mergeEntries(entry, { ...NO_ENTRY, settings });
 }
 
-/** Repeats the parts in their wholes. A whole's stamp rises by only one, so it replaces no part and no concurrent `configure`. */
+/**
+ * Updates the whole settings `merge` and `indexes` to include the changes of individual rules and indexes (the
+ * *parts*), for release 0.4, which reads only whole settings. The timestamp of a whole setting rises by just one, so
+ * that it overrides neither the parts nor a concurrent `configure`.
+ */
 export function repeated(entry: BucketEntry, by: number, resetAt: Stamp): BucketEntry {
   return withWholes(entry, outdatedWholes(entry), by, (setting) =>
     Math.max(resetAt, entry.settings.get(setting)?.stamp ?? 0),
   );
 }
 
-/** Replaces the parts by their wholes, for an entry that has no room for both. That can undo a concurrent change of a part. */
+/**
+ * Merges the changes of individual rules and indexes (the *parts*) into the whole settings `merge` and `indexes`, and
+ * drops the parts. This is for an entry that is too large with both. It can undo another member's concurrent change of
+ * a part.
+ */
 export function folded(entry: BucketEntry, by: number): BucketEntry {
   const parted = PARTED.filter((setting) => partsOf(entry, setting).length > 0);
   return withWholes(entry, parted, by, (setting) => partsOf(entry, setting)[0]?.[1].stamp ?? 0);
 }
 
-/** Whether the member `by` has changed a part of a setting whose whole does not repeat all parts, as after concurrent changes. */
+/**
+ * Whether the member `by` must republish `merge` or `indexes` as a whole: it has changed one rule or index in that
+ * setting, and the whole setting does not reflect all such changes. That happens after concurrent changes.
+ */
 export function owesRepetition(entry: BucketEntry, by: number): boolean {
   return outdatedWholes(entry).some((setting) => partsOf(entry, setting).some(([, part]) => part.by === by));
 }
 
-/** Whether a change since the bucket's creation may have removed this rule or index: one of its own, or one of the whole setting. */
+/**
+ * Whether a rule or index that the bucket lacks may have been removed on purpose since the bucket's creation, either
+ * individually or by a change of the whole setting.
+ */
 function mayBeRemoved(entry: BucketEntry, setting: Parted, name: string): boolean {
   const whole = entry.settings.get(setting);
   const parts = new Map(partsOf(entry, setting));
   if (parts.has(name)) return true;
-  // The defaults of a new bucket have no author.
+  // An author of 0 marks the default settings of a new bucket, which have removed nothing.
   if (whole === undefined || whole.by === 0) return false;
   return parts.size === 0 || [...jsonByName(JSON.parse(whole.json)).keys()].some((each) => !parts.has(each));
 }
 
-/** By their paths or names, the newest first. */
+/** Returns the changes of individual merge rules (by path) or indexes (by name) in the entry, the newest first. */
 function partsOf({ settings }: BucketEntry, setting: Parted): (readonly [string, Setting])[] {
   return [...settings]
     .filter(([name]) => name.startsWith(`${setting} `))

@@ -1,11 +1,17 @@
-/** The definitions of tables that are in force on this node. Each is a setting of its bucket that clients do not see. */
+/**
+ * The definitions of DynamoDB tables that are in effect on this node. Each is stored as a setting of the table's
+ * bucket, which clients do not see.
+ */
 import type { Stamp } from "../../../base/hlc.js";
 import type { DefinitionWatcher, TableBucket } from "../../api/table-buckets.js";
 import { entryOf, type BucketEntry } from "../facts/bucket-entry.js";
 
 const SETTING = "table";
 
-/** Its stamps are the revision, and name no author. So it is the same entry on each member that publishes it. */
+/**
+ * Returns the bucket entry that publishes a table's definition and settings. It uses the table's revision as the
+ * timestamp, and 0 as the author, so that every member that publishes this revision creates the same entry.
+ */
 export function tableEntryOf({ settings, definition, revision }: TableBucket): BucketEntry {
   const entry = entryOf(settings, revision as Stamp, 0);
   const table = { stamp: revision as Stamp, by: 0, json: JSON.stringify(definition) };
@@ -25,7 +31,7 @@ export class TableDefinitions {
     return this.#byBucket.has(bucket);
   }
 
-  /** 0 if the bucket has no definition here. */
+  /** The revision of the table definition that this node has for the bucket, or 0 if it has none. */
   revisionOf(bucket: string): number {
     return this.#revisions.get(bucket) ?? 0;
   }
@@ -35,7 +41,10 @@ export class TableDefinitions {
     for (const [bucket, definition] of this.#byBucket) watcher(bucket, definition);
   }
 
-  /** `entry`: what all members publish about the bucket, merged. */
+  /**
+   * Updates the bucket's table definition, and notifies the watchers if it has changed. `entry` is the merge of what
+   * all members publish about the bucket.
+   */
   apply(bucket: string, entry: BucketEntry): void {
     const setting = entry.settings.get(SETTING);
     if (setting === undefined) this.#revisions.delete(bucket);

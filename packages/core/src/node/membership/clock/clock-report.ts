@@ -5,7 +5,10 @@ import type { Log } from "../../environment.js";
 import type { ClusterClock } from "./cluster-clock.js";
 
 export class ClockReport {
-  /** What the log has advised last; undefined while the clock agrees. */
+  /**
+   * The advice in the last warning about this machine's clock; undefined while the clock agrees with the cluster's
+   * time.
+   */
   #advice: string | undefined;
 
   constructor(

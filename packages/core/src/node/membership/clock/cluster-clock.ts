@@ -11,8 +11,8 @@ import type { Clock } from "../../../ports/clock.js";
 import type { ClockSaid } from "../../../wire/messages.js";
 
 /**
- * A message that was delayed makes its sender's clock look slow. So if two readings differ by less than this, the
- * higher one counts.
+ * A delayed message makes its sender's clock look slow. So a new reading of a member's clock is ignored if it is behind
+ * the previous reading by up to this much, unless that reading is itself older than this.
  */
 const LATE_MAX_MS = 10_000;
 /** The largest difference in speed between two clocks. */
@@ -23,11 +23,14 @@ interface ClockSample {
   readonly heardAtMs: number;
 }
 
-/** What the clocks of the live members show, while most members have not agreed on the time since this node's start. */
+/**
+ * The range of times that the live members' clocks show, for as long as no majority of the members has agreed on the
+ * time since this node's start.
+ */
 export interface ClockDoubt {
   readonly earliestMs: number;
   readonly latestMs: number;
-  /** No other member's clock is known. */
+  /** Whether this node knows no other member's clock. */
   readonly isAlone: boolean;
 }
 
@@ -35,7 +38,10 @@ export function isWide({ earliestMs, latestMs }: ClockDoubt): boolean {
   return latestMs - earliestMs > limits.clockSkewMaxMs;
 }
 
-/** Clocks are stored as offsets: the wall-clock time minus this machine's monotonic time. */
+/**
+ * The time on which the cluster's members agree. Each member's clock is stored as an offset: its wall-clock time minus
+ * this machine's monotonic time.
+ */
 export class ClusterClock implements Clock {
   readonly #readings = new Map<number, ClockSample>();
   /** The other members that are alive. Only their clocks count. */
@@ -43,13 +49,15 @@ export class ClusterClock implements Clock {
   /** The number of all members, with this one and those that are down. */
   #members = Infinity;
   /**
-   * The offset of the cluster's time. After the start it is undefined until a member that knows it has sent it, until
-   * the clocks of most live members agree, or until it is certain that there is no other member.
+   * The cluster's time minus this machine's monotonic time. After the node's start it is undefined until a member that
+   * knows the time has sent it, until the clocks of most live members agree, or until it is certain that there is no
+   * other member.
    */
   #offsetMs: number | undefined;
   /**
-   * Whether most of all members have agreed on the time, as this node has seen or was told. Until then the time is a
-   * guess, which is not passed on: the live members may be a minority with wrong clocks.
+   * Whether a majority of all members, not just of the live ones, has agreed on the time. This node may have seen that
+   * itself, or have been told by another member. Until then the cluster's time is a guess, and is not sent to others:
+   * the live members may be a minority with wrong clocks.
    */
   #isProven = false;
   /** The offset of the cluster's time according to a member that was already running before this node's start. */
@@ -64,17 +72,23 @@ export class ClusterClock implements Clock {
   #waiting: (() => void)[] | undefined = [];
   /** Whether this node has adopted the time of a member that was already running. */
   wasTold = false;
-  /** Whether no majority of the live members' clocks agrees. A clock that differs from the cluster's time may then be the right one. */
+  /**
+   * Whether there is no time on which a majority of the live members' clocks agrees. A clock that differs from the
+   * cluster's time may then be the correct one.
+   */
   isTied = false;
 
-  /** All timers of the node, so that none outlives it. */
+  /** The scope of all the node's timers, so that they are cancelled when the node stops. */
   readonly timers: Scope;
 
   constructor(
     readonly machine: Clock,
     /** Called when the time goes back by a large step: values that had expired may be valid again. */
     readonly onBack: () => void,
-    /** For a stopped clock: the clocks of other members are ignored. */
+    /**
+     * If true, the machine's clock is always used, and the other members' clocks are ignored. This is for a node whose
+     * clock is deliberately frozen.
+     */
     readonly believesMachine = false,
   ) {
     this.timers = new Scope(machine);
@@ -133,7 +147,10 @@ export class ClusterClock implements Clock {
     return Math.abs(aheadMs) > limits.clocksApartMs ? aheadMs : 0;
   }
 
-  /** Undefined if the time is proven, or if other members' clocks are known and all agree with this one. */
+  /**
+   * The range of times that the members' clocks show, while it is uncertain which is right. Undefined if a majority of
+   * all members has agreed on the time, or if other members' clocks are known and all agree with this machine's.
+   */
   get doubt(): ClockDoubt | undefined {
     if (this.#isProven || this.believesMachine) return undefined;
     const nowMs = this.machine.monotonicMs();
@@ -144,8 +161,9 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * The members with the earliest and the latest clock, while these are so far apart that requests are refused. A clock
-   * is known only from its own member, so the node must ask them to learn soon that one was set right.
+   * The instance ids of the other members with the earliest and the latest clock, while the clocks are so far apart
+   * that requests are refused. A clock's reading comes only from its own member. So the node gossips with these members
+   * in every round, to learn quickly when one has been corrected.
    */
   get disputed(): readonly number[] {
     const { doubt } = this;
@@ -156,9 +174,12 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * For how much longer something that a retry needs may look older than it is, because a member with a time far behind
-   * has stamped it. Members can have different times for as long as no majority of the clocks agrees. The doubt lasts
-   * for a receipt's life after this node has heard of such a member, and after its start, before which it heard nothing.
+   * For how much longer the age of deduplication records cannot be trusted. As long as no majority of the clocks
+   * agrees, members can use different times, and a record from a member whose time is far behind looks older than it
+   * is.
+   *
+   * The doubt lasts for `receiptLifeMs` after this node has last heard from such a member. It also lasts that long
+   * after this node's start, because there may have been such a member before.
    */
   get ageDoubtMs(): number {
     return Math.max(0, this.#agreedSinceMs + limits.receiptLifeMs - this.machine.monotonicMs());
@@ -186,7 +207,10 @@ export class ClusterClock implements Clock {
     if (!this.isKnown) this.after(limits.clockWaitMs, () => this.#know());
   }
 
-  /** Says which clocks count. `others` are the members that are alive, without this one; `members` counts all. */
+  /**
+   * Sets whose clocks are compared. `others` has the instance ids of the live members other than this one. `members` is
+   * the number of all members.
+   */
   count(others: readonly number[], members: number): void {
     this.#others = others;
     // A node that is joining may know no member yet.
@@ -218,8 +242,9 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * The clocks may have been set back shortly before this node's start. The other members' time then stands still, and
-   * this node's must stand there too, or it would show values that they hide as expired.
+   * Adopts the cluster's time from another member as a lower bound for this node's. The clocks may have been set back
+   * shortly before this node's start. The other members then keep their time frozen until their clocks have caught up.
+   * This node must do the same, or it would return values that they already treat as expired.
    */
   #standStillAt(clusterMs: number, heardAtMs: number): void {
     if (this.#offsetMs === undefined) return;
@@ -229,8 +254,9 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * Adjusts the cluster's time. It changes only if most clocks agree on another time. If only two clocks differ, either
-   * may be right, so the time continues as before. A node that has just started adopts the time of the others.
+   * Recomputes the cluster's time from the known clocks. It changes only if a majority of the clocks agrees on another
+   * time. If there are just two clocks and they differ, either may be right, so the time continues as before. A node
+   * that has just started adopts the time of the others.
    */
   #judge(): void {
     const nowMs = this.machine.monotonicMs();
@@ -238,7 +264,7 @@ export class ClusterClock implements Clock {
     this.#judgedMs = ownMs;
     const readings = [{ offsetMs: ownMs, doubtMs: 0 }, ...this.#heardOthers(nowMs)];
     const members = this.#others.length + 1;
-    // The other members are down or cut off. This machine's clock alone proves nothing.
+    // If all other members are down or unreachable, this machine's clock alone does not count as a majority.
     const isCutOff = members === 1 && this.#members > 1;
     const agreedMs = isCutOff ? undefined : agreedOffset(readings, members, limits.clocksApartMs);
     this.isTied = agreedMs === undefined;
@@ -261,7 +287,11 @@ export class ClusterClock implements Clock {
     this.#know();
   }
 
-  /** The time so far, unless most clocks show roughly another one. Clocks without a time service may never agree more closely. */
+  /**
+   * Returns the offset of the cluster's time for the case that no majority of the clocks agrees closely. It stays as it
+   * is, unless most clocks roughly agree on a time that is far from it. Clocks without NTP may never agree more closely
+   * than that.
+   */
   #unlessFarOff(readings: readonly ClockReading[], members: number): number | undefined {
     const roughMs = members > 1 ? agreedOffset(readings, members, limits.clockSkewMaxMs) : undefined;
     const isFarOff = roughMs !== undefined && Math.abs(roughMs - (this.#offsetMs as number)) > limits.clockSkewMaxMs;
@@ -269,8 +299,8 @@ export class ClusterClock implements Clock {
   }
 
   /**
-   * Replaces the first guess, which was this machine's clock. Parts of the node may already have used it, although it
-   * may have been far ahead.
+   * Called when the cluster's time is known for the first time. Until then `wallMs` has returned this machine's time,
+   * which may have been far ahead. In that case `onBack` tells the parts of the node that may have used it.
    */
   #replaceGuess(nowMs: number): void {
     const guessMs = this.#lastMs;
@@ -289,7 +319,7 @@ export class ClusterClock implements Clock {
   #know(): void {
     const waiting = this.#waiting ?? [];
     this.#waiting = undefined;
-    // Each in a turn of its own, because these callbacks begin clients' requests.
+    // Each callback runs from its own timer and not inside this call, because these callbacks start clients' requests.
     for (const run of waiting) this.after(0, run);
   }
 }

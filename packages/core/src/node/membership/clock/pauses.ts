@@ -1,6 +1,7 @@
 /**
- * Notices that this process has stood still, by a timer that is late. Requests wait in the sockets meanwhile, and look new
- * when they are read. So a pause also covers the time in which the process reads what has piled up.
+ * Detects that this process was paused (by SIGSTOP or a frozen VM, for example), from a timer that fires late. Requests
+ * wait in the sockets during a pause, and look new when they are finally read. So requests count as possibly delayed
+ * until the process has read everything that has piled up.
  */
 import { limits } from "../../../base/limits.js";
 import { IDLE, sleep, type Task } from "../../../base/task.js";
@@ -8,19 +9,28 @@ import type { Clock } from "../../../ports/clock.js";
 import type { Network } from "../../../ports/network.js";
 
 const LOOKS_PER_ROUND = 4;
-/** A timer that is so late shows a stall that requests would notice, although it is too short to count as a pause. */
+/**
+ * A timer that is late by more than this shows a stall that requests would notice, even if it is too short to count as
+ * a pause (`limits.pauseMs`).
+ */
 const STALL_MS = 150;
-/** The sockets count as read when a timer of this length fires in time and nothing has been queued, or after {@link READING_MAX_MS}. */
+/**
+ * After a pause, the requests that have piled up count as read once a timer of this length fires on time, and nothing
+ * was taken from the network's queues meanwhile. They count as read after {@link READING_MAX_MS} at the latest.
+ */
 const READING_STEP_MS = 50;
 const READING_MAX_MS = 1_000;
 
 export class Pauses {
-  /** On the monotonic clock: when the timer is due. */
+  /** When the timer that detects pauses should fire next, on the monotonic clock. */
   #dueMs = Infinity;
-  /** A moment near the beginning of the last pause, and when that pause was noticed. */
+  /** `#stoodAtMs` is a moment near the beginning of the last pause, and `#wokeAtMs` is when that pause was noticed. */
   #stoodAtMs = -Infinity;
   #wokeAtMs = -Infinity;
-  /** Infinity while the sockets are being read. */
+  /**
+   * When the process had read all requests that piled up during the last pause. Infinity while it is still reading
+   * them.
+   */
   #readAtMs = -Infinity;
   #waiting: (() => void)[] = [];
   /** Called when the timer has been late by {@link STALL_MS}. */
@@ -36,7 +46,7 @@ export class Pauses {
     return this.#stoodAtMs;
   }
 
-  /** The last pause has taken at least so long. */
+  /** A lower bound on the duration of the last pause. */
   get lengthMs(): number {
     return this.#wokeAtMs - this.#stoodAtMs;
   }
@@ -54,11 +64,15 @@ export class Pauses {
     }
   }
 
-  /** Requests may be read before the late timer fires, so they look too. */
+  /**
+   * Checks whether the process has just been paused, and if so records that and calls `onPause`. After a pause,
+   * requests may be read before the overdue timer fires, so they call this too.
+   */
   notice(): void {
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.#dueMs <= limits.pauseMs) return;
-    // A further pause while the sockets are read delays the same requests.
+    // If the process is still reading the requests that piled up during an earlier pause, this pause delays the same
+    // requests, so the two count as one.
     if (this.#readAtMs !== Infinity) {
       this.#stoodAtMs = this.#dueMs;
       this.#readAtMs = Infinity;
@@ -68,19 +82,25 @@ export class Pauses {
     this.onPause();
   }
 
-  /** Whether a request that arrived then, or arrives now, may have waited through a pause. */
+  /**
+   * Whether a request that was read at `arrivedAtMs` (by default, now) may have waited in a socket during a pause of
+   * this process.
+   */
   mayHaveDelayed(arrivedAtMs = Number.MAX_VALUE): boolean {
     this.notice();
     return arrivedAtMs < this.#readAtMs;
   }
 
-  /** Whether the process has stood still since then. */
+  /** Whether this process has been paused since `startedAtMs`. */
   hasInterrupted(startedAtMs: number): boolean {
     this.notice();
     return startedAtMs < this.#wokeAtMs - limits.pauseMs;
   }
 
-  /** Calls `run` when the sockets are read, and so have shown which callers have hung up. */
+  /**
+   * Calls `run` once the process has read everything that piled up in its sockets during a pause, or at once if there
+   * was none. By then it also knows which callers have closed their connections.
+   */
   whenRead(run: () => void): void {
     if (this.mayHaveDelayed()) this.#waiting.push(run);
     else run();
@@ -88,7 +108,9 @@ export class Pauses {
 
   #awaitCalm(): void {
     const dueMs = this.clock.monotonicMs() + READING_STEP_MS;
-    // Node.js accepts one connection in a turn. On a busy machine the timer can be in time after very few turns.
+    // A punctual timer alone does not show that everything was read. Node.js accepts only one connection in each turn
+    // of the event loop, and on a busy machine very few turns may pass before the timer. So the network's counter must
+    // be unchanged too.
     const { queued } = this.network;
     this.clock.after(READING_STEP_MS, () => {
       this.notice();

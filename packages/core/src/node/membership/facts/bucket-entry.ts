@@ -9,30 +9,39 @@ import { isSettingName, bucketChangeProblem, PARTED } from "../../api/bucket-cha
 
 export interface Setting {
   readonly stamp: Stamp;
-  /** The instance that made the change. It decides between equal stamps. */
+  /** The instance id of the member that made the change. It breaks ties between equal timestamps. */
   readonly by: number;
-  /** As JSON, so that a member can pass on a setting that only a later release knows. */
+  /**
+   * The setting's value. It is kept as JSON, so that a member can pass on a setting that only a later release knows.
+   */
   readonly json: string;
 }
 
 export interface BucketEntry {
   readonly settings: ReadonlyMap<string, Setting>;
-  /** Versions of keys with a stamp up to this one are deleted. */
+  /** The timestamp of the bucket's deletion: the versions of its keys with a timestamp up to this one are deleted. */
   readonly deletedAt: Stamp;
-  /** The same for settings. It is higher than `deletedAt` if a clock was ahead when a setting was changed.
-   * Without `deletedAt`, it is the stamp of a deletion that has ended, which retries still need to know.
+  /**
+   * Settings with a timestamp up to this one were deleted with the bucket. It is higher than `deletedAt` if a clock was
+   * ahead when a setting was changed.
+   *
+   * Once the deleted keys have been removed, `deletedAt` is cleared, and this field keeps the deletion's timestamp for
+   * as long as earlier writes may be retried.
    */
   readonly resetAt: Stamp;
 }
 
 /**
- * The value of one of a member's numbered facts about buckets. Gossip can replace a fact but not remove it, so a member
- * uses a number again for another bucket.
+ * The value of a *slot*: one of the numbered facts in which a member publishes its entries about buckets, one bucket in
+ * each. Gossip can replace a fact but not remove it, so a member reuses the slot of a deleted bucket for another one.
  */
 export interface BucketSlot extends BucketEntry {
-  /** Rises with each slot that the member writes. It falls only if the member was started from an old copy of its folder. */
+  /**
+   * A counter that the member raises whenever it writes any of its slots. If a slot's serial goes down, the member was
+   * started from an old copy of its data directory.
+   */
   readonly serial: number;
-  /** Empty if the slot is free. */
+  /** The name of the bucket that this slot describes; empty if the slot is free. */
   readonly bucket: string;
 }
 
@@ -45,7 +54,8 @@ export function mergeEntries(a: BucketEntry, b: BucketEntry): BucketEntry {
     const known = settings.get(name);
     if (setting.stamp > resetAt && (known === undefined || isNewer(setting, known))) settings.set(name, setting);
   }
-  // A setting replaces its older parts (setting-parts.ts).
+  // A change of a whole setting, such as `indexes`, drops the older changes of its parts, such as `indexes byDue`
+  // (setting-parts.ts).
   for (const [name, { stamp }] of settings)
     if (stamp < (settings.get(name.split(" ", 1)[0] as string)?.stamp ?? NO_STAMP)) settings.delete(name);
   return { settings, deletedAt: Math.max(a.deletedAt, b.deletedAt) as Stamp, resetAt };

@@ -1,6 +1,8 @@
 /**
- * The gossip state, with its durable facts on disk. This node writes its own facts to disk before it gossips them, and facts of others
- * before it acts on them, except the urgent ones that the disk refuses or holds up. Both are there again after a restart, which is why a restart needs no seeds (I26).
+ * The gossip state, with its durable facts on disk. This node writes its own facts to disk before it gossips them, and
+ * the facts of others before it acts on them. The exception is *urgent* facts, such as bucket settings, which also take
+ * effect if the disk is full or hangs. All durable facts are loaded after a restart, which is why a restart needs no
+ * seeds (I26).
  */
 import { assert } from "../../../base/assert.js";
 import { MalformedError, Reader, Writer } from "../../../base/bytes.js";
@@ -30,7 +32,10 @@ import type { StartProof } from "./start-proof.js";
 const ownPrefix = "own/";
 const originPrefix = "origin/";
 const YEAR_2026_SECONDS = 1_767_225_600;
-/** How long an urgent fact waits for the disk. It is well within the second for which the author of a change waits for a member. */
+/**
+ * How long a fact that governs requests (see `watch`) waits for the disk before it takes effect anyway. This is well
+ * below the second for which the node that made the change waits for each member.
+ */
 const URGENT_WAIT_MS = 250;
 
 export interface FactStoreOptions {
@@ -39,7 +44,7 @@ export interface FactStoreOptions {
   readonly rng: Rng;
   readonly instance: number;
   readonly boot: number;
-  /** Tells this data folder's own starts from claims of other members. */
+  /** Verifies whether a gossiped claim about a start of this node really comes from its data directory. */
   readonly proof: StartProof;
   readonly wallMs: () => number;
   readonly clock: Pick<Clock, "after">;
@@ -47,7 +52,7 @@ export interface FactStoreOptions {
 
 /** Durable facts that arrived by gossip and are being written to disk. `done` then uses them. */
 interface News {
-  /** Rises in the order of arrival. */
+  /** A sequence number, in the order in which the gossip messages arrived. */
   readonly number: number;
   readonly facts: readonly Change[];
   readonly instances: ReadonlySet<number>;
@@ -69,20 +74,35 @@ export class FactStore {
    * The names of facts that are not on disk yet. They are not used: otherwise a restart could return to an older ring.
    */
   readonly #unkept = new Set<string>();
-  /** Facts that could not be written because the disk was full. They are written together with the next ones. */
+  /**
+   * Gossiped facts that could not be stored because the disk was full. They are retried when the next gossip message
+   * arrives.
+   */
   #waiting: readonly News[] = [];
   #newsCount = 0;
-  /** For each fact that was reported before it was on disk, the `number` of that news. News up to that number is not reported again. */
+  /**
+   * For each urgent fact that was passed to the watchers before it was on disk, the `number` of the message (`News`)
+   * that brought it. Values of that fact from this or an earlier message are not passed to them again.
+   */
   readonly #toldEarly = new Map<string, number>();
 
   private constructor(
     readonly options: FactStoreOptions,
     readonly gossip: GossipState,
-    /** The number of damaged facts of other members. Gossip brings them again. */
+    /**
+     * The number of stored records with other members' facts that were damaged at the start. Gossip brings those facts
+     * again.
+     */
     readonly damaged: number,
-    /** Keys of this node's own facts that could not be read. No other member publishes them, so going on without them would take them back. */
+    /**
+     * The keys of this node's own facts that were damaged on disk. No other member publishes these facts, so running
+     * without them would withdraw them from the whole cluster.
+     */
     readonly ownDamaged: readonly string[],
-    /** Stored facts that are invalid, with the reason. They came from an earlier version, which believed them; they are skipped. */
+    /**
+     * Descriptions of the stored facts that were skipped because they are invalid. An earlier release with weaker
+     * checks has accepted them.
+     */
     readonly skipped: readonly string[],
   ) {}
 
@@ -101,7 +121,7 @@ export class FactStore {
       const problem = bytes && factProblem(primitives, key, bytes);
       if (problem !== undefined) skipped.push(`${key}: ${problem}`);
       else if (bytes !== undefined) republish.set(key, bytes.slice());
-      // The address can be lost: the node publishes it anew at every start.
+      // A damaged address does no harm, because the node publishes its address again at every start.
       else if (key !== addressKey) ownDamaged.push(key);
     };
     const readOrigin = (name: string, value: Uint8Array): void => {
@@ -161,14 +181,19 @@ export class FactStore {
   }
 
   /**
-   * Reports each durable fact of other members whose key begins with `prefix`, when it is on disk. A member whose disk is
-   * full or hangs still serves requests, so the facts that govern these are urgent: they are reported then too (I235).
+   * Calls `changed` for each durable fact from another member whose key begins with `prefix`, once the fact is on disk.
+   *
+   * Set `isUrgent` for facts that govern requests, such as bucket settings. They are reported even if the disk is full
+   * or hangs, because such a member still serves requests (I235).
    */
   watch(prefix: string, changed: Watch["changed"], { isUrgent = false } = {}): void {
     this.#watches.push({ prefix, changed, isUrgent });
   }
 
-  /** Reports each answer to a round of gossip that this node has begun, once it is taken. */
+  /**
+   * Calls `heard` for each response to a gossip exchange that this node has started, after the response has been merged
+   * into the gossip state.
+   */
   watchAcks(heard: (from: number, ack: Ack) => void): void {
     this.#ackWatches.push(heard);
   }
@@ -180,7 +205,10 @@ export class FactStore {
     );
   }
 
-  /** Takes a gossip message. `done` is called when its durable facts are on disk; the reply may be sent at once. */
+  /**
+   * Merges a gossip message into the gossip state. `done` is called when the durable facts in it are on disk. The reply
+   * in the returned result may be sent at once.
+   */
   receive(message: GossipMessage, from: number, done: (received: Received) => void): Received {
     const received = this.gossip.receive(message, from);
     const facts = received.changes.filter(({ key }) => key.startsWith(factPrefix));
@@ -198,7 +226,10 @@ export class FactStore {
       for (const change of facts) if (change.key.startsWith(prefix)) changed(change);
   }
 
-  /** The withdrawal of a fact is never urgent: this member may have to publish the fact instead, which needs its disk (I80). */
+  /**
+   * Whether a change takes effect even if it cannot be written to disk. The withdrawal of a fact never does: this
+   * member may have to publish the lost fact itself, and needs its disk for that (I80).
+   */
   #isUrgent({ key, value }: Change): boolean {
     return value !== undefined && this.#watches.some(({ prefix, isUrgent }) => isUrgent && key.startsWith(prefix));
   }
@@ -244,7 +275,7 @@ export class FactStore {
     const cancel = hasUrgent ? clock.after(URGENT_WAIT_MS, () => this.#tellUrgent(more)) : undefined;
     storage.apply({ meta }, (error) => {
       cancel?.();
-      // After a failed flush the node ends. Gossip brings these facts again after the restart.
+      // After a failed fsync the node exits. Gossip brings these facts again after the restart.
       if (error === "failed") return;
       if (error === "full") this.#waiting = [...all, ...this.#waiting];
       else for (const news of all) this.#kept(news);
@@ -259,12 +290,18 @@ export class FactStore {
   }
 }
 
-/** Members count their starts from 1, or from the seconds since 1970 when they are reinstated. A clock may also be far behind. */
+/**
+ * The highest plausible number of a member's start. Starts are counted from 1, but after `kvorum reinstate` from the
+ * seconds since 1970. The year 2026 is a lower bound for that time, in case this node's clock is far behind.
+ */
 function bootsMax(wallMs: number): number {
   return Math.max(wallMs / 1_000, YEAR_2026_SECONDS) + limits.bootsAheadMax;
 }
 
-/** The entries before the first invalid one: gossip brings what follows again, if it is valid by then. */
+/**
+ * Cuts off a member's gossip entries at the first invalid one, and adds the reason to `skipped`. Gossip sends the later
+ * entries again, and they are accepted if they are valid by then.
+ */
 function soundPart(primitives: Primitives, snapshot: OriginSnapshot, skipped: string[]): OriginSnapshot {
   for (const [at, { key, value }] of snapshot.entries.entries()) {
     const problem = factProblem(primitives, key, value);
@@ -290,7 +327,10 @@ function snapshotOf(primitives: Primitives, bytes: Uint8Array | undefined): Orig
   }
 }
 
-/** The readable facts of other members, from the `meta` of a store that is not open. */
+/**
+ * Decodes the stored facts of other members, and skips damaged ones. `meta` is the metadata of a data directory on
+ * which no node is running.
+ */
 export function storedOrigins(
   primitives: Primitives,
   meta: ReadonlyMap<string, Uint8Array | undefined>,
@@ -301,7 +341,10 @@ export function storedOrigins(
   });
 }
 
-/** The readable and valid facts of all members, also the node's own, from the `meta` of a store that is not open. */
+/**
+ * Decodes the stored facts of all members, including the node's own, and skips damaged and invalid ones. `meta` is the
+ * metadata of a data directory on which no node is running.
+ */
 export function storedFacts(
   primitives: Primitives,
   meta: ReadonlyMap<string, Uint8Array | undefined>,

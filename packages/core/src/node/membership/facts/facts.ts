@@ -29,30 +29,48 @@ export const factPrefix = "fact/";
 export const memberPrefix = "fact/member/";
 /** All settings of a bucket, by its name, as releases up to 0.1 publish them. */
 export const bucketPrefix = "fact/bucket/";
-/** The member's {@link BucketSlot}s, by number. */
+/** The prefix of a member's numbered facts about buckets. Each has one {@link BucketSlot} as its value. */
 export const slotPrefix = "fact/buckets/";
-/** The member's release knows these, tells when facts are on its disk (decision 61), and reads states of format 3. */
+/**
+ * A member publishes this fact to say that its release understands the facts under `slotPrefix`, confirms when facts
+ * are on its disk (decision 61), and reads states of format 3.
+ */
 export const adminKey = "fact/admin";
-/** No member runs release 0.1. Members of 0.3 look for these facts before they use later formats. */
+/**
+ * This fact says that no member runs release 0.1 any more. Members of release 0.3 wait for it before they use later
+ * formats.
+ */
 export const upgradedKey = "fact/upgraded";
-/** The same pair for the messages of protocol 3, and for the journal of receipts. */
+/**
+ * A member publishes this fact to say that it supports the messages of protocol 3 and the journal of deduplication
+ * records. `allProtocol3Key` says that all members do.
+ */
 export const protocol3Key = "fact/protocol3";
 export const allProtocol3Key = "fact/all-protocol3";
 export const protocol4Key = "fact/protocol4";
-/** From when the edits of a value expire together in this cluster. The earliest of these facts counts. */
+/**
+ * This fact has the time from which concurrent edits of a value expire together in this cluster, and no longer each by
+ * itself. If several members publish it, the earliest time counts.
+ */
 export const sharedExpiryKey = "fact/shared-expiry";
 export const protocol5Key = "fact/protocol5";
 export const protocol6Key = "fact/protocol6";
 export const addressKey = "fact/address";
-/** The member's release answers challenges in greetings (decision 50). */
+/**
+ * A member publishes this fact to say that its release responds to the authentication challenge in a connection's
+ * handshake (decision 50).
+ */
 export const proofKey = "fact/proof";
-/** Facts about who may use the cluster: that it asks for credentials, and its tokens by id. */
+/** The prefix of the facts about authentication: whether the cluster requires credentials, and its tokens by id. */
 export const accessPrefix = "fact/access/";
 export const requiredKey = "fact/access/required";
 export const tokenPrefix = "fact/access/token/";
-/** The parts of links to other sites. Each begins with its stamp. */
+/**
+ * The prefix of the facts that configure links to other sites. Each fact is one part of a link, and its value begins
+ * with a timestamp.
+ */
 export const linkPrefix = "fact/link/";
-/** Facts by which a member carries out what an operator has asked of it. */
+/** The prefixes of the facts that a member publishes when it carries out an operator's request. */
 export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix, linkPrefix];
 /** Not durable: the member's version of the ring, and how many partitions it still has to move or to receive. */
 export const ringStateKey = "state/ring";
@@ -67,11 +85,18 @@ export const versionKey = "state/version";
 const statePrefix = "state/";
 
 export const FACT_VERSION = 1;
-/** Release 0.3 would read the terms of a narrow link as those of a wide one. With this version it only passes them on (I1075). */
+/**
+ * The format version for the terms of a *narrow* link, one that is read-only or limited to a key prefix. In the usual
+ * format, release 0.3 would treat such a link as unrestricted. It cannot read this version, and so only passes the fact
+ * on (I1075).
+ */
 export const NARROW_TERMS_VERSION = 2;
-/** The value of a fact whose key says all. */
+/** The value of a fact that is just a flag: only the presence of its key matters. */
 export const YES = /* @__PURE__ */ Uint8Array.of(FACT_VERSION, 1);
-/** For stored facts and this node's own: later than each time at which one can have been accepted. */
+/**
+ * The arrival time that is assumed when stored facts and this node's own facts are validated. It is later than any real
+ * time, so a fact that was once accepted is never rejected for a timestamp in the future.
+ */
 const ANY_TIME_MS = 2 * limits.wallMsMax;
 const TOO_LATE = "a stamp that no clock gives";
 const ADDRESS_CHARS_MAX = 300;
@@ -84,7 +109,10 @@ export interface AddressFact {
   readonly address: string;
   /** `host:port` of the HTTP API. */
   readonly http: string;
-  /** The start that published this address, preceded by the earlier starts that no other member has confirmed. */
+  /**
+   * The start of the member at which it published this address (last), preceded by its earlier starts for which the
+   * cluster has not confirmed that its data directory is not an old copy.
+   */
   readonly starts: readonly StartMark[];
 }
 
@@ -95,7 +123,10 @@ export interface BucketFact {
   readonly w: QuorumArg;
   /** Absent if values do not expire by default. */
   readonly ttlSeconds?: number;
-  /** It only repeats the merged slots for members of the earlier release, which ignore this mark. */
+  /**
+   * Whether the fact only repeats the bucket's merged settings for members of release 0.1, and so is not a change.
+   * Those members ignore this flag.
+   */
   readonly isMirror?: boolean;
 }
 
@@ -116,18 +147,20 @@ export interface RingState {
 export interface BacklogFact {
   readonly hints: number;
   readonly hintBytes: number;
-  /** When the oldest hint that it holds was taken. */
+  /** When the member stored the oldest of its pending hints. */
   readonly oldestHintMs: number;
-  /** When the oldest transfer to it was begun. */
+  /** When the oldest unfinished transfer of a partition to the member began. */
   readonly oldestTransferMs: number;
   readonly reportedAtMs: number;
 }
 
 /**
- * What is wrong with an entry that a member gossips, or undefined. Authors check their own entries with this function
- * before they publish them, and all others before they store them or pass them on (I160). What this version does not
- * know (another key, a later version of a fact) is passed on, and has no effect here. `wallMs`: when the entry
- * arrived from another member.
+ * Returns what is wrong with a gossip entry, or undefined if it is valid. A member checks its own entries with this
+ * function before it publishes them, and those of others before it stores them or passes them on (I160). An entry that
+ * this release does not understand (an unknown key, or a later format) counts as valid: it is passed on, and has no
+ * effect here.
+ *
+ * `wallMs` is when the entry arrived from another member. Timestamps too far after it are rejected.
  */
 export function factProblem(
   primitives: Primitives,
@@ -158,7 +191,8 @@ function problemIn(primitives: Primitives, key: string, value: Uint8Array, stamp
   if (key.startsWith(memberPrefix)) {
     const event = decodeMembershipEvent(reader);
     if (event.stamp > stampMax) return TOO_LATE;
-    // Under another key every member would publish the event again, in its author's place.
+    // The key must match the event's id. Otherwise every member would think that the event's author has lost it, and
+    // publish it again.
     if (key !== memberPrefix + membershipEventId(event)) return "a membership event under the key of another";
     return memberProblem(event.name) ?? ("zone" in event ? zoneProblem(event.zone) : undefined);
   }
@@ -191,7 +225,7 @@ export function zoneProblem(zone: string): string | undefined {
     : `a zone's name is 1-64 of A-Z a-z 0-9 . _ -, not ${JSON.stringify(zone)}`;
 }
 
-/** An empty address stands for a port that is not open. */
+/** Validates the address of one of a member's ports. An empty address is valid, and means that the port is not open. */
 function addressProblem(address: string): string | undefined {
   const isFine = address.length <= ADDRESS_CHARS_MAX && /^[\x21-\x7e]*$/.test(address);
   return isFine ? undefined : "an address that can't exist";
@@ -245,7 +279,7 @@ export function decodeAddressFact(primitives: Primitives, bytes: Uint8Array): Ad
 function readAddressFact(reader: Reader): AddressFact {
   const where = { name: reader.string(), address: reader.string(), http: reader.string() };
   const starts: StartMark[] = [];
-  // The last start comes first: facts of older versions have no other.
+  // The newest start is encoded first, because the facts of older releases have only that one.
   while (reader.remaining > 0) starts.unshift({ boot: reader.uvarint(), start: reader.u48() });
   return { ...where, starts };
 }
@@ -271,7 +305,7 @@ function readBucketFact(reader: Reader): BucketFact {
   const r = parseQuorumArg(reader.string());
   const w = parseQuorumArg(reader.string());
   if (r === undefined || w === undefined) throw new MalformedError("a bucket's r or w is no quorum");
-  // Facts of older versions, which had no expiry, end here.
+  // The facts of older releases, which had no expiry, end before this field.
   const ttlSeconds = reader.remaining === 0 ? 0 : reader.uvarint();
   const isMirror = reader.remaining > 0 && reader.u8() === 1;
   return { stamp, conflicts, r, w, ...(ttlSeconds > 0 && { ttlSeconds }), ...(isMirror && { isMirror }) };

@@ -1,7 +1,10 @@
 /**
- * Proves that a process runs on this very data folder or on a copy of it (I161). The folder has a key that never leaves
- * it. Each start publishes a mark that only a holder of the key can make. So a member that merely claims to speak for
- * this node, by mistake or on purpose, ends no process; a real copy of the folder still does.
+ * Proves that a process runs on this node's data directory or on a copy of it (I161). The directory has a secret key
+ * that is never sent. Each start of the node publishes a *mark*: the start's number and random id, signed with that
+ * key.
+ *
+ * A node exits when it learns that a copy of its directory was started later. Because it demands a valid mark, a member
+ * that merely claims this, by mistake or on purpose, cannot make it exit.
  */
 import { equalBytes } from "../../../base/bytes.js";
 import { Reader, Writer } from "../../../base/bytes.js";
@@ -13,13 +16,16 @@ export const PROOF_BYTES = 4 + 6 + HASH_BYTES;
 
 export interface StartProofOptions {
   readonly primitives: Primitives;
-  /** The data folder's own key. */
+  /** The data directory's secret key. */
   readonly key: Uint8Array;
-  /** The random number of this process in its greetings. */
+  /** The random id of this process, which it sends in the handshake of each connection. */
   readonly process: number;
-  /** This start, after the earlier ones that no other member has confirmed. */
+  /**
+   * The node's current start (last), preceded by the earlier starts for which the cluster has not confirmed that the
+   * data directory is not an old copy.
+   */
   readonly starts: readonly StartMark[];
-  /** The folder's latest starts, also the confirmed ones. */
+  /** The most recent starts of the data directory, including the confirmed ones. */
   readonly history?: readonly StartMark[];
 }
 
@@ -32,20 +38,27 @@ export class StartProof {
     this.#current = options.starts.at(-1) ?? { boot: 0, start: 0 };
   }
 
-  /** What this start publishes. `boot`: its number now, which grows when the node contradicts a false claim. */
+  /**
+   * Returns the signed mark that this start publishes by gossip. `boot` is the start's current number, which the node
+   * raises if it must override a false claim of a later start.
+   */
   entry(boot: number): Uint8Array {
     return this.#sign({ boot, start: this.#current.start });
   }
 
   /**
-   * Who published a mark in this node's name: this process itself, another one on a copy of the data folder that was
-   * started later or as often, or a process without the folder's key.
+   * Says who created a signed mark of a start that was published in this node's name. `own`: this data directory, at
+   * this start or an earlier one. `copy`: a process on a copy of the directory, which was started more often, or has a
+   * different start with the same number. `forged`: a process without the directory's key.
    */
   judge(mark: Uint8Array | undefined): "own" | "copy" | "forged" {
     return this.#judge(mark, this.#options.starts);
   }
 
-  /** Whether a process on a copy of this folder has made the mark, however often this folder was started since. */
+  /**
+   * Whether the signed mark of a start comes from a process on a copy of this data directory. Unlike {@link judge},
+   * this also compares it with starts that were confirmed long ago.
+   */
   isOfCopy(mark: Uint8Array): boolean {
     const { starts, history = [] } = this.#options;
     return this.#judge(mark, history.length > starts.length ? history : starts) === "copy";
@@ -61,17 +74,28 @@ export class StartProof {
     return said.boot > this.#current.boot || isTwin ? "copy" : "own";
   }
 
-  /** Tells another process that greets as this instance that it runs on a copy. */
+  /**
+   * Returns a proof that this node has the data directory's key, for another process that has connected under this
+   * node's instance id. That process learns from it that the two run on copies of one directory. `process` is its
+   * random id.
+   */
   answerTo(process: number): string {
     return this.#hashOf(process).reduce((text, byte) => text + byte.toString(16).padStart(2, "0"), "");
   }
 
-  /** Whether such an answer came from a holder of this folder's key, and was meant for this process. */
+  /**
+   * Whether the text of a refusal contains a proof from {@link answerTo} that was made with this data directory's key,
+   * and for this process.
+   */
   isAnswer(text: string): boolean {
     return text.includes(this.answerTo(this.#options.process));
   }
 
-  /** A restored cluster has another id, so the marks in its members' backups prove nothing there. */
+  /**
+   * Signs a *tick*, the counter that this node raises when its data changes (boot/ticks.ts). The signature covers the
+   * cluster's id. A cluster that is restored from a backup gets a new id, so signed ticks from the original do not make
+   * its members look like old copies.
+   */
   tickMark(clusterId: bigint, { boot, tick }: Tick): TickMark {
     const { primitives, key } = this.#options;
     const writer = new Writer(primitives.text, PROOF_BYTES);

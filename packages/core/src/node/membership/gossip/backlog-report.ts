@@ -10,7 +10,10 @@ export type Backlog = Omit<BacklogFact, "reportedAtMs">;
 
 export const NO_BACKLOG: Backlog = { hints: 0, hintBytes: 0, oldestHintMs: 0, oldestTransferMs: 0 };
 
-/** When the member is away, its last report tells until when it had handed over all that it coordinated (decision 23). */
+/**
+ * An unchanged backlog is reported again after this time. If the member later goes down, its last report shows up to
+ * when it had delivered all its hints, and tombstones from before that time can be removed without it (decision 23).
+ */
 const REPEATED_AFTER_MS = 60_000;
 
 export class BacklogReport {

@@ -7,7 +7,7 @@ import type { Address } from "../../../ports/network.js";
 import type { Log } from "../../environment.js";
 import type { Callee, Calls } from "../../rpc/calls.js";
 
-/** How long a start waits for an answer from its former address. */
+/** How long a node that starts at a new address waits for a response from its former address. */
 const FORMER_WAIT_MS = 1_000;
 
 /** After this time without any other member, the node writes a warning to the log, and then again every hour. */
@@ -44,7 +44,7 @@ export class Contact {
     return this.#former;
   }
 
-  /** Returns true the first time that it is called. */
+  /** Records that another member was heard from. Returns true the first time that it is called. */
   met(): boolean {
     const isFirst = !this.#hasMet;
     this.#hasMet = true;
@@ -52,8 +52,8 @@ export class Contact {
   }
 
   /**
-   * Further addresses at which members may be: two members that have exchanged their addresses find each other only at
-   * their former ones.
+   * Further addresses to gossip with until a member has been heard from: this node's former address, if it has changed.
+   * If two members have swapped their addresses, each finds the other only there.
    */
   get placesToTry(): readonly Address[] {
     return this.#former === undefined || this.#hasMet ? [] : [this.#former];
@@ -80,12 +80,17 @@ export class Contact {
     });
   }
 
-  /** Call this in the other rounds. A founder that was alone for long must give its first joiner time to be heard. */
+  /**
+   * Call this in each gossip round in which the node is not isolated. It restarts the wait before the warning about
+   * isolation. So a node that was the only member for a long time does not warn the moment that a second one joins.
+   */
   notIsolated(): void {
     this.#tellIsolationAtMs = this.#options.clock.monotonicMs() + ISOLATED_MS;
   }
 
-  /** Call this once in each round, as long as no other member was heard. */
+  /**
+   * Call this in each gossip round for as long as no other member was heard from. It logs a warning from time to time.
+   */
   stillIsolated(): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#tellIsolationAtMs) return;

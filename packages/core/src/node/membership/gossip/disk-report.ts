@@ -14,7 +14,10 @@ interface Heard {
 
 export class DiskReport {
   readonly #heard = new Map<number, Heard>();
-  /** Initially true, so that the first round always reports: an earlier start may have reported a hanging disk. */
+  /**
+   * Whether this node's last report said that its disk hangs. It begins as true, so that the first gossip round always
+   * sends a report: the others may still have such a report from before the restart.
+   */
   #reportedStalled = true;
 
   constructor(
@@ -22,7 +25,10 @@ export class DiskReport {
     readonly clock: Clock,
   ) {}
 
-  /** The report for this round; undefined if the disk makes progress and the others know that. */
+  /**
+   * Returns the report about this node's disk for this gossip round. Returns undefined if the disk is making progress
+   * and the others already know that.
+   */
   due(stalledMs: number): Uint8Array | undefined {
     const isStalled = stalledMs >= limits.diskStallMs;
     if (!isStalled && !this.#reportedStalled) return undefined;
@@ -30,7 +36,10 @@ export class DiskReport {
     return encodeDiskState(this.primitives, isStalled ? Math.floor(stalledMs) : 0);
   }
 
-  /** `value` is undefined if the member no longer publishes a report. */
+  /**
+   * Records another member's gossiped report about its disk. `value` is undefined if the member no longer publishes
+   * one.
+   */
   heard(instance: number, value: Uint8Array | undefined): void {
     const stalledMs = value === undefined ? 0 : decodeDiskState(this.primitives, value);
     if (stalledMs === undefined) return;

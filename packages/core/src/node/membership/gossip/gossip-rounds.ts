@@ -85,7 +85,10 @@ export class GossipRounds {
     });
   }
 
-  /** Sends a member the marks with which its instance has published something, so that it recognises those of a copy. */
+  /**
+   * Sends a member the signed records (`marks`) of the starts that were published under its instance id. By verifying
+   * them, it can recognize that a copy of its data directory has been running.
+   */
   sendMarks(instance: number, marks: readonly Uint8Array[], link: Link): void {
     const deltas = marks.map((value) => ({
       instance,
@@ -99,8 +102,10 @@ export class GossipRounds {
   }
 
   /**
-   * Takes one message and answers on its link. `notice` is called at once, and `act` when its durable facts are on disk.
-   * @throws MalformedError for a message, or a part of one, that no correct member sends; the rest was taken
+   * Processes one gossip message, and replies on its connection. `notice` is called at once, and `act` when the durable
+   * facts in the message are on disk.
+   * @throws MalformedError if the message, or a part of it, is something that no correct member sends. Its valid parts
+   * have been processed by then.
    */
   receive(
     payload: Uint8Array,
@@ -130,7 +135,10 @@ export class GossipRounds {
     for (const peer of chosen) onAsked(peer);
   }
 
-  /** All get the same message, because making it takes time for each member of the cluster. */
+  /**
+   * Starts a gossip exchange with each of these peers. All get the same message, because the time to build it grows
+   * with the number of members.
+   */
   open(peers: readonly Address[]): void {
     if (peers.length === 0) return;
     const { calls, facts } = this.#options;

@@ -17,14 +17,14 @@ export interface LivenessOptions {
   readonly disks: DiskReport;
   /** For how many milliseconds this node's own disk has made no progress. */
   readonly diskStalledMs: () => number;
-  /** The instance's address is known. */
+  /** Whether the address of the member with this instance id is known. */
   readonly hasAddress: (instance: number) => boolean;
 }
 
 export class Liveness {
   readonly #options: LivenessOptions;
   readonly #detector: FailureDetector;
-  /** By how much this node's own last round was delayed; 0 if it was less than half an interval. */
+  /** By how much this node's own last gossip round was delayed; 0 if that was less than half an interval. */
   #lateMs = 0;
 
   constructor(options: LivenessOptions) {

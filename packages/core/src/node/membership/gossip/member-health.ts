@@ -8,21 +8,21 @@ export interface Signs {
   readonly status: MemberStatus;
   readonly isSelf: boolean;
   /**
-   * Milliseconds since its last heartbeat, without the time in which this node was paused. Undefined if none has
-   * arrived since this node's start.
+   * Milliseconds since the member's last heartbeat, without the time in which this node was paused. Undefined if none
+   * has arrived since this node's start.
    */
   readonly silenceMs: number | undefined;
-  /** Undefined for this node itself. */
+  /** The failure detector's level of suspicion for the member. Undefined for this node itself. */
   readonly phi: number | undefined;
-  /** By how much this node's own last round was delayed. */
+  /** By how much this node's own last gossip round was delayed. */
   readonly lateMs: number;
-  /** For how many milliseconds its disk has made no progress. */
+  /** For how many milliseconds the member's disk has made no progress. */
   readonly diskStalledMs?: number | undefined;
-  /** By how many milliseconds its wall clock is ahead of the cluster's time; 0 if it agrees. */
+  /** By how many milliseconds the member's wall clock is ahead of the cluster's time; 0 if it agrees. */
   readonly clockAheadMs?: number;
 }
 
-/** Larger values are shown as this one, because they mean the same. */
+/** The highest value of phi that is shown. Larger ones say no more: the member is down in any case. */
 const PHI_SHOWN_MAX = 1_000;
 
 export function healthOf(signs: Signs): MemberHealth {

@@ -1,6 +1,6 @@
 /**
  * Compares the rings that all members report, and how many partitions each still has to move or to receive. So every
- * member knows when the cluster is settled.
+ * member can tell when rebalancing has finished.
  */
 import type { Member } from "../../../ring/members.js";
 import type { FactStore } from "../facts/fact-store.js";
@@ -56,7 +56,7 @@ export class RingStatus {
     return this.#everyReachable((state) => state?.version === this.#options.version());
   }
 
-  /** Whether at least one other member has it. */
+  /** Whether at least one other member has this node's ring. */
   someKnow(): boolean {
     const { self, members, version } = this.#options;
     return members().some(({ name, instance }) => name !== self && this.of(instance)?.version === version());

@@ -7,9 +7,15 @@ import { limits } from "../../../base/limits.js";
 import type { StartMark, StartAnswer } from "../../../wire/start-messages.js";
 
 export class KnownBoots {
-  /** For each instance its last start, preceded by the earlier ones that no member has confirmed. */
+  /**
+   * For each instance, the starts that it last reported: its latest start (last), preceded by the earlier ones that the
+   * cluster had not confirmed.
+   */
   readonly #starts = new Map<number, readonly StartMark[]>();
-  /** The marks of each instance's last starts, oldest first. Only the instance itself can check them (start-proof.ts). */
+  /**
+   * The signed records of each instance's latest starts, oldest first. Only the instance itself has the key to verify
+   * them (start-proof.ts).
+   */
   readonly #marks = new Map<number, readonly Uint8Array[]>();
   /** Instances whose data folder was copied. */
   readonly #copied = new Set<number>();
@@ -21,7 +27,8 @@ export class KnownBoots {
   }
 
   /**
-   * Stores the starts that an instance has reported. Since they replace its earlier report, the two are compared first.
+   * Stores the starts that an instance has reported, in place of its previous report. If the two reports have different
+   * starts with the same number, the instance's data directory is noted as copied.
    */
   heard(instance: number, starts: readonly StartMark[]): void {
     const last = this.#starts.get(instance)?.at(-1);
@@ -40,8 +47,9 @@ export class KnownBoots {
   }
 
   /**
-   * Judges the starts of a node that asks. `later`: this member knows a later start, or one of another copy. `unknown`:
-   * it knows no start of this instance.
+   * Tells whether a node that reports these `starts` runs on an old copy of its data directory. `later`: it does,
+   * because this member knows a later start of the instance, or a start of another copy. `fine`: nothing suggests that.
+   * `unknown`: this member knows no start of the instance.
    */
   judge(instance: number, starts: readonly StartMark[]): StartAnswer {
     const known = this.#bootOf(instance);

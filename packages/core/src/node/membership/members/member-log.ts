@@ -12,7 +12,10 @@ import { refusals } from "./refusals.js";
 
 export class MemberLog {
   readonly #events = new Map<string, MembershipEvent>();
-  /** The facts that were decoded already. Gossip keeps the same bytes until a fact changes. */
+  /**
+   * The values of the facts that were already decoded. They are recognized by reference, because gossip keeps the same
+   * byte array until a fact changes.
+   */
   readonly #read = new WeakSet<Uint8Array>();
   #ring: Ring;
 

@@ -17,28 +17,34 @@ export interface MemberTableOptions {
   readonly facts: FactStore;
   /** Receives the stamps of membership events, so that this node's next stamps exceed them. */
   readonly hlc: HybridClock;
-  /** The ring has changed. */
+  /** Called when the ring has changed. */
   readonly onRing: (ring: Ring) => void;
 }
 
 export class MemberTable {
   readonly #options: MemberTableOptions;
   readonly #log: MemberLog;
-  /** The starts of the other members' data folders. */
+  /**
+   * What this node knows about the starts of the other members, by which it recognizes old copies of their data
+   * directories.
+   */
   readonly boots: KnownBoots;
   #members = new Map<string, Member>();
   #names = new Map<number, string>();
-  /** The names in all removals. Some may have joined again. */
+  /** The names of all members that were ever removed. Some may have joined again. */
   #removed = new Set<string>();
   readonly #addresses = new Map<number, facts.AddressFact>();
-  /** The marks and addresses that were read already. Gossip keeps the same bytes until a fact changes. */
+  /**
+   * The gossiped addresses and signed records of starts that were already processed. They are recognized by reference,
+   * because gossip keeps the same byte array until a fact changes.
+   */
   readonly #read = new WeakSet<Uint8Array>();
   /** The highest stamp of the events that this node has written or is writing. */
   #newestRecorded = NO_STAMP;
   /** Events that this node is publishing instead of their author. */
   readonly #republishing = new Set<string>();
 
-  /** Owners whose joins this node has lost with a damaged record. */
+  /** The owners of partitions whose join events this node may have lost with a damaged record. */
   #lost: readonly string[] = [];
 
   constructor(options: MemberTableOptions) {
@@ -69,8 +75,9 @@ export class MemberTable {
   }
 
   /**
-   * Stored facts were unreadable. So those of these owners that are no members may have been lost and not removed. Without
-   * them, this node would compute a ring that gives their partitions to others (I200).
+   * Called with the owners that the assignments name, after stored facts were found damaged. If one of them is neither
+   * a member nor known to be removed, its join event may have been lost. The ring then counts as incomplete, because it
+   * would give that owner's partitions to others (I200).
    */
   suspectLoss(owners: readonly string[]): void {
     this.#lost = [...new Set(owners)].filter((name) => !this.isMember(name) && this.isCounted(name));
@@ -122,7 +129,10 @@ export class MemberTable {
     return address === undefined ? undefined : { instance: (member as Member).instance, address };
   }
 
-  /** Compares the starts that an instance names with those that this node has heard of. */
+  /**
+   * Tells whether a starting node runs on an old copy of its data directory, by comparing the starts that it reports
+   * with those that this node has heard of.
+   */
   judgeStart({ instance, starts }: Pick<AskStart, "instance" | "starts">): StartAnswer {
     return this.boots.judge(instance, starts);
   }
@@ -155,11 +165,15 @@ export class MemberTable {
     });
   }
 
-  /** Reads the facts about members that are new. */
+  /**
+   * Processes the new facts about members (their starts, addresses and membership events), and recomputes the ring if
+   * needed.
+   */
   understand(): void {
     const { environment, facts: store, hlc } = this.#options;
     const { primitives, clock } = environment;
-    // First the marks: the start that a new address comes from has published its mark before.
+    // The signed records of starts are read first. A start publishes its record before its address, so the proof is
+    // then at hand if a new address reveals a copy.
     for (const { instance, value } of this.#unread(START_KEY)) this.boots.heardMark(instance, value);
     for (const { instance, value } of this.#unread(facts.addressKey)) {
       const address = facts.decodeAddressFact(primitives, value);

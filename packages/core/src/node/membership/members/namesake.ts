@@ -1,14 +1,21 @@
 /**
- * Notices that another cluster looks for one of its members at this node's address, under this node's name (I1160). That
- * member has usually lost its disk, was started without seeds, and has bootstrapped a cluster of its own. While that
- * cluster is empty, the node serves nothing: it would report keys as missing, and take writes that the others never see.
+ * Notices that another cluster keeps connecting to this node's address, and expects one of its members there, with this
+ * node's name (I1160). Usually this node is that member: it has lost its disk, was started without seeds, and has
+ * bootstrapped a new cluster by mistake.
+ *
+ * As long as the new cluster is empty, the node then refuses all requests. Otherwise it would report keys as missing,
+ * and accept writes that the real cluster never sees.
  */
 import { advice } from "../../../base/advice.js";
 import { fail, type Outcome } from "../../../base/failure.js";
 import type { Hello } from "../../../wire/messages.js";
 import type { Environment } from "../../environment.js";
 
-/** Members dial one that is down about once in a round of gossip, and pause for up to a second after a refusal. */
+/**
+ * The node serves requests again when the other cluster has not connected for this many gossip rounds, of at least
+ * `ROUND_MIN_MS` each. Members try to reach one that is down about once in a round, and wait up to a second after being
+ * refused.
+ */
 const SILENT_ROUNDS = 20;
 const ROUND_MIN_MS = 1_000;
 const TELL_AGAIN_MS = 60_000;
@@ -19,7 +26,7 @@ const STAY = advice.stayApart;
 export interface NamesakeOptions {
   readonly environment: Environment;
   readonly isOnlyMember: () => boolean;
-  /** Undefined while the keys are not counted. */
+  /** Whether this node stores any key. Undefined until its keys have been counted. */
   readonly hasKeys: () => boolean | undefined;
 }
 
@@ -32,7 +39,10 @@ export class Namesake {
     this.#options = options;
   }
 
-  /** The error for all requests, while this node stands aside. */
+  /**
+   * The error that all requests get while another cluster is looking for its member at this node's address; otherwise
+   * undefined.
+   */
   get refusal(): Outcome<never> | undefined {
     if (this.#aside === undefined) return undefined;
     const { clock, log } = this.#options.environment;
@@ -43,8 +53,10 @@ export class Namesake {
   }
 
   /**
-   * Takes the greeting of a member of another cluster. Returns the reason for its log, if it is not the usual one: after
-   * that one, a member that has just started and has this node as a seed would doubt its own folder, and end.
+   * Handles the handshake of a member of another cluster. Returns a special reason for refusing the connection, or
+   * undefined if the usual one applies. If this node has bootstrapped a cluster by mistake, the usual reason would do
+   * harm: a member that has just started with this node as a seed would conclude that its own data directory is wrong,
+   * and exit.
    */
   greeted({ name: from, sought }: Hello): string | undefined {
     const { environment, isOnlyMember, hasKeys } = this.#options;

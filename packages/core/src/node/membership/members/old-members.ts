@@ -1,9 +1,10 @@
 /**
- * Recognises members of releases 0.1 and 0.2, with which this release forms no cluster (decision 47). Release 0.3 greets
- * exactly as 0.2 does, so two other signs tell them apart:
+ * Recognises members of releases 0.1 and 0.2, with which this release cannot form a cluster (decision 47). Release 0.3
+ * has exactly the same handshake as 0.2, so two other signs tell them apart:
  *
- * - Only members of 0.3 and later publish `fact/protocol3`. That shows what a member ran when it was last heard.
- * - This release greets members in a frame of its own protocol. Release 0.3 reads it, and 0.2 ends the connection.
+ * - Only members of 0.3 and later publish `fact/protocol3`. That shows what a member ran when it was last heard from.
+ * - This release sends its handshake in a frame with its own protocol version. Release 0.3 reads such a frame, and 0.2
+ *   closes the connection.
  */
 import type { Primitives } from "../../../base/primitives.js";
 import type { OriginSnapshot } from "../../../gossip/messages.js";
@@ -16,7 +17,11 @@ import { addressKey, allProtocol3Key, decodeAddressFact, protocol3Key, type Addr
 
 export const OLD_MEMBERS_STEPS = `upgrade all members to 0.3 first, or stop all members and then start them with ${RELEASE}; see docs/guide/upgrading.md`;
 
-/** Why a member's greeting is refused, if that member last ran an old release and does not greet as this one does (I932). */
+/**
+ * Returns the reason for refusing a member's connection if the member runs release 0.2 or earlier, and otherwise
+ * undefined. That is assumed if its gossiped facts are those of such a release, and its handshake names no protocol
+ * version (I932).
+ */
 export function oldMemberRefusal(gossip: Pick<GossipState, "get">, hello: Hello): string | undefined {
   if (hello.role !== "member" || hello.protocol !== undefined) return undefined;
   const has = (key: string): boolean => gossip.get(hello.instance, key) !== undefined;
@@ -25,19 +30,25 @@ export function oldMemberRefusal(gossip: Pick<GossipState, "get">, hello: Hello)
   return `${hello.name} runs kvorum 0.2 or earlier, which cannot work with this member, kvorum ${RELEASE}: stop ${hello.name}, and start it with ${RELEASE}; see docs/guide/upgrading.md`;
 }
 
-/** The other members that ran an old release when a data folder last heard of them. `meta`: its facts, by name. */
+/**
+ * Returns the other members that ran release 0.2 or earlier, according to the facts stored in a data directory. `meta`
+ * is that directory's metadata, by name.
+ */
 export function oldMembersIn(primitives: Primitives, meta: ReadonlyMap<string, Uint8Array | undefined>): AddressFact[] {
   return membersOf(primitives, storedOrigins(primitives, meta)).old;
 }
 
-/** Why a node does not enter the cluster that has admitted it: a seed of 0.3 admits it although other members are older. */
+/**
+ * Returns the reason why a joining node must not enter the cluster, if some of its members run release 0.2 or earlier.
+ * The node must check this itself, because a seed that runs 0.3 admits it anyway.
+ */
 export function oldClusterRefusal(
   primitives: Primitives,
   origins: readonly OriginSnapshot[],
   placed: readonly PartitionAssignment[],
 ): string | undefined {
   const { old, current } = membersOf(primitives, origins);
-  // The facts of removed and replaced members stay in gossip.
+  // Only current owners of partitions count, because the facts of removed and replaced members stay in gossip.
   const owners = new Set(placed.flatMap(({ assignment }) => [...assignment.from, ...assignment.to]));
   const names = new Set(old.map(({ name }) => name).filter((name) => owners.has(name) && !current.has(name)));
   if (names.size === 0) return undefined;

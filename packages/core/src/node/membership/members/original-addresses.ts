@@ -14,9 +14,15 @@ import type { MemberTable } from "./member-table.js";
 export const addressesMetaName = "addresses";
 
 const addressRecord = fields({
-  /** Where the members were before this node's moves. A copy that has run by itself knows its original only from these. */
+  /**
+   * The addresses that the members had before this node changed its address. If a copy of the data directory has run
+   * elsewhere before it is restored as a new cluster, these are its only record of the original's addresses.
+   */
   former: list(string),
-  /** Empty unless the folder was restored. Starts of an instance from `restoredFrom` on belong to the restored cluster. */
+  /**
+   * The members of the original cluster, with their addresses. Empty unless the data directory was restored as a new
+   * cluster. An instance's starts from the number `restoredFrom` on belong to the restored cluster.
+   */
   original: list(fields({ instance: u48, address: string, restoredFrom: uvarint })),
 });
 export type AddressRecord = ValueOf<typeof addressRecord>;
@@ -27,7 +33,10 @@ export function encodeAddresses(primitives: Primitives, record: AddressRecord): 
   return { name: addressesMetaName, value: seal(primitives, addressesMetaName, writer.take()) };
 }
 
-/** Empty if the record is missing or damaged. The original then refuses the greetings of this node. */
+/**
+ * Decodes the stored addresses. Returns empty lists if the record is missing or damaged. This node may then dial the
+ * original cluster, which refuses its connections.
+ */
 export function decodeAddresses(primitives: Primitives, outcome: ReadOutcome): AddressRecord {
   const bytes = outcome.kind === "found" ? unseal(primitives, addressesMetaName, outcome.value) : undefined;
   return bytes === undefined ? { former: [], original: [] } : addressRecord.read(new Reader(primitives.text, bytes));
@@ -53,7 +62,11 @@ export class OriginalAddresses {
     this.#suspects = new Set(original.length === 0 ? [] : [...former, ...original.map(({ address }) => address)]);
   }
 
-  /** To be called before this start sends anything. A restored folder keeps the record that its restore has written. */
+  /**
+   * Called with this node's address before it sends anything. If the address has changed since the last start, the
+   * members' known addresses are stored as `former`. A restored data directory keeps the record that the restore has
+   * written.
+   */
   noteStartAt(address: Address): void {
     const { primitives, storage, record, instance } = this.#options;
     const memberTable = this.#options.memberTable();
@@ -65,14 +78,21 @@ export class OriginalAddresses {
     storage.apply({ meta: [encodeAddresses(primitives, { former, original: [] })] }, () => {});
   }
 
-  /** If a node has no other seeds, it dials these: the other members may have been restored there. */
+  /**
+   * Whether this node must not dial the address, because the original cluster may be running there. A seed is dialled
+   * anyway if the node has no other kind of seed, because the other members may have been restored at the original's
+   * addresses.
+   */
   isAvoided(address: Address): boolean {
     if (!this.mayBeOriginal(address)) return false;
     const { seeds } = this.#options;
     return !(seeds.includes(address) && seeds.every((seed) => this.mayBeOriginal(seed) || this.#isReused(seed)));
   }
 
-  /** Whether this node has the address that another member had, as containers do. The other seeds are then likely to be members too. */
+  /**
+   * Whether `address` is this node's own, and belonged to a different member in the original cluster. Addresses are
+   * then being reused, as with containers, so the other seeds probably belong to the restored cluster too.
+   */
   #isReused(address: Address): boolean {
     const { record, instance } = this.#options;
     return (
@@ -86,7 +106,8 @@ export class OriginalAddresses {
     const { record, instance: own } = this.#options;
     const memberTable = this.#options.memberTable();
     const before = new Map(record.original.map((member) => [member.instance, member]));
-    // A member that runs at its last address has taken the place of the folder that it was made from, and so have the others.
+    // If this node runs at its original address, the cluster was restored in place. The members' original addresses
+    // then belong to the restored cluster.
     const isInPlace = this.#own === before.get(own)?.address;
     if (isInPlace && record.original.some((member) => member.address === address)) return false;
     return !memberTable.members().some(({ instance }) => {

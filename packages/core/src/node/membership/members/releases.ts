@@ -23,19 +23,25 @@ import type { MemberTable } from "./member-table.js";
 
 /** A member's fact that no member runs release 0.2 any more. */
 interface Upgraded {
-  /** 0 for the fact of a founder: its cluster has never run 0.2. */
+  /**
+   * When the last member stopped running release 0.2, in milliseconds since the epoch. It is 0 if the cluster was
+   * bootstrapped by a later release.
+   */
   readonly atMs: number;
-  /** Whether the member came from 0.2 or earlier at that very start. */
+  /**
+   * Whether the member that published this fact was upgraded directly from release 0.2 or earlier, at the start at
+   * which it published it.
+   */
   readonly isDirect: boolean;
 }
 
 export class Releases {
   #upgrades: readonly Upgraded[] | undefined;
   #sharedFromMs: number | undefined;
-  /** Every read asks for it, and it changes only with these two. */
+  /** A cache for `timeOfRelease02`, which every read needs. The result changes only with `upgrades` and `ring`. */
   #last: { readonly upgrades: readonly Upgraded[]; readonly ring: Ring; readonly time: TimeOfRelease02 } | undefined;
 
-  /** `isDirect`: whether a release before 0.3 was the last to use this node's folder. */
+  /** `isDirect` says whether this node's data directory was last used by a release before 0.3. */
   constructor(
     readonly facts: FactStore,
     readonly memberTable: MemberTable,
@@ -47,14 +53,16 @@ export class Releases {
   }
 
   /**
-   * No member of 0.2 runs beside this release. So if no member has noted the end of that upgrade, it ends now, also
-   * while other members are still stopped. Members of 0.3 learn from the same facts that they may use all formats.
+   * Publishes the facts that say that no member runs release 0.1 or 0.2 any more, unless some member has done so. This
+   * release never runs in one cluster with those, so that is true even if other members are still stopped. From the
+   * same facts, members of 0.3 learn that they may use all formats.
    */
   start(): void {
     const { facts, clock, isDirect } = this;
     // If this disk refuses a fact, another member or the next start publishes it.
     if (facts.entries(upgradedKey).length === 0) facts.publish(upgradedKey, YES, () => {});
-    // A node that joins members of 0.3 begins their upgrade, and has no folder whose migration would note that.
+    // The time at which the upgrade from 0.3 begins is normally recorded when a data directory is migrated. A new node
+    // that joins members of 0.3 has nothing to migrate, so it records the time here.
     const isOther = ({ instance }: { readonly instance: number }): boolean => instance !== facts.options.instance;
     const isBeside03 = facts.entries(protocol3Key).some(isOther) && !facts.entries(protocol4Key).some(isOther);
     if (isBeside03 && facts.entries(sharedExpiryKey).length === 0)
@@ -64,7 +72,11 @@ export class Releases {
     facts.publish(allProtocol3Key, fact, () => (this.#upgrades = undefined));
   }
 
-  /** When the cluster's upgrade from release 0.3 or earlier began; 0 if it has run 0.4, or began later (I1168). */
+  /**
+   * The time from which concurrent edits of a value expire together: when the cluster's upgrade from release 0.3 or
+   * earlier began. Edits that had expired before then stay expired (I1168). It is 0 if the cluster has run release 0.4,
+   * or was bootstrapped by a later one.
+   */
   get sharedExpiryFromMs(): number {
     if (this.#sharedFromMs !== undefined) return this.#sharedFromMs;
     const times = this.facts.entries(sharedExpiryKey).map(({ value }) => decodeUpgraded(value).atMs);
@@ -78,33 +90,45 @@ export class Releases {
     return last === undefined || (upgrades[0]?.atMs !== 0 && this.clock.wallMs() < last.atMs + limits.receiptLifeMs);
   }
 
-  /** Undefined if the cluster has never run that release (I902). */
+  /**
+   * The period in which this cluster ran release 0.2, or undefined if it never did. Merges need it to recognize the
+   * versions that 0.2 has written (I902).
+   */
   get timeOfRelease02(): TimeOfRelease02 | undefined {
     const upgrades = this.#earliestFirst;
-    // The earliest counts, because a member that returns after the upgrade may add a much later fact.
+    // The earliest of the members' facts counts, because a member that returns after the upgrade may add a much later
+    // one.
     const { atMs: until, isDirect } = upgrades[0] ?? { atMs: limits.wallMsMax, isDirect: this.isDirect };
     if (until === 0) return undefined;
     const { ring } = this.memberTable;
     if (this.#last?.upgrades !== upgrades || this.#last.ring !== ring) {
-      // While it was a cluster's only member, release 0.3 did not note the time until something else needed it.
+      // Release 0.3 on a single node did not record the end of 0.2 at once. So a version is certain to be from 0.2 only
+      // if the cluster had several members from its time until `until`.
       const certainFrom = isDirect ? 0 : severalMembersSince(ring, until);
       this.#last = { upgrades, ring, time: { certainFrom, until } };
     }
     return this.#last.time;
   }
 
-  /** `Got.merging` with {@link timeOfRelease02}, for readers that merge. */
+  /**
+   * Adds {@link timeOfRelease02} to `merging`, the JSON with merge settings in the response to a read (`Got.merging`),
+   * for clients that merge siblings themselves.
+   */
   addedTo(merging: string | undefined): string | undefined {
     const time = this.timeOfRelease02;
     const fromMs = this.sharedExpiryFromMs;
-    // A node that reads a backup has the backup's time. It shows edits that have ended since, which the reader must not prolong.
+    // `fromMs` is in the future on a node that serves a backup, because its clock shows the time of the backup. Such a
+    // node returns edits that have expired since, and the reader needs `fromMs` so that it does not extend their lives.
     const known =
       fromMs > 0 && fromMs > this.clock.wallMs() ? withMember(merging, `"sharedFromMs":${fromMs}`) : merging;
     if (time === undefined) return known;
     return withMember(known, `"release02":{"certainFrom":${time.certainFrom},"until":${time.until}}`);
   }
 
-  /** The latest protocol that the member is known to speak. Until its facts arrive, that is the oldest one in a cluster. */
+  /**
+   * The highest protocol version that the member is known to support. Until its facts arrive, this is 3, the oldest
+   * version that can be in the cluster.
+   */
   protocolOf(name: string): number {
     const instance = this.memberTable.instanceOf(name);
     const has = (key: string): boolean => instance !== undefined && this.facts.gossip.get(instance, key) !== undefined;
@@ -120,12 +144,18 @@ export class Releases {
   }
 }
 
-/** Every read passes here, so the object is not parsed to add one member. */
+/**
+ * Adds a field (`"name":value`) to a JSON object. It works on the text without parsing it, because this runs for every
+ * read.
+ */
 function withMember(json: string | undefined, member: string): string {
   return json === undefined ? `{${member}}` : `{${member},${json.slice(1)}`;
 }
 
-/** Since when the cluster had several members at `endMs`, without a break; `endMs` if it had only one. */
+/**
+ * Returns the time from which the cluster had at least two members without interruption until `endMs`. Returns `endMs`
+ * if it had only one member then.
+ */
 function severalMembersSince({ events }: Ring, endMs: number): number {
   const members = new Set<string>();
   let sinceMs = endMs;
@@ -138,7 +168,11 @@ function severalMembersSince({ events }: Ring, endMs: number): number {
   return sinceMs;
 }
 
-/** What a migration stores: its time, or 0 for a folder of release 0.4, which has shown all edits as prolonged already. */
+/**
+ * Returns the fact that the migration of a data directory stores: the time from which concurrent edits of a value
+ * expire together. That is the time of the migration, or 0 for a directory of release 0.4, which already applied the
+ * rule to all edits.
+ */
 export function sharedExpiryMeta(primitives: Primitives, fromMs: number): MetaWrite {
   return FactStore.ownMeta(primitives, sharedExpiryKey, encodeTime(fromMs));
 }

@@ -9,14 +9,20 @@ import type { Assignment, PartitionAssignment } from "../../../ring/assignment.j
 
 export const PARTITIONS_A_BLOCK = 64;
 
-/** The assignments in force, or those that are proposed to follow them. */
+/**
+ * The prefix of a block's metadata name: `owners/` for the assignments that are in effect, and `proposed/` for those
+ * that are proposed to follow them.
+ */
 type Prefix = "owners/" | "proposed/";
 
 export function blockOf(partition: number): number {
   return Math.floor(partition / PARTITIONS_A_BLOCK);
 }
 
-/** The known assignments of a block. `records`: one for each partition. */
+/**
+ * Returns the assignments in one block of partitions, without those that this node does not know yet. `records` has the
+ * assignments of all partitions, indexed by partition.
+ */
 export function knownIn(records: readonly Assignment[], block: number): PartitionAssignment[] {
   const first = block * PARTITIONS_A_BLOCK;
   return records

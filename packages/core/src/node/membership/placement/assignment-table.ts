@@ -28,7 +28,7 @@ export class AssignmentTable {
   readonly #options: AssignmentTableOptions;
   /** The assignments that are on disk and in use. */
   readonly #inForce: Assignment[];
-  /** The same, including those that are being written to disk. */
+  /** The newest assignment of each partition, including those that are still being written to disk. */
   readonly #written: Assignment[];
   readonly #digests: bigint[];
   /** Called with the partitions for which a newer assignment is now in use. */
@@ -64,7 +64,7 @@ export class AssignmentTable {
     );
   }
 
-  /** The facts that a new node writes together with its identity. */
+  /** Returns the metadata writes for a new node's first assignments, which it stores in one batch with its identity. */
   static firstMeta(primitives: Primitives, placed: readonly PartitionAssignment[]): MetaWrite[] {
     const blocks = new Map<number, PartitionAssignment[]>();
     for (const each of placed) {
@@ -87,7 +87,7 @@ export class AssignmentTable {
     return this.#digests.flatMap((_, block) => knownIn(this.#inForce, block));
   }
 
-  /** Members that know the same assignments have the same digest. */
+  /** A digest of all assignments that are in effect. Members that know the same assignments have the same digest. */
   get digest(): bigint {
     return this.#digests.reduce((sum, digest) => sum ^ digest, 0n);
   }
@@ -101,7 +101,11 @@ export class AssignmentTable {
     return this.#digests.flatMap((digest, block) => (digest === digests[block] ? [] : knownIn(this.#inForce, block)));
   }
 
-  /** What is wrong with assignments that another member sent; undefined when they may be taken. @throws MalformedError */
+  /**
+   * Returns what is wrong with the encoded assignments that another member has sent, or undefined if they are
+   * acceptable.
+   * @throws MalformedError
+   */
   problemOf(records: Uint8Array): string | undefined {
     for (const each of decodeAssignments(this.#options.primitives.text, records)) {
       const problem = assignmentProblem(each, this.partitions);

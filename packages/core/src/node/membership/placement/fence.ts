@@ -1,7 +1,8 @@
 /**
- * Makes a request count only at replicas with its own epoch (I59). Members that take no part in a change may miss any
- * number of its steps, so the replicas must stop them: a replica refuses another epoch and returns its assignment, and
- * the side that is behind takes the newer one.
+ * Fencing by epoch: a request counts only at replicas that have the same version (epoch) of the partition's assignment
+ * as its coordinator (I59). A member that is neither an old nor a new owner may miss any number of changes, so the
+ * replicas must stop its outdated requests. A replica refuses a request with a different epoch and returns its own
+ * assignment. Whichever side is behind then adopts the newer one.
  */
 import { decodeAssignments, encodeAssignments } from "../../../ring/assignment-codec.js";
 import { compareAssignments, type AssignmentEpoch } from "../../../ring/assignment.js";
@@ -24,7 +25,10 @@ export interface FenceOptions {
 
 export class Fence {
   readonly #options: FenceOptions;
-  /** Partitions for which another owner has shown the same epoch since this start. */
+  /**
+   * The partitions for which another owner has used the same epoch as this node since this node's start, which shows
+   * that this node's assignment is not outdated.
+   */
   readonly #vouched = new Set<number>();
 
   constructor(options: FenceOptions) {
@@ -32,14 +36,19 @@ export class Fence {
   }
 
   /**
-   * Whether this node has the assignment by which the request was made. A replica that has waited for its disk asks
-   * again before it answers: a transfer may have passed the key meanwhile, or the sweeper may have deleted it.
+   * Whether a request was made with the same epoch of the partition's assignment that this node has. A replica that has
+   * waited for its disk checks this again before it responds: the owners may have changed meanwhile, so that a transfer
+   * has already gone past the key, or the sweeper has deleted it.
    */
   serves(partition: number, by: Pick<AssignmentEpoch, "epoch">): boolean {
     return this.#options.table.record(partition).epoch === by.epoch;
   }
 
-  /** Whether this node may store a state that `member` has sent as to an owner, and acknowledge it. */
+  /**
+   * Whether this node may store and acknowledge a state that `member` has sent to it as an owner. It must own the
+   * partition, have the request's epoch, and know that its assignment is not outdated ({@link isVouchedFor}). The
+   * request itself shows that, if `member` is an owner too.
+   */
   admits(partition: number, by: Pick<AssignmentEpoch, "epoch">, member: string): boolean {
     if (!this.#options.placements.isOwner(partition) || !this.serves(partition, by)) return false;
     if (this.isVouchedFor(partition)) return true;
@@ -47,14 +56,15 @@ export class Fence {
     return this.isVouchedFor(partition);
   }
 
-  /** The answer to a request that this node does not serve. */
+  /** Returns the response to a request with a different epoch. It contains this node's assignment of the partition. */
   refusal(partition: number): Fenced {
     return { kind: "fenced", records: this.#own(partition) };
   }
 
   /**
-   * `member` has refused a request: this node stores its assignment, or sends it the newer one. `done` receives false if
-   * that failed. The asker plans again if its own epoch has changed, and else asks again.
+   * Called when `member` has refused a request because its epoch differs. If the member's assignment is newer, this
+   * node stores it. Otherwise it sends the member its own. `done` receives false if that has failed. The caller then
+   * plans the request anew if this node's epoch has changed, and otherwise just sends it again.
    */
   reconcile(member: string, partition: number, { records }: Fenced, done: (isLevel: boolean) => void): void {
     const { environment, peers, table, placements } = this.#options;
@@ -65,7 +75,10 @@ export class Fence {
     peers.askWithin(member, lesson, LESSON_TIMEOUT_MS, ({ kind }) => done(kind === "owners-seen"));
   }
 
-  /** The same with the first of several members that has refused. `done` also receives false if none has. */
+  /**
+   * Calls {@link reconcile} for the first of `replies` that is a refusal because of the epoch. `done` receives false if
+   * that fails, or if there is no such reply.
+   */
   reconcileFirst(partition: number, replies: Gathered, done: (isLevel: boolean) => void): void {
     for (const [member, reply] of replies)
       if (reply.kind === "fenced") return this.reconcile(member, partition, reply, done);
@@ -73,15 +86,19 @@ export class Fence {
   }
 
   /**
-   * Whether this owner may acknowledge writes (I312). A new instance has its assignments from the member that admitted
-   * it, which may have been out of date. So until it has merged the partition, another owner must have shown its epoch.
+   * Whether this node can trust its assignment of the partition enough to acknowledge writes as an owner (I312). A new
+   * instance gets its assignments from the member that admitted it, and they may be outdated. So until it has merged
+   * the partition's data, it needs to have seen another owner use the same epoch.
    */
   isVouchedFor(partition: number): boolean {
     const { placements, synced } = this.#options;
     return synced.has(partition) || this.#vouched.has(partition) || !placements.isOwner(partition);
   }
 
-  /** `member` has sent or served a request with this node's epoch. */
+  /**
+   * Called when `member` has sent or served a request with this node's epoch of the partition. If it is an owner, that
+   * confirms this node's assignment.
+   */
   vouch(partition: number, member: string): void {
     if (this.#options.placements.of(partition).all.includes(member)) this.#vouched.add(partition);
   }

@@ -30,11 +30,19 @@ export interface PlacementsOptions {
 export class Placements {
   readonly #options: PlacementsOptions;
   #known: (KnownPlacement | undefined)[];
-  /** Equal placements are one object. There are few of them, so they stay in the processor's cache. */
+  /**
+   * Interns placements, so that partitions with equal placements share one object. There are few distinct ones, so they
+   * stay in the CPU's cache.
+   */
   readonly #shared = new Map<string, Placement>();
-  /** The partitions that this node owned when its assignments had this digest. */
+  /**
+   * A cache of the partitions that this node owns, with the digest of the assignments from which they were computed.
+   */
   #owned: { readonly digest: bigint; readonly partitions: readonly number[] } | undefined;
-  /** Whether the data folder may still be an old copy (boot/clone-check.ts). Until then no partition counts as merged. */
+  /**
+   * Whether the data directory may still turn out to be an old copy (boot/clone-check.ts). While this is true, this
+   * node assumes that it may lack writes in every partition.
+   */
   isFolderInQuestion = false;
 
   constructor(options: PlacementsOptions) {
@@ -51,7 +59,10 @@ export class Placements {
     return this.#knownOf(partition).placement;
   }
 
-  /** Sent with each request to a replica, which refuses it if it has another assignment (I59). */
+  /**
+   * The epoch and phase of the partition's assignment. They are sent with each request to a replica, which refuses the
+   * request if it has a different epoch (I59).
+   */
   epochOf(partition: number): AssignmentEpoch {
     const { epoch, phase } = this.of(partition);
     return { epoch, phase };
@@ -72,8 +83,9 @@ export class Placements {
   }
 
   /**
-   * Whether this node is the one owner that acts for a version: the node that has created it, or the first owner if that
-   * node owns the partition no more. `instance`: the node that has created it.
+   * Whether this node is the one owner that is responsible for a version, for work that only one replica should do.
+   * That is the node that created the version, or the partition's first owner if that node is no longer an owner.
+   * `instance` is the instance id of the node that created the version.
    */
   actsFor(partition: number, instance: number): boolean {
     const { environment, memberTable } = this.#options;
@@ -92,7 +104,10 @@ export class Placements {
     return !isMerged && this.isOwner(partition);
   }
 
-  /** Whether this node may lack writes of the partition that it has voted for, as after a start with an empty folder. */
+  /**
+   * Whether this node owns the partition but may have lost consensus votes that it has cast there, as after a start
+   * with an empty data directory.
+   */
   isEmptied(partition: number): boolean {
     return !this.#options.synced.hasVotes(partition) && this.isOwner(partition);
   }

@@ -1,6 +1,8 @@
 /**
- * The assignments that authors have proposed to this node as the next ones (I310). Requests never use them. They are
- * kept for the successor of an author that is removed: the author may have put one in force, and told only outsiders.
+ * The assignments that were proposed to this node as a partition's next ones (I310). Requests never use them. They
+ * matter if the member that drives a change of owners is removed. That member may already have put its proposal into
+ * effect, and told only nodes that are not owners. Its successor must then find the same proposal, or one epoch would
+ * have two assignments.
  */
 import type { Primitives } from "../../../base/primitives.js";
 import type { Storage } from "../../../ports/storage.js";
@@ -24,13 +26,16 @@ export class Proposals {
     for (const { partition, assignment } of known) this.#last[partition] = assignment;
   }
 
-  /** What was proposed to follow the assignment with this epoch. */
+  /** Returns the stored proposal for the assignment that follows the one with this epoch, if there is one. */
   after(partition: number, epoch: number): Assignment | undefined {
     const last = this.#last[partition];
     return last?.epoch === epoch + 1 ? last : undefined;
   }
 
-  /** Stores proposals in place of earlier ones. Calls `done` when they are on disk, or with false if it refused them. */
+  /**
+   * Stores proposals in place of earlier ones. Calls `done` when they are on disk, or with false if the disk has
+   * refused them.
+   */
   keep(proposed: readonly PartitionAssignment[], done: (kept: boolean) => void): void {
     const { primitives, storage } = this.#options;
     if (proposed.length === 0) return done(true);
