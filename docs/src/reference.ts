@@ -263,7 +263,7 @@ const shownLimits: Readonly<Record<string, readonly Limit[]>> = {
     "conflictVerdictsMax",
     "lwwHistoryMs",
   ],
-  "The typed client": [
+  "The TypeScript client": [
     "clientCallsInFlightMax",
     "clientBatchInFlightMax",
     "clientSessionKeysMax",
@@ -451,14 +451,14 @@ function errors(): string[] {
     "# Errors",
     "Error codes never change, so your code can rely on them. Error messages may change between " +
       "releases.\n\nOver HTTP, and on the command line with `--json`, an error is a problem document (RFC 9457). " +
-      "Its `type` is `urn:kvorum:CODE`, and its `detail` explains what to do. The typed client throws a " +
+      "Its `type` is `urn:kvorum:CODE`, and its `detail` explains what to do. The TypeScript client throws a " +
       "`KvorumError` with the same `code`.",
     "The error of a failed write also has an `effect`. If it is `none`, nothing was written. If it is " +
       "`unknown`, the write may still take effect, so retry it with the same idempotency key.",
     "## From the cluster",
     "Codes that have no class in the client occur only over HTTP.",
     table(["code", "HTTP status", "class in the client", "meaning"], ofCluster),
-    "## From the typed client",
+    "## From the TypeScript client",
     table(
       ["code", "class", "meaning"],
       Object.entries(clientErrors).map(([name, [thrown, meaning]]) => [code(name), code(thrown), meaning]),

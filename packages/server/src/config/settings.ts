@@ -36,7 +36,7 @@ export const settings = {
   },
   listen: {
     argument: address,
-    help: "the address of the peer protocol, which other nodes and the typed client use",
+    help: "the address of the peer port, which other nodes and the TypeScript client use",
     fallback: "127.0.0.1:7401",
     own: true,
   },

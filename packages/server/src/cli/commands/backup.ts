@@ -51,7 +51,7 @@ const PLACE = "a directory, or s3://BUCKET/FOLDER";
 
 export function addBackupCommands(program: Command, cli: Cli): void {
   addClientCommand(program, "backup", "back up a running cluster, once or on a schedule")
-    .requiredOption("--to <place>", `the backup destination: ${PLACE}`)
+    .requiredOption("--to <destination>", `the backup destination: ${PLACE}`)
     .option("--every <duration>", "keep running until SIGTERM, and take a backup at this interval", duration)
     .option(
       "--keep <count>",
@@ -84,7 +84,7 @@ export function addBackupCommands(program: Command, cli: Cli): void {
     .action((options: BackupOptions) => backup(cli, options));
 
   addCommand(program, "backups", "list the backups at a backup destination")
-    .argument("<place>", PLACE)
+    .argument("<destination>", PLACE)
     .option("--verify", "read and verify every file; exits with 1 if a backup is damaged or is marked torn or fragment")
     .option("--json", "print the result as one JSON document")
     .action(async (place: string, options: ListOptions) => {
@@ -105,10 +105,10 @@ export function addBackupCommands(program: Command, cli: Cli): void {
 
   addClientCommand(program, "restore", "restore a bucket, a table or data directories from a backup")
     .argument(
-      "[folder]",
-      "the directory that a backup wrote with --to; restores the node that was at that backup's --url or --data",
+      "[dir]",
+      "a copy of a data directory, or the directory that a backup wrote with --to; from a backup, restores the node that was at its --url or --data",
     )
-    .option("--from <place>", `the backup destination to restore from: ${PLACE}`)
+    .option("--from <destination>", `the backup destination to restore from: ${PLACE}`)
     .option("--bucket <name>", "restore this bucket with its settings into the running cluster")
     .option("--table <name>", "restore this table with its definition into the running cluster")
     .option("--as <name>", "restore the bucket or table under this name")

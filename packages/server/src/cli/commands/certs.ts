@@ -40,7 +40,7 @@ export function addCertsCommand(program: Command, cli: Cli): void {
       "",
     )
     .option(
-      "--together <folder>",
+      "--together <dir>",
       "write one certificate for all the nodes to this subdirectory, for use in a Kubernetes Secret",
     )
     .option(

@@ -32,7 +32,7 @@ export function addClusterCommands(program: Command, cli: Cli): void {
       }),
     );
 
-  addClientCommand(program, "members", "list the cluster's members with their addresses and states").action(
+  addClientCommand(program, "members", "list the cluster's nodes with their addresses and states").action(
     (options: ClientOptions) =>
       cli.client(options, async (api) => {
         const cluster = await api.cluster();

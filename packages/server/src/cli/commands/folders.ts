@@ -33,7 +33,7 @@ export function addFolderCommands(program: Command, cli: Cli): void {
   addCommand(
     program,
     "reinstate",
-    "declare that the cluster goes on from this data directory, even if it is a snapshot, an old copy or damaged",
+    "let the cluster continue from this data directory, even if it is a snapshot, an old copy or damaged",
   )
     .requiredOption("--data <dir>", "the data directory; no node may be running on it")
     .option("--json", "print the result as one JSON document")

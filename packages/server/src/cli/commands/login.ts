@@ -14,7 +14,7 @@ const TRIAL_PATH = "/v1/openapi.json";
 const TRIAL_MS = 5_000;
 
 export function addLoginCommands(program: Command, cli: Cli): void {
-  addCommand(program, "login", "try an access token and save it, so that your later commands to the same URL use it")
+  addCommand(program, "login", "verify an access token and save it, so that your later commands to the same URL use it")
     .argument("[token]", "omit it to read the token from stdin, which keeps it out of your shell history")
     .option("--url <url>", URL_HELP)
     .option("--tls <path>", "the cluster's ca.crt, or a directory that contains it (default: KVORUM_TLS)")

@@ -22,7 +22,7 @@ export function addMemoryMetrics(registry: Registry, report: () => MemoryReport)
   }
   new Counter({
     name: "kvorum_memory_refusals_total",
-    help: "Large requests that were refused because the node was close to its memory limit",
+    help: "Large requests that were rejected because the node was close to its memory limit",
     registers: [registry],
     collect() {
       this.reset();
@@ -33,7 +33,7 @@ export function addMemoryMetrics(registry: Registry, report: () => MemoryReport)
     ["kvorum_memory_resident_bytes", "Resident memory of the node and its workers", (now) => now.totalBytes ?? 0],
     [
       "kvorum_memory_short",
-      "1 if the node is close to its memory limit, or has refused a request for that reason in the last minute",
+      "1 if the node is close to its memory limit, or has rejected a request for that reason in the last minute",
       (now) => Number(now.isShort === true),
     ],
     ["kvorum_memory_budget_bytes", "The memory budget for all caches and buffers (--memory)", (now) => now.budgetBytes],

@@ -139,7 +139,7 @@ export class NodeMetrics {
     }).set({ version }, 1);
     new Gauge({
       name: "kvorum_members",
-      help: "Cluster members by status, as seen by this node and including itself",
+      help: "Nodes of the cluster by status, as seen by this node and including itself",
       labelNames: ["status"],
       registers: [this.registry],
       collect() {
@@ -148,7 +148,7 @@ export class NodeMetrics {
     });
     new Gauge({
       name: "kvorum_member_slow",
-      help: "1 while the member responds much later than the others, as seen by this node",
+      help: "1 while the node in the label responds much later than the others, as seen by this node",
       labelNames: ["member"],
       registers: [this.registry],
       collect() {
@@ -191,7 +191,7 @@ export class NodeMetrics {
       ],
       [
         "kvorum_settled",
-        "1 if all reachable members agree on the ring and no partition is being moved",
+        "1 if all reachable nodes agree on the ring and no partition is being moved",
         (now) => Number(now.settled),
       ],
       [
@@ -208,7 +208,7 @@ export class NodeMetrics {
       ],
       [
         "kvorum_clock_ahead_seconds",
-        "How far this machine's clock is ahead of the majority of members; 0 while it agrees with them",
+        "How far this machine's clock is ahead of the majority of nodes; 0 while it agrees with them",
         (now) => now.clockAheadMs / 1_000,
       ],
       [
@@ -333,7 +333,7 @@ export class NodeMetrics {
     });
     new Counter({
       name: "kvorum_user_refusals_total",
-      help: "Connections, watches and requests that were refused because their user's share was used up; the log names the user",
+      help: "Connections, watches and requests that were rejected because their user's share was used up; the log names the user",
       labelNames: ["share"],
       registers: [this.registry],
       collect() {

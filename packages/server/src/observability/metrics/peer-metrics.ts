@@ -34,8 +34,8 @@ export function addPeerMetrics(registry: Registry, stats: () => PeerTraffic, byt
     bytesMax,
   );
   addCounters(registry, stats, [
-    ["kvorum_peer_sent_bytes_total", "Bytes sent to members and clients", (now) => now.bytesSent],
-    ["kvorum_peer_received_bytes_total", "Bytes received from members and clients", (now) => now.bytesReceived],
+    ["kvorum_peer_sent_bytes_total", "Bytes sent to other nodes and clients", (now) => now.bytesSent],
+    ["kvorum_peer_received_bytes_total", "Bytes received from other nodes and clients", (now) => now.bytesReceived],
     ["kvorum_peer_frames_sent_total", "Messages sent", (now) => now.framesSent],
     ["kvorum_peer_frames_received_total", "Messages received", (now) => now.framesReceived],
     [
