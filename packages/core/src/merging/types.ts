@@ -22,120 +22,179 @@ export interface MergeVersion {
   readonly stamp: Stamp;
   readonly contentType: string;
   readonly value: Uint8Array;
-  /** The version's change record. A damaged record is ignored. */
+  /** The version's encoded change record, which says what its writes changed. A merge ignores a damaged record. */
   readonly changes?: Uint8Array | undefined;
-  /** A merge ignores tombstones, so a value survives a concurrent delete. */
+  /** Whether the version is a tombstone. A merge ignores tombstones, so a value survives a concurrent delete. */
   readonly deleted?: boolean;
-  /** `context`: whether the writer had read something. */
+  /** `context` is true if the write had a causal context, that is, followed a read. `writer` is the client's name. */
   readonly origin?: { readonly context: boolean; readonly writer?: string };
-  /** In a linked bucket: the names of sites, by instance. */
+  /** In a bucket with cross-cluster replication: the name of each node's site, by the node's instance ID. */
   readonly sites?: Readonly<Record<number, string>> | undefined;
-  /** Set if release 0.2 has written it, or may have (release-0.2.ts). */
+  /**
+   * Set if release 0.2 has written this version, or may have. That release handled counters differently
+   * (record/release-0.2.ts).
+   */
   readonly release02?: "certainly" | "possibly" | undefined;
-  /** Set to find out what a client before release 0.6 has shown (write/older-clients.ts). */
+  /**
+   * Makes the merge skip the steps that release 0.6 added. The server sets this to find out which merged value an older
+   * client has computed for itself (write/older-clients.ts).
+   */
   readonly isReadAs05?: boolean | undefined;
 }
 
-/** Merges changes of a text by lines, as diff3 does. Undefined if they overlap. */
+/** Merges concurrent edits of a text line by line, as diff3 does. Returns undefined if the edits overlap. */
 export type MergeText = (ancestor: string, texts: readonly string[]) => string | undefined;
 
-/** The value at a path, which is undefined if the path is absent. The wrapper tells "absent" from "not known". */
+/**
+ * A known value at a path. `{ value: undefined }` means that the path is known to be absent, whereas a missing `Held`
+ * means that nothing is known.
+ */
 export interface Held {
   readonly value: Json | undefined;
 }
 
+/** One of the conflicting values at a path. */
 export interface Candidate extends Held {
   /** The indexes of the versions that have this value, in the list that was merged. */
   readonly versions: readonly number[];
   /** When the value was set, or if that is not recorded, when its version was written. */
   readonly stamp: Stamp;
-  /** In a linked bucket: the site at which it was set. */
+  /** In a bucket with cross-cluster replication: the site at which this value was set. */
   readonly site?: string;
-  /** The name of the client that set it, if that is known. */
+  /** The name of the client that set this value, if that is known. */
   readonly writer?: string;
 }
 
+/** A location in a JSON value. */
 export interface Place {
-  /** Such as `/lines/sku=pen/qty`; "" for the whole value. No two open paths of a merge have the same. */
+  /**
+   * The path as text, such as `/lines/sku=pen/qty`, or "" for the whole value. It identifies a conflict within one
+   * merge.
+   */
   readonly path: string;
   readonly steps: readonly PathStep[];
-  /** Set if this is about the order of the list at `steps`. Values are then lists of the elements' identities. */
+  /**
+   * Set if the place is not the list at `steps` itself, but the order of its elements. `by` is the field that holds
+   * each element's ID. The values at such a place are lists of those IDs.
+   */
   readonly order?: { readonly by: string };
 }
 
-/** A path that the merge could not decide. */
+/** An unresolved conflict: a path at which the merge could not choose between different values. */
 export interface OpenPath extends Place {
-  /** `conflict`: several versions changed it. `unknown`: they differ, and it is not known which of them changed it. */
+  /**
+   * `conflict`: several versions have changed the path. `unknown`: the versions differ at the path, and it is not known
+   * which of them changed it.
+   */
   readonly kind: "conflict" | "unknown";
-  /** Undefined if it is not known. */
+  /** The value that the path had before the conflicting writes. Undefined if that value is not known. */
   readonly ancestor: Held | undefined;
   /** The different values, the oldest first. */
   readonly candidates: readonly Candidate[];
 }
 
-/** A path that a version has changed since the ancestor, and the version's value there. */
+/** A path that a version has changed since the common ancestor of all versions, and the version's value there. */
 export interface ChangedPath extends Place, Held {
-  /** What stood there before; undefined if it is not known. */
+  /** The value that the path had before the change. Undefined if that value is not known. */
   readonly ancestor: Held | undefined;
 }
 
 export type Hashing = Pick<Primitives, "text" | "keyedHash">;
 
 export interface MergeOptions extends Hashing {
-  /** Without it, texts that several versions changed are conflicts. */
+  /**
+   * A three-way merge for text, used if a text cannot be merged by its change records. Without this function, such a
+   * text is a conflict.
+   */
   readonly mergeText?: MergeText | undefined;
-  /** Is called for each conflict, and may return the value that resolves it. Undefined leaves it open. */
+  /**
+   * Is called for each conflict, and may return the value that resolves it. If it returns undefined, the conflict stays
+   * open.
+   */
   readonly decide?: ((open: OpenPath) => Held | undefined) | undefined;
 }
 
 export interface Merge {
-  /** `text`: values are strings, at the path "". `bytes`: the versions can only be compared as a whole, and have no `value`. */
+  /**
+   * How the versions were merged. `json`: path by path. `text`: each version is one string, at the path "". `bytes`:
+   * the versions can only be compared byte for byte, so the result has no `value`.
+   */
   readonly kind: "json" | "text" | "bytes";
-  /** With `bytes`, why: a sentence such as "a version is not JSON". */
+  /** If `kind` is `bytes`: why the versions could not be parsed, such as "a version is not JSON". */
   readonly reason?: string;
-  /** Empty if the merge is complete. */
+  /** The unresolved conflicts. Empty if the merge is complete. */
   readonly open: readonly OpenPath[];
-  /** The merged value without its open paths; undefined if the whole value is open. */
+  /** The merged value, without the paths that are in conflict. Undefined if the whole value is in conflict. */
   readonly value: Json | undefined;
-  /** The merged value with the newest candidate that has a value at each open path: what `applyAnswers` starts from. */
+  /**
+   * The merged value with a provisional choice at each conflict: the newest conflicting value that is not a removal.
+   * `applyAnswers` puts resolutions into this draft.
+   */
   readonly draft: Json | undefined;
-  /** `value`, laid out like the newest version; undefined while a path is open. */
+  /**
+   * The bytes of `value`, with the indentation and line endings of the newest version. Undefined while there is a
+   * conflict.
+   */
   readonly bytes: Uint8Array | undefined;
   readonly contentType: string;
   /** The value that all writers started from. Undefined if a part of it is not known, or if pairs of versions have different ones. */
   ancestor(): Held | undefined;
-  /** For each version, what it is known to have changed. */
+  /** For each version, the paths that it is known to have changed since the common ancestor. */
   changed(): readonly (readonly ChangedPath[])[];
 }
 
-/** A value as it is stored, and as a schema has shown it. Both may leave out the members that are equal. */
+/**
+ * A value in two forms: as it is stored, and as the client's schema has shown it to the writer, with defaults and
+ * migrations applied. Both forms may leave out the members in which they are equal.
+ */
 export type Start = readonly [stored: Json, shown: Json];
 
 export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "mergeText"> {
-  /** Default: `digests`. */
+  /** How much the record keeps of the values that the write replaces. The default is `digests`. */
   readonly changes?: ChangesSetting | undefined;
-  /** 8 bytes that are the same for all attempts of the write. With them, its changes of counters get receipts (decision 82). */
+  /**
+   * An 8-byte ID that is the same for all attempts of the write. It is stored with the write's increments, so that a
+   * merge counts a retried increment only once (decision 82).
+   */
   readonly receipt?: Uint8Array | undefined;
-  /** Under the rule `attributes`: whether the write has added to the number, or edited the list, at these steps, instead of setting it. */
+  /**
+   * For a DynamoDB item (the rule `attributes`): whether the write has added to the number, or edited the list, at this
+   * path. False means that the write has assigned a new value.
+   */
   readonly isIncremented?: ((steps: readonly PathStep[]) => boolean) | undefined;
-  /** The writer has not read what it replaces. So it sets its counters, instead of adding to them. */
+  /**
+   * True if the writer has not read the value that it replaces. Such a write overwrites its counters, instead of
+   * incrementing them.
+   */
   readonly isBlind?: boolean | undefined;
   /**
    * The writer has not even checked whether the key has a value. If such writers create equal lists, the merge keeps
    * one of them, instead of joining them.
    */
   readonly hasNoContext?: boolean | undefined;
-  /** For a creation: like a put without a record, it does not share the expiry of its siblings (I1131). */
+  /**
+   * For a write that creates the key: the new version expires at its own time, as a put without a change record does.
+   * Otherwise it would share the expiry of its siblings (I1131).
+   */
   readonly expiresAlone?: boolean | undefined;
-  /** The writer has found no value, and has started from this one. It is the ancestor of concurrent creations. */
+  /**
+   * The default value from which the writer started, because its read found no value. A merge uses it as the common
+   * ancestor of concurrent creations.
+   */
   readonly initial?: Json | undefined;
-  /** Saves parsing the written value again, if it has these very bytes. */
+  /**
+   * The written value, if the caller has parsed it already. It is used only if `bytes` is the very array that is
+   * written.
+   */
   readonly parsed?: { readonly bytes: Uint8Array; readonly value: Json } | undefined;
-  /** What a schema has made of the value that the writer has read, or a function that looks for that (write/derived.ts). */
+  /**
+   * The value that the writer has read, as it is stored and as a schema has shown it, or a function that infers this
+   * pair. What the schema has added or converted is not recorded as the writer's change (write/derived.ts).
+   */
   readonly start?: Start | ((old: Json, next: Json) => Start | undefined) | undefined;
   /**
-   * Whether all attempts of the write with this dot are among the versions that were read. Its receipt may then be
-   * dropped.
+   * Whether all attempts of the write with this dot are among the versions that were read. If so, no duplicate of its
+   * increment can turn up later, and the counter may drop the increment's receipt.
    */
   readonly isSettled?: ((dot: Dot) => boolean) | undefined;
 }

@@ -15,7 +15,7 @@ import { hashOf, withHistories, type Exported } from "./history.js";
 import { renamed } from "./renaming.js";
 
 export interface CopyTarget {
-  /** All writes of the key that gets the copies. */
+  /** The version vector of the key to which the copies are written. */
   readonly vector: VersionVector;
   /** Whether the key's present versions remain as siblings of the copies. */
   readonly keepsOthers: boolean;
@@ -23,14 +23,18 @@ export interface CopyTarget {
 }
 
 export interface VersionCopy {
-  /** To be added to the context of the write. No version has one of these events as its dot, so they replace nothing. */
+  /**
+   * The clock of the original version, with its dots renamed. It must be added to the context of the write that stores
+   * the copy. No real version has one of these dots, so they replace nothing.
+   */
   readonly past: VersionVector;
   readonly changes: Uint8Array | undefined;
 }
 
 /**
- * One result for each version. If their histories are missing, the versions get a common ancestor whose value is not
- * known, so each difference between them is a conflict (I639).
+ * Returns a clock and a change record for each exported version, with which the imported copies merge as the originals
+ * did. If the export has no usable histories, the copies get a common ancestor whose value is not known, so each
+ * difference between them is a conflict (I639).
  */
 export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing: Hashing): VersionCopy[] {
   if (given.length < 2) return given.map(() => ({ past: VersionVector.EMPTY, changes: undefined }));
@@ -43,9 +47,9 @@ export function copiesOf(given: readonly Exported[], target: CopyTarget, hashing
 }
 
 /**
- * The lifetime under which the copied events are renamed. If the same versions are imported twice as siblings, they get
- * the same lifetime, so that their changes count once. Copies that replace the key's versions need a new lifetime,
- * because each of their clocks will cover all events that the key has had.
+ * Chooses the made-up actor (a lifetime) whose dots stand for the history of the copied versions. If the same versions
+ * are imported twice as siblings, they get the same lifetime, so that their changes count once. Copies that replace the
+ * key's versions need a new lifetime, because each of their clocks will cover all events that the key has had.
  */
 function lifetimeOf(given: readonly Exported[], { vector, keepsOthers }: CopyTarget, hashing: Hashing): Lifetime {
   const birth = new Reader(hashing.text, hashOf(given, hashing)).u48();

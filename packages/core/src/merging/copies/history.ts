@@ -24,8 +24,9 @@ const FORMAT = 1;
 const HASH_BYTES = 8;
 
 /**
- * One history for each version, or none at all if they would not help a merge. `versions`: the versions of one read
- * that have a value, the oldest first. Exporting a copy gives the same histories as exporting its original.
+ * Encodes each version's history (its clock and change record) for an export. The result is empty if histories would
+ * not help a later merge, as for a single version. `versions` has the versions of one read that are not tombstones, the
+ * oldest first. Exporting an imported copy gives the same histories as exporting its original.
  */
 export function historiesOf(versions: readonly MergeVersion[], hashing: Hashing): Uint8Array[] {
   const all = versions.length < 2 ? undefined : renamed(versions, { boot: 0, birth: 0 }, hashing);

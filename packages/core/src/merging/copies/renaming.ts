@@ -27,26 +27,36 @@ import { isBeforeAllWrites } from "../read/copied-clocks.js";
 import { sealAgain } from "./sealing-again.js";
 
 export interface Renamed {
-  /** The version's clock in the new names. */
+  /** The version's vector clock, with its actors renamed. */
   readonly past: VersionVector;
-  /** The copy's record. It has no placeholders, so it does not depend on the copy's dot or stamp. */
+  /**
+   * The version's change record, with its actors renamed. It has no placeholders, so it does not depend on the dot or
+   * the timestamp that the copy will get.
+   */
   readonly changes: Uint8Array;
 }
 
-/** These limit the work that a forged history can cause. */
+/**
+ * Limits on the number of actors and dots in imported histories. An import file may be forged, and must not cause
+ * unbounded work.
+ */
 const ACTORS_MAX = 8_192;
 const DOTS_BEYOND_BYTES = 65_536;
 
 /**
- * The event with which the history of a copy begins. It replaces the empty marks that mean "before all writes".
- * Otherwise the copy and a version that knows nothing of it would seem to have started from the same empty key, and
- * their counters would be added.
+ * The artificial first event in the history of an imported or restored version. It replaces the empty marks that mean
+ * "before all writes". Otherwise this version and one that knows nothing of the import would seem to have started from
+ * the same empty key, and their counters would be added up.
  */
 function startOf({ boot, birth }: Lifetime): Dot {
   return { actor: { instance: COPIED_INSTANCE, boot, birth, chain: 0 }, n: 1 };
 }
 
-/** Undefined if the versions say nothing about their ancestors, or if their clocks are too large for a key. */
+/**
+ * Returns each version's clock and change record with all actors renamed to made-up ones in `lifetime`, for an export,
+ * an import or an undo. Undefined if the versions have no information about their common ancestor, or if the renamed
+ * clocks would be too large for a key.
+ */
 export function renamed(
   versions: readonly MergeVersion[],
   lifetime: Lifetime,
@@ -57,7 +67,8 @@ export function renamed(
   const clocks = versions.map(({ clock }) => clock);
   const common = clocks.reduce((a, b) => a.intersection(b));
   const haveAncestor = common.isEmpty ? clocks.some(mayBeShortened) : !isBeforeAllWrites(common);
-  // A put that has read nothing sets its counters, which is known without a record.
+  // A put without a read is useful to a merge even without a change record, because it is known to have overwritten its
+  // counters.
   const isPlain = (version: MergeVersion): boolean => version.changes === undefined && !isBlindPut(version);
   if (haveAncestor && versions.every(isPlain)) return undefined;
   const roots = versions.map((version) => recordOf(version, text));
@@ -89,13 +100,14 @@ export function renamed(
 interface Column {
   readonly actor: Actor;
   readonly seen: readonly number[];
-  /** Whether a record names it. */
+  /** Whether one of the versions' change records has a dot of this actor. */
   readonly isNamed: boolean;
 }
 
 /**
- * The actors of all clocks and records, sorted; undefined if there are too many. A clock stores consecutive chains with
- * equal counters as one run. Unless a record names them, the first chain of each run represents the rest.
+ * Lists the actors in all the versions' clocks and records, sorted. Undefined if there are too many. A clock stores
+ * consecutive actors (chains) with equal counters as one run. Only the first actor of each run is listed, unless a
+ * record mentions the others.
  */
 function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode[]): Column[] | undefined {
   const named = new Set<Actor>();
@@ -127,8 +139,9 @@ function columnsOf(versions: readonly MergeVersion[], roots: readonly ChangeNode
 }
 
 /**
- * The actors that need a new name. One that no record names is needed only if it distinguishes the common ancestors of
- * different pairs of versions. So a copy of a copy needs no more names than the first copy.
+ * Selects the actors that the renamed clocks must keep. An actor that no change record mentions is needed only if it
+ * distinguishes the common ancestors of different pairs of versions. So copying a copy needs no more actors than the
+ * first copy has.
  */
 function neededOf(columns: readonly Column[]): Column[] {
   const known = new Set(columns.flatMap(({ seen, isNamed }) => (isNamed ? seen.join() : [])));
@@ -158,7 +171,8 @@ function newestIn(root: ChangeNode): number {
 }
 
 /**
- * Applies the new names to a record. Actors keep their order and events their numbers, because receipts depend on both.
+ * Renames the actors in a change record. The actors keep their order, and their events keep their numbers, because the
+ * receipts of increments depend on both.
  */
 class Names {
   readonly #actors: ReadonlyMap<string, Actor>;
@@ -189,7 +203,8 @@ class Names {
         since: this.since(provenance.since),
       },
       marks: this.since(marks),
-      // The copy counts as having removed any field that only the value which it replaces had.
+      // The root always gets removals, so that the copy counts as having removed any field that only the overwritten
+      // value had.
       removals: isRoot ? this.since(removals) : this.#marks(removals),
       earlier: earlier.map((each) => ({ ...each, since: this.since(each.since) })),
       tally: tally && {

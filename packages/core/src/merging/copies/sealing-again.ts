@@ -24,8 +24,9 @@ import { contentOf, linesOf } from "../record/contents.js";
 type Rename = (since: Marks) => Marks;
 
 /**
- * Modifies `roots`, the records of the versions. A value that cannot be recovered from all versions together keeps its
- * old digest and loses its share, so it stays unknown.
+ * Seals the earlier values in `roots`, the versions' change records, again with the renamed dots as their salt. A value
+ * must first be recovered from all versions together. If that fails, it keeps its old digest and loses its secret
+ * share, so it stays unknown.
  */
 export function sealAgain(
   versions: readonly MergeVersion[],
@@ -58,9 +59,12 @@ function sealBelow(path: MergePath, nodes: readonly ChangeNode[], rename: Rename
   }
 }
 
-/** The sealed values of one path that a version still has, or of which two versions have shares. */
+/**
+ * Recovers the sealed (unreadable) earlier values of one path. That is possible for a value that some version still
+ * has, or of which two versions have secret shares.
+ */
 class Revealed {
-  /** By digest. */
+  /** The recovered values, by their digests. */
   readonly #values = new Map<string, Json>();
 
   constructor(
@@ -111,7 +115,10 @@ class Revealed {
   }
 }
 
-/** The earlier values whose salts contain dots. The ancestor of a carried candidate is salted without any. */
+/**
+ * The entry's sealed earlier values that must be sealed again when dots are renamed, because their salt contains dots.
+ * That excludes the ancestor which is stored with a carried conflicting value, whose salt has none.
+ */
 function saltedIn(entry: PathEntry): Earlier[] {
   return carriedBy(entry) === undefined ? entry.earlier.filter(({ kept }) => sealedIn(kept).length > 0) : [];
 }

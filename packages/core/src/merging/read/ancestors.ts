@@ -30,12 +30,17 @@ export class Ancestors {
 
   constructor(private readonly versions: readonly MergeVersion[]) {}
 
-  /** What the path held after exactly the writes that both clocks cover. */
+  /**
+   * The common ancestor of two clocks at a path: what the path held after exactly the writes that both clocks cover.
+   */
   between(path: MergePath, a: VersionVector, b: VersionVector): Old {
     return this.#cutOf(a, b).oldAt(path);
   }
 
-  /** The ancestor that all pairs of these sides share. Undefined if one pair's is not known, or if they differ. */
+  /**
+   * The value that the path had in the common ancestor of these sides. Undefined if that is not known for some pair of
+   * sides, or if different pairs have different ancestors.
+   */
   common(path: MergePath, sides: readonly Side[]): Held | undefined {
     let common: Held | undefined;
     for (const a of sides) {
@@ -71,7 +76,8 @@ class Cut {
   readonly #parts = new Map<Held, Map<Shape, Parts | undefined>>();
 
   /**
-   * `isWitness`: for each version, whether it has seen all of `events`. It is undefined if the clocks may have been
+   * `events` has the writes whose result is to be reconstructed. `isWitness` says for each version whether it has seen
+   * all of them, because only such a version's record can be used. `isWitness` is undefined if the clocks may have been
    * pruned, so that `events` is not reliable. No ancestor is known then.
    */
   constructor(
@@ -91,14 +97,16 @@ class Cut {
   }
 
   /**
-   * Tries the cheapest source first: a witness that has not changed the path, an earlier value, and then undoing a
-   * witness's changes part by part.
+   * Finds what the path held after the writes in `events`. It uses the versions that have seen all those writes (the
+   * witnesses), and tries the cheapest source first: a witness that has not changed the path since, then an earlier
+   * value in a record, and then undoing a witness's changes part by part.
    */
   #find(path: MergePath): Old {
     const witnesses = this.#witnesses(path);
     const unchanged = witnesses.find(({ at }) => coversAll(this.events, at.marks));
     if (unchanged?.at.value !== undefined) return { value: unchanged.at.value };
-    // A witness that lacks the path may only lack the schema that has shown it to the others.
+    // A default or a migrated field that a schema has derived from the old data counts as part of the old value. A
+    // version that lacks the path may just come from a client without that schema.
     const derived = witnesses.find(({ at }) => isDerivedFrom(at, this.events));
     if (derived !== undefined) return { value: derived.at.value };
     const replaced = this.#replacedAt(path);
@@ -139,8 +147,8 @@ class Cut {
   }
 
   /**
-   * The side's value with all changes after the cut undone, part by part. Undefined if one part's old value is not
-   * known.
+   * The side's value with all changes that came after the writes in `events` undone, part by part. Undefined if one
+   * part's old value is not known.
    */
   #undone(path: MergePath, side: Side): Held | undefined {
     const { shape, children } = side.at.node ?? {};
@@ -186,14 +194,20 @@ function isDerivedFrom({ value, node, entry }: Cursor, events: VersionVector): b
   return since !== undefined && coversAll(events, since);
 }
 
-/** Whether a writer has started from an `initial` value. That is then the ancestor, although no write has stored it. */
+/**
+ * Whether a writer of this key found no value, and started from its default (`initial`). That default is then the
+ * common ancestor, although no write has stored it.
+ */
 function hasInitialValue({ way, sides }: MergePath): boolean {
   if (way !== undefined) return hasInitialValue(way.parent);
   const isInitial = ({ since, kept }: Earlier): boolean => since.length === 0 && kept.kind !== "absent";
   return sides.some(({ at: { entry } }) => entry.marks.length === 0 || entry.earlier.some(isInitial));
 }
 
-/** A part that was removed from the index `at`, or added if that is -1. */
+/**
+ * The removal or addition of a member or element, which is to be undone. `at` is the index from which the part was
+ * removed, or -1 if it was added.
+ */
 interface Move {
   readonly key: string;
   readonly stamp: number;

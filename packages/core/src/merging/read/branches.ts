@@ -1,7 +1,7 @@
 /**
- * Merges concurrent edits of one candidate while its conflict stays open (I906). This is for candidates that are
- * objects, sets or lists with ids. The edited copies of a candidate are its branches. The edits of a value that another
- * writer has removed are merged in the same way (I1473).
+ * Merges concurrent edits of one conflicting value (a candidate) while its conflict stays open (I906). This is for
+ * candidates that are objects, sets or lists with ids. The edited copies of a candidate are called its *branches*.
+ * Concurrent edits of a value that another writer has removed are merged in the same way (I1473).
  *
  *     conflict between   "none" and { "city": "Rome" }
  *     Ada adds zip       "none" and { "city": "Rome", "zip": 1 }
@@ -37,8 +37,9 @@ export function branchesAmong(path: MergePath, sides: readonly Side[]): Side[][]
 }
 
 /**
- * The objects, and the lists, that would be merged part by part if no other side had removed the value or changed its
- * type. Each group has at least two sides.
+ * For a conflict in which some side has removed the value or changed its type: finds the groups of other sides that can
+ * still be merged with each other part by part. There is at most one group of objects and one of lists, each with at
+ * least two sides.
  */
 export function alikeAmong(path: MergePath, sides: readonly Side[]): Side[][] {
   if (sides.length < 3 || sides[0]?.at.isWhole === true || isReadAs05(path)) return [];
@@ -51,8 +52,9 @@ export function alikeAmong(path: MergePath, sides: readonly Side[]): Side[][] {
 }
 
 /**
- * Whether one write has carried two of these sides as different candidates. The clock of each then covers the changes of
- * the other, which a merge by parts would take for replaced.
+ * Whether two of these sides are different values of one open conflict, which a later write has stored again. Each
+ * one's clock then covers the changes of the other, so a merge part by part would wrongly treat those changes as
+ * superseded.
  */
 function haveRivals(sides: readonly Side[]): boolean {
   const carriers = sides.flatMap(({ at, version: { clock } }) => {
@@ -66,7 +68,11 @@ function haveRivals(sides: readonly Side[]): boolean {
   );
 }
 
-/** The group as it would be if the candidate had never been carried: only the edits below it are changes. */
+/**
+ * Prepares edited copies of one conflicting value (`group`) for a merge with each other. In their entries, the write
+ * that stored the value again is replaced by the write that first set it. Only the edits inside the value then count as
+ * changes.
+ */
 export function withoutCarrying(path: MergePath, group: readonly Side[]): { path: MergePath; sides: Side[] } {
   const all = path.sides.map((side) => {
     const { value, node, above, stamp } = side.at;

@@ -17,7 +17,10 @@ import type { Side } from "./merge-path.js";
 import type { Candidate } from "../types.js";
 import { writersOf } from "../record/writers.js";
 
-/** The candidates, the oldest first. */
+/**
+ * The distinct values among the sides of a conflict, the oldest first, each with its time, and its writer and site if
+ * those are known.
+ */
 export function candidatesOf(sides: readonly Side[], text: TextCodec): Candidate[] {
   const candidates: { value: Json | undefined; versions: number[]; stamp: Stamp }[] = [];
   for (const { at, index } of sides) {
@@ -51,12 +54,13 @@ export function markedCandidates(candidates: readonly Candidate[], sides: readon
       ({ at: each }) => marksOfChanges(each),
     );
     let origin = boundedMarks(holders, ({ at: each }) => carriedBy(each.node?.entry)?.origin ?? marksOfChanges(each));
-    // Conflicting edits of one candidate have split it in two. Each needs its own origin, or later merges would treat
-    // them as one candidate again.
+    // If conflicting edits have split one candidate in two, both halves have the same `origin` (the write that set the
+    // value). Each needs its own, or later merges would treat them as one candidate again.
     if (origins.some((other) => sameMarks(other, origin))) origin = [version.dot];
     origins.push(origin);
     const isEdited = isEditedCandidate(at.node?.entry) || group !== undefined;
-    // A carried value has entries for its parts only if it counts as edited (`isCarrier` in merge-path.ts).
+    // Keep the entries for the value's parts only if it will be stored as edited, with `marks` that differ from
+    // `origin`. Otherwise `isCarrier` in merge-path.ts would take those entries for a sign that the conflict is over.
     const parts = isEdited && at.node?.children !== undefined && !sameMarks(marks, origin) ? at.node : undefined;
     const { provenance } = at.node?.entry ?? {};
     return { ...candidate, marks, origin, setter: setterOf(candidate, sides), provenance, group, parts };

@@ -20,7 +20,10 @@ import type { PathRule } from "../values/rules.js";
 import { tallyBesideCopies } from "./copied-clocks.js";
 import type { Side } from "./merge-path.js";
 
-/** Adds to each side the increments that it lacks. A side that then has all of them lists them in `totals`. */
+/**
+ * For a counter that is in conflict: adds to each side the increments that were made while the conflict was open, and
+ * that the side lacks. A side that has all of them afterwards lists them in its `totals`.
+ */
 export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefined): readonly Side[] {
   const latest = new Map<string, Total>();
   for (const side of sides) {
@@ -42,7 +45,10 @@ export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefin
   );
 }
 
-/** The side with these totals added to its value and its tally. It is unchanged if that cannot be done exactly. */
+/**
+ * Adds to the side's value and tally the increments in `totals` that it has not seen. Returns the side unchanged if the
+ * missing amount cannot be computed exactly.
+ */
 function caughtUp(side: Side, totals: readonly Total[], rule: PathRule | undefined): Side {
   const { at, version } = side;
   let value = amountIn(at.value, rule);

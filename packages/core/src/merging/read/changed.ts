@@ -17,7 +17,10 @@ import { hasUnseenEntry, type MergePath } from "./merge-path.js";
 import type { ChangedPath } from "../types.js";
 import { placeOf } from "./walk.js";
 
-/** One list for each of the `count` versions that the caller passed to the merge, in that order. */
+/**
+ * Returns, for each version, the paths that it has changed since the common ancestor. The result has `count` lists, in
+ * the order in which the caller passed the versions to the merge.
+ */
 export function changedPaths(root: MergePath, ancestors: Ancestors, count: number): ChangedPath[][] {
   const changed = Array.from({ length: count }, (): ChangedPath[] => []);
   const shared: VersionVector = root.sides.map(({ version }) => version.clock).reduce((a, b) => a.intersection(b));
@@ -54,8 +57,8 @@ export function changedPaths(root: MergePath, ancestors: Ancestors, count: numbe
       if (child.sides.every(({ at }) => at.node === undefined) && isNewInAll(child)) note(child, sameJson);
       else visit(child);
     }
-    // The remaining tokens are parts that all versions have removed. They can be listed only if the token is a readable
-    // name.
+    // The remaining tokens (the names of children in the records) belong to parts that all versions have removed. Such
+    // a part can be listed only if its token is a readable name, and not a digest.
     for (const token of tokens) {
       const child = path.belowToken(shape, token);
       if (child.way?.key !== undefined) visit(child);

@@ -35,7 +35,10 @@ export interface Combining {
   readonly mergeText: MergeText | undefined;
 }
 
-/** The result of a rule for sides that are in conflict; undefined if it does not apply to their values. */
+/**
+ * Applies a merge rule (`newest`, `max`, `min`, `text` or `union`) to sides that are in conflict. Returns undefined if
+ * there is no such rule, or if it cannot merge their values.
+ */
 export function combined(
   rule: PathRule | undefined,
   path: MergePath,
@@ -71,8 +74,9 @@ function mergedText(path: MergePath, sides: readonly Side[], { ancestors, mergeT
 }
 
 /**
- * Merges counters, so that each change counts exactly once. It uses the tallies if it can, and otherwise the difference
- * from the ancestor. Undefined if a value is not a number, or if a side's changes are not known.
+ * Merges counters, so that each increment counts exactly once. It uses the running totals in the records (the tallies)
+ * if it can, and otherwise each side's difference from the common ancestor. Undefined if a value is not a number, or if
+ * a side's changes are not known.
  */
 export function summed(path: MergePath, sides: readonly Side[], ancestors: Ancestors): Counter | undefined {
   const { rule } = path.trail.rules;
@@ -87,13 +91,15 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
   const byTotals = (a: Counter, b: Counter): Decimal | undefined => {
     const one = addUnseen(a, b);
     const other = addUnseen(b, a);
-    // These differ only if the sides have counted from different numbers, such as two defaults. Neither is more right.
+    // Adding in either direction gives the same sum, unless the sides have counted from different start values, such as
+    // two defaults. Neither sum is then more right than the other.
     if (one !== undefined && other !== undefined && compareDecimals(one, other) !== 0) return undefined;
     return one ?? other ?? byStart(a, b);
   };
   const byStart = (a: Counter, b: Counter): Decimal | undefined => {
-    // The rule `count` records increments only in tallies. Anything else was an assignment, and assignments of the same
-    // value count as one, unless one of them has reset increments of the other side.
+    // The rule `count` (a number in a DynamoDB item) records every increment in a tally. Any other change was an
+    // assignment. Assignments of the same value count as one, unless one of them has reset increments of the other
+    // side.
     if (rule === "count") return hasDiscarded(a, b) || hasDiscarded(b, a) ? undefined : fromEqualStarts(a, b);
     const old = ancestors.between(path, a.clock, b.clock);
     // Both sides have resolved the same conflict. If they chose the same number, that counts as one resolution.
@@ -101,7 +107,8 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
     // Both sides have created the key, and their records no longer tell whether they set the counter or added to 0. In
     // release 0.2, every write added.
     if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
-    // A migration has given both the counter, each from changes that the other has not seen. What they share would count twice.
+    // The counter did not exist in the common ancestor, yet neither side starts from 0. So a schema migration has
+    // created it on each side, from different data. Adding the two would count their shared part twice.
     if (typeof old === "object" && old.value === undefined && isCounted && startOf(a) !== 0 && startOf(b) !== 0)
       return undefined;
     const base = typeof old === "object" ? (old.value === undefined ? 0 : old.value) : undefined;
@@ -118,8 +125,9 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
 }
 
 /**
- * Whether a put has overwritten the first counter, and the second has not seen that. A put from the history of a copy
- * does not count: it has a new dot, but is not new to a writer that has read what the copy replaced.
+ * Whether a put has overwritten the first counter, and the second has not seen that put. A put in the history of an
+ * imported or restored version does not count: the import gave it a new dot, but a writer that read the key before may
+ * well have seen the original.
  */
 function hasUnseenPut({ tally }: Counter, { clock }: Counter): boolean {
   const actors = unseenAssignment(tally, clock)?.marks.map(({ actor }) => actor);

@@ -1,4 +1,7 @@
-/** What a merge must know about the clocks of copied versions (docs/formats/history.md). */
+/**
+ * An import or an undo writes *copies* of versions, and gives the writes in their history new, made-up dots
+ * (docs/formats/history.md). These functions handle the clocks of such copies in a merge.
+ */
 import { COPIED_INSTANCE } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { hasUnseenCopy } from "../record/marks.js";
@@ -7,15 +10,19 @@ import type { Tally } from "../record/record.js";
 import type { Side } from "./merge-path.js";
 
 /**
- * Whether these events lie before the first write of the value. That is so if there are none, or if they have nothing
- * of a copy's history but its start (copies/renaming.ts). A copy's clock also covers the versions that it replaced, but
- * those are not its ancestors.
+ * Whether a set of writes, usually the intersection of two clocks, contains no write of the value. That is so if the
+ * set is empty. It is also so if, of the history of an imported or restored version, it has only the artificial first
+ * event (copies/renaming.ts). The clock of such a version also covers the versions that it replaced, but those are not
+ * its ancestors.
  */
 export function isBeforeAllWrites({ isEmpty, lifetimes }: VersionVector): boolean {
   return isEmpty || lifetimes.some(({ instance, runs }) => instance === COPIED_INSTANCE && runs.join() === "1,1");
 }
 
-/** Whether two versions may contain the same increments under different dots, because a copy has renamed them. */
+/**
+ * Whether two versions may contain the same increments under different dots, because an import or an undo has given
+ * those writes new dots. Their counters must not be added up then.
+ */
 export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
   const one = hasUnseenCopy(a.lifetimes, b);
   const other = hasUnseenCopy(b.lifetimes, a);
@@ -23,8 +30,9 @@ export function mayCountTwice(a: VersionVector, b: VersionVector): boolean {
 }
 
 /**
- * The side's tally, without the receipts of the increments that a copy in another side has replaced (I1173). The copy has
- * the same receipts under new dots. A merge would take them for retries and subtract them, although only the copy counts them.
+ * The side's tally, without the receipts of increments that another side has restored or imported (I1173). The restored
+ * version has replaced those increments, and has the same receipts under new dots. A merge would mistake the two sets
+ * for retries and subtract one, although only the restored version counts them.
  */
 export function tallyBesideCopies({ at: { tally }, version: { clock } }: Side, sides: readonly Side[]): Tally {
   let { totals } = tally;

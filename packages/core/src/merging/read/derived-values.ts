@@ -1,5 +1,6 @@
 /**
- * Merges what schemas have derived. A default such as a random code differs between two writers, although neither has changed it:
+ * Merges the values that clients' schemas have derived: defaults and migrated fields. A default such as a random code
+ * differs between two writers, although neither has changed it:
  *
  *     stored   { "title": "milk" }
  *     Ada      { "title": "tea",  "code": "x7" }                at 10:00
@@ -13,12 +14,15 @@ import { coversAll } from "../record/marks.js";
 import { isKeyed, type Shape } from "../values/shapes.js";
 import { hasSeen, hasUnseenEntry, type MergePath, type Side } from "./merge-path.js";
 
-/** Whether `side` has only derived its value, and `other` has changed the path, or has stored a derived value earlier. */
+/**
+ * Whether `side` loses against `other` without a conflict, because its value is only a default or a migrated field that
+ * a schema has derived. It loses if `other` has really changed the path, or has stored its own derived value earlier.
+ */
 export function yieldsTo(side: Side, other: Side): boolean {
   if (!isOnlyDerived(side.at, other.version.clock) || hasSeen(other, side)) return false;
   if (isOnlyDerived(other.at, side.version.clock))
     return (other.at.stamp - side.at.stamp || compareDots(other.version.dot, side.version.dot)) < 0;
-  // A derived value may stem from a change that this side has not seen.
+  // `other` also wins if it has only derived its value, but from a change that `side` has not seen.
   return hasUnseenEntry(other, side.version.clock) || isOnlyDerived(other.at, other.version.clock);
 }
 
@@ -35,7 +39,8 @@ export function haveOtherIds(path: MergePath, sides: readonly Side[], shape: Sha
     const levels = path.levels(shape);
     return [...(levels[here]?.parts?.keys() ?? [])].some((key) => {
       if (levels[there]?.parts?.has(key) === true) return false;
-      // No write has inserted the element on this side, and none has removed it on the other.
+      // The element is only in `side`, although no writer has inserted it there, and none has removed it from `other`.
+      // So it must be the same element under another id.
       const elements = path.below(shape, key).sides;
       return isDerivation(elements[here]?.at.entry) && elements[there]?.at.node === undefined;
     });

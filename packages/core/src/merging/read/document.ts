@@ -17,7 +17,7 @@ import { contentOf } from "../record/contents.js";
 
 export interface ShownDocument {
   readonly value: Json;
-  /** Laid out like the newest version. */
+  /** The bytes of `value`, with the indentation and line endings of the newest version. */
   readonly bytes: Uint8Array;
   readonly contentType: string;
   readonly questions: readonly OpenPath[];
@@ -26,8 +26,9 @@ export interface ShownDocument {
 type Options = Omit<MergeOptions, "decide">;
 
 /**
- * Undefined if no version has a JSON value. Versions of other types are ignored, and remain siblings of the document. A
- * delete that was concurrent with a change becomes the first candidate of a conflict at the path "" (I920).
+ * Merges a key's versions into one JSON document, with the newest conflicting value at each conflict. Undefined if no
+ * version has a JSON value. Versions of other types are ignored, and remain siblings of the document. A delete that was
+ * concurrent with a change becomes the first candidate of a conflict at the path "" (I920).
  */
 export function showDocument(
   versions: readonly MergeVersion[],
@@ -50,7 +51,10 @@ export function showDocument(
   return { ...shown, questions: [question, ...shown.questions.filter(({ path }) => path !== "")] };
 }
 
-/** As {@link showDocument}, without the question of a delete. */
+/**
+ * Like {@link showDocument}, but it ignores tombstones, and so reports no conflict between a delete and a concurrent
+ * change.
+ */
 export function showValues(
   versions: readonly MergeVersion[],
   rules: MergeRules,
@@ -62,12 +66,13 @@ export function showValues(
   const options = { text, keyedHash, mergeText, decide };
   const { kind, value, bytes, contentType } = mergeVersions(versions, rules, options);
   if (kind === "json") return { value: value as Json, bytes: bytes as Uint8Array, contentType, questions };
-  // Mark the other versions as deleted instead of removing them, because candidates refer to versions by index.
+  // Merge again without the versions that are not JSON. They are marked as deleted and not removed, because candidates
+  // refer to versions by index.
   const onlyJson = versions.map((each) => (contentOf(each, text).kind === "json" ? each : { ...each, deleted: true }));
   return showValues(onlyJson, rules, options);
 }
 
-/** A candidate with the stamp, the site and the writer of the newest of `writes`. */
+/** Creates a conflicting value that takes its timestamp, its site and its writer from the newest of `writes`. */
 function candidateOf(value: Json | undefined, versions: number[], writes: readonly MergeVersion[]): Candidate {
   const { stamp, origin, sites, dot } = writes.reduce((newest, each) => (each.stamp > newest.stamp ? each : newest));
   return { value, versions, stamp, ...siteField(sites?.[dot.actor.instance]), ...writerField(origin?.writer) };

@@ -24,9 +24,9 @@ import { linesOf } from "../record/contents.js";
 
 /**
  * What a path held in the past:
- * - a `Held`: this value, or none.
- * - `other`: a sealed value that cannot be recovered. It differs from the present values of all versions.
- * - `open`: a conflict.
+ * - a `Held`: the value is known, or the path is known to have been absent.
+ * - `other`: the record has only a digest of the value, which differs from the present values of all versions.
+ * - `open`: the path had an unresolved conflict.
  * - undefined: nothing is known.
  */
 export type Old = Held | "other" | "open" | undefined;
@@ -35,8 +35,8 @@ export type Old = Held | "other" | "open" | undefined;
 const GROWTH_MAX = 16;
 
 /**
- * What the path held after the writes in `cut`, according to the side's entry. Undefined if the entry's own write is in
- * the cut, or if its earlier values do not reach back that far.
+ * What the path held after exactly the writes in the clock `cut`, according to the earlier values in the side's entry.
+ * Undefined if `cut` already includes the entry's last change, or if the earlier values do not reach back that far.
  */
 export function earlierAt(path: MergePath, { at }: Side, cut: VersionVector): Old {
   const entry = at.node?.entry;
@@ -49,7 +49,10 @@ export function earlierAt(path: MergePath, { at }: Side, cut: VersionVector): Ol
   return decodeEarlier(path, second as Earlier, typeof between === "object" ? between.value : undefined);
 }
 
-/** The ancestor of a conflict, as it was stored with its carried candidates. */
+/**
+ * The value that a path had before its conflict began. A write that keeps a conflict open stores this value with each
+ * conflicting value, and this decodes the first that can be recovered.
+ */
 export function carriedAncestor(path: MergePath, carried: readonly Carried[]): Held | undefined {
   for (const { ancestor: kept } of carried) {
     const old = decodeEarlier(path, { kept, since: NO_MARKS, at: undefined }, undefined);
@@ -95,7 +98,10 @@ function sharesAt({ sides }: MergePath): Share[] {
   });
 }
 
-/** `shares`: all that have the digest of `sealed`. */
+/**
+ * Recovers a sealed earlier value by combining its secret share with that of another version. `shares` has all shares
+ * at this path with the same digest. Undefined if they are not enough.
+ */
 function fromShares({ trail }: MergePath, sealed: Sealed, shares: readonly Share[], salt: string): Json | undefined {
   for (const other of shares) {
     const value = unseal(sealed, other.sealed, salt, trail.hashing);
@@ -105,8 +111,9 @@ function fromShares({ trail }: MergePath, sealed: Sealed, shares: readonly Share
 }
 
 /**
- * Reconstructs a text from its kept lines. A sealed line is looked up in the other versions, or recovered from two
- * shares.
+ * Reconstructs an earlier text from the lines that a record has kept of it. Unchanged lines are copied from `next`, the
+ * text that replaced it. A line that is sealed (stored unreadably) is found by its digest in another version, or is
+ * recovered from the secret shares of two versions.
  */
 function textOf(path: MergePath, kept: readonly (KeptValue | Copy)[], salt: string, next: string): Old {
   const lines = linesOf(next);

@@ -24,9 +24,9 @@ interface Joined {
 }
 
 /**
- * The record of a value that is taken from one side. If it has no entry, it inherits one from above, and that will be
- * joined with the entries of the other sides. Where those differ, the value gets its own entry, so that their writes do
- * not seem to have changed it.
+ * The record node for a value that the merge takes from one side. A path without an entry inherits the entry above it,
+ * and in the merged record that entry will include the writes of all sides. So if the `others` inherit different marks,
+ * the value gets an explicit entry. Otherwise their writes would seem to have changed it.
  */
 export function takenAmong(
   { value, node, above }: Cursor,
@@ -39,12 +39,16 @@ export function takenAmong(
   return { entry, shape: node?.shape, children: node?.children };
 }
 
-/** The entry of a value that was computed from all these values as wholes, for example by a rule. */
+/**
+ * The record entry for a merged value that was computed from the whole values of these cursors, for example by a merge
+ * rule. It covers the changes of all of them.
+ */
 export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): PathEntry {
   const marks = unionOf(cursors.map((at) => at.marks));
   const isExact = cursors.every(({ node }) => node?.entry?.isExact === true && node.children === undefined);
   const stamp = Math.max(...cursors.map((at) => at.stamp));
-  // A number or a text has no paths below it, of which one could have been removed.
+  // A number or a string has no paths below it that could have been removed, so `removals` need not cover all its
+  // changes.
   const isLeaf = ({ value, isWhole }: Cursor): boolean => isWhole || (value !== undefined && typeof value !== "object");
   const own = cursors.map(({ node }) => node?.entry?.removals ?? NO_MARKS);
   const removals = !isAbsent && cursors.every(isLeaf) ? unionOf(own) : marks;
@@ -52,8 +56,8 @@ export function joinWholes(cursors: readonly Cursor[], isAbsent: boolean): PathE
 }
 
 /**
- * The record of a value that was merged part by part. `merged` has the records of the parts that differed, by token. The
- * cursors must be in `shape`.
+ * The record node for a value that was merged part by part. `merged` has the nodes of the parts that differed, by their
+ * names in the record. The records of all `sides` must already be split in `shape`.
  */
 export function joinParts(
   sides: readonly Joined[],
@@ -73,8 +77,9 @@ export function joinParts(
   return isOpen ? { entry, shape, children, open: "below" } : { entry, shape, children };
 
   /**
-   * The sides of a child that is equal in all versions. Its value is not at hand, and only its presence matters. `{}`
-   * stands in for it, because an object gets the widest marks, which is safe.
+   * The sides of a child whose value is equal in all versions. That value is not available here, and only its presence
+   * matters. `{}` stands in for it, because an object's marks also include the removals below it, and too many marks
+   * are safe.
    */
   function below(token: string): Joined[] {
     const nodes = sides.map(({ at }) => at.node?.children?.get(token));
@@ -101,7 +106,7 @@ function withAllRemovals(element: ChangeNode, token: string, sides: readonly Joi
   return hasSeenAll ? element : { ...element, entry: { ...entry, removals, earlier: NO_EARLIER } };
 }
 
-/** The record of a value that all sides have. */
+/** Merges the records of a path at which all sides have the same value. */
 export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
   const cursors = sides.map(({ at }) => at);
   if (cursors.every(({ node }) => node === undefined)) return undefined;
@@ -118,7 +123,10 @@ export function joinEqual(sides: readonly Joined[]): ChangeNode | undefined {
   return { entry: entry && provenance ? { ...entry, provenance } : entry, shape, children: undefined };
 }
 
-/** Joins the entries of the path itself. The result also applies to the paths below that have no entries. */
+/**
+ * Merges the sides' entries for this path, ignoring the entries of its children. The result also applies to the paths
+ * below that have no entries.
+ */
 function joinOwn(cursors: readonly Cursor[]): PathEntry | undefined {
   const entries = cursors.map(({ node }) => node?.entry);
   const [first] = entries;

@@ -23,7 +23,8 @@ export type Same = (a: Json | undefined, b: Json | undefined) => boolean;
 
 /** Drops each side that is superseded: another side has seen all its changes, and has a change that it has not seen. */
 export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
-  // Usually one side supersedes all others, so the last such side is tried first.
+  // Usually one side supersedes all others. So `last` remembers the side that superseded the previous one, and is tried
+  // first.
   let last: Side | undefined;
   const left = sides.filter((side) => {
     const supersedes = (other: Side): boolean => hasSeen(other, side) && !hasSeen(side, other);
@@ -35,12 +36,13 @@ export function withoutSuperseded(sides: readonly Side[]): readonly Side[] {
 }
 
 /**
- * Drops the carried candidates that another side had already seen when it changed the path. Their new dots make them
- * look like concurrent changes, but carrying a value does not change it. The other side has either resolved the
- * conflict, or belongs to a write whose versions carry the same candidates.
+ * Drops the values of an old conflict that another side has already dealt with. A write that leaves a conflict open
+ * stores (carries) each conflicting value again under a new dot. That looks like a concurrent change, but is none. So a
+ * carried value is dropped if another side had seen the original value when it changed the path. That side has either
+ * resolved the conflict, or belongs to a write that carries the same values.
  *
  * Call this only once for a path. A second call would not know which sides the first has dropped, and could drop the
- * remaining carriers of the same candidates.
+ * remaining copies of the same values.
  */
 export function withoutDecided(
   sides: readonly Side[],
@@ -57,14 +59,14 @@ export function withoutDecided(
       ([side, marks]) => coversAll(version.clock, marks) && !coversAll(side.version.clock, entry.marks),
     );
   if (sides.some(hasDecidedAbove)) return sides.filter((side) => !changes.has(side));
-  // Sides that carry a conflict further down are dropped together or not at all. If only some stayed, they would
-  // supersede the candidates of the others.
+  // The sides whose conflict is at a deeper path are dropped together or not at all. If only some of them stayed, the
+  // conflicting values of the others would be lost.
   const below = carrying.filter(({ at }) => carriedBy(at.node?.entry) === undefined);
   const units = [below, ...carrying.filter((side) => !below.includes(side)).map((side) => [side])];
   const decided = new Set<Side>();
   /**
-   * The sides that were dropped because another write carries their candidates too. The other versions of their own
-   * write must not displace any side after that, or both sets of carriers could be lost.
+   * The sides that were dropped because a second write has stored the same conflicting values. After that, the
+   * remaining versions of the first write must not displace any side, or the values could be lost from both writes.
    */
   const yielded: Side[] = [];
   for (const other of [...sides.filter((side) => !changes.has(side)), ...carrying.toReversed()]) {
@@ -83,11 +85,12 @@ export function withoutDecided(
 }
 
 /**
- * Like {@link withoutDecided}, for candidates that may have been edited while their conflict was open. A write that has
- * seen the original candidate replaces it, even if it has missed an edit. But the edit must not be lost, so a side
- * stays if it has one that the remaining sides lack.
+ * Drops the values of an old conflict that another side has resolved or stored again, like {@link withoutDecided}. This
+ * variant also handles values that were edited while their conflict was open. A write that has seen the original value
+ * replaces it, even if it has missed an edit. But the edit must not be lost, so a side stays if it has an edit that the
+ * remaining sides lack.
  *
- * `groups`: sides that are merged with each other, and so are dropped together or not at all.
+ * Each of `groups` has sides that will be merged with each other, and so are dropped together or not at all.
  */
 export function withoutReplaced(sides: readonly Side[], groups: readonly (readonly Side[])[]): readonly Side[] {
   const originOf = ({ at }: Side): Marks | undefined =>
@@ -133,7 +136,10 @@ export class Judge {
     return sides.every((side) => this.#hasVerdictAgainstAll(side, sides, "changed"));
   }
 
-  /** Whether some side has a different value, and `side` gets this verdict against each such side. */
+  /**
+   * Whether `side` is `changed`, or `unchanged`, since its common ancestor with every side that has a different value.
+   * False if no side has a different value.
+   */
   #hasVerdictAgainstAll(side: Side, sides: readonly Side[], verdict: "changed" | "unchanged"): boolean {
     let isFound = false;
     for (const other of sides) {
@@ -150,28 +156,35 @@ export class Judge {
     if (hasUnseenEntry(side, other.version.clock) || yieldsTo(other, side)) return "changed";
     // A put that overwrites a counter is a change even if it writes the old number, because it resets the counter.
     if (this.path.trail.rules.rule === "sum" && unseenAssignment(side.at.tally, other.version.clock)) return "changed";
-    // No write has touched this path. It comes from the other side's `initial` value, so this side has not removed it.
+    // No write has touched this path. The other side has it from its default (`initial`) value, so this side has not
+    // removed it.
     if (side.at.value === undefined && side.at.marks.length + other.at.marks.length === 0) return "unchanged";
-    // Both have seen the same changes and still differ, so they were merged with different rules.
+    // Both sides have seen the same changes and still differ, so earlier merges must have used different rules.
     if (hasSeen(side, other) && hasSeen(other, side)) return undefined;
     if (lacksDerived(side, other)) return "unchanged";
     if (lacksDerived(other, side)) return "changed";
     const old = this.ancestors.between(this.path, side.version.clock, other.version.clock);
     if (typeof old === "object") return this.same(side.at.value, old.value) ? "unchanged" : "changed";
     if (old === undefined && hasNeverHad(side, other)) return "unchanged";
-    // `other` means that the ancestor differs from all present values. For the order of a list that proves no move,
-    // because the list of ids also differs when an element is added.
+    // The result "other" means that the ancestor differs from all present values, so this side has changed. That does
+    // not hold for the order of a list, because the list of ids also differs when an element is only added.
     return old === "open" || (old === "other" && this.path.way?.isOrder !== true) ? "changed" : undefined;
   }
 }
 
-/** Unless its record names a removal, a side that lacks a derived value has no schema that shows it (I1190). */
+/**
+ * Whether `side` lacks this path only because its writer did not have the schema that gave `other` a default or a
+ * migrated field here. That is assumed unless the record of `side` shows that it has removed the path (I1190).
+ */
 function lacksDerived(side: Side, other: Side): boolean {
   const isDerived = other.at.value !== undefined && derivedSince(other.at.entry) !== undefined;
   return isDerived && side.at.value === undefined && !hasUnseenEntry(side, other.version.clock);
 }
 
-/** A side cannot have removed a path that was created by a write which it has not seen (I626). */
+/**
+ * Whether `side` lacks the path because it has never seen the write that created it in `other`. It then cannot have
+ * removed the path (I626).
+ */
 function hasNeverHad({ at, version: { clock } }: Side, other: Side): boolean {
   const birth = at.value === undefined ? birthOf(other.at.entry) : undefined;
   return birth !== undefined && !birth.some((dot) => clock.covers(dot)) && !mayBeShortened(clock);

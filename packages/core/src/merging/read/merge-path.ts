@@ -16,16 +16,19 @@ import { withElementEntries } from "../sequences/keyed-lists.js";
 import { identityIn, partsIn, possibleShapes, stepTo, type Parts, type Shape } from "../values/shapes.js";
 import type { MergeVersion } from "../types.js";
 
-/** The path in one version. `index`: the version's place in the list that the caller passed. */
+/**
+ * One version's value at a path, with what its record says about it (`at`). `index` is the version's position in the
+ * list that the caller passed to the merge.
+ */
 export interface Side {
   readonly version: MergeVersion;
   readonly index: number;
   readonly at: Cursor;
-  /** Set if this side is the result of merging several sides, which are these. */
+  /** Set if this side is not a stored version, but the result of merging several sides. It lists those sides. */
   readonly group?: readonly Side[];
   /**
-   * For a counter in conflict: the increments made while it was open. Set once the value includes them
-   * (carried-sums.ts).
+   * For a counter that is in conflict: the increments that were made while the conflict was open. It is set once this
+   * side's value includes them (carried-sums.ts).
    */
   readonly totals?: readonly Total[];
 }
@@ -38,8 +41,8 @@ export interface Level {
 }
 
 /**
- * How a path is reached from its parent. `key` is undefined for the order of a list, and for a part that no version has
- * any more, and whose token does not reveal its key.
+ * How a path is reached from its parent. `key` is the member's name or the element's ID. It is undefined for the order
+ * of a list, and for a part that all versions have removed and that the records name only by a digest.
  */
 export interface Way {
   readonly parent: MergePath;
@@ -52,14 +55,17 @@ export class MergePath {
   #levels: Map<Shape, readonly Level[]> | undefined;
   #keys: Map<Shape, ReadonlyMap<string, string>> | undefined;
 
-  /** `sides`: of all versions, the oldest first. */
+  /** `sides` has the value of every version at this path, the oldest version first. `way` is undefined for the root. */
   constructor(
     readonly trail: Trail,
     readonly sides: readonly Side[],
     readonly way?: Way,
   ) {}
 
-  /** The shape that the values of these sides have; undefined if they can only be compared as wholes. */
+  /**
+   * How the values of these sides can be split for a merge: as objects, as sets, or as lists with ids. Undefined if
+   * they have no such shape in common.
+   */
   shapeOf(sides: readonly Side[]): Shape | undefined {
     const values = sides.map(({ at }) => at.value);
     return possibleShapes(values, this.trail.rules.rule).find((shape) =>
@@ -75,14 +81,17 @@ export class MergePath {
     return levels;
   }
 
-  /** The part with this key, which at least one version has. */
+  /** The path of the member or element with this key. At least one version must have that part. */
   below(shape: Shape, key: string): MergePath {
     const values = this.levels(shape).map(({ parts }) => parts?.get(key));
     const step = stepTo(shape, key, values.find((value) => value !== undefined) as Json);
     return this.#child(this.trail.below(step), values, { parent: this, shape, key, isOrder: false });
   }
 
-  /** The part that a record names. */
+  /**
+   * The path of the member or element that a change record calls `token`. It may be a part that no version has any
+   * more.
+   */
   belowToken(shape: Shape, token: string): MergePath {
     const key = this.#keysByToken(shape).get(token);
     if (key !== undefined) return this.below(shape, key);
@@ -91,7 +100,10 @@ export class MergePath {
     return this.#child(trail, [], { parent: this, shape, key: name, isOrder: false });
   }
 
-  /** The order of a keyed list, as one more part: a list of identities. */
+  /**
+   * The order of a list with ids, as a virtual child of the list. Each version's value there is the list of its
+   * elements' ids.
+   */
   order(shape: Shape): MergePath {
     const values = this.levels(shape).map(({ parts }) => parts && identitiesIn(parts, shape));
     return this.#child(this.trail.belowToken(ORDER), values, { parent: this, shape, key: undefined, isOrder: true });
@@ -120,8 +132,9 @@ export class MergePath {
 
 function levelOf(trail: Trail, { at: whole, version }: Side, shape: Shape): Level {
   const parts = partsIn(whole.value, shape);
-  // A list that does not have this shape may still contain any element, so it counts as changed by its own write. Any
-  // other value certainly has no such parts, since its last change.
+  // A value that cannot be split in this shape gets one upper bound for all parts. A list may still contain any
+  // element, so its parts count as changed by the version's own write. Any other value has certainly had no such parts
+  // since its last change.
   const marks = isJsonList(whole.value) ? [version.dot] : undefined;
   const at = parts === undefined ? whole.bounded(marks ?? whole.marks) : withElementEntries(trail, whole, shape);
   return { at, parts, above: at.forParts };
@@ -131,7 +144,10 @@ export function identitiesIn(parts: Parts, shape: Shape): Json[] {
   return Array.from(parts.values(), (element) => identityIn(element, shape) as Json);
 }
 
-/** Release 0.5 merges neither concurrent moves in a list with ids, nor the edits of a value that a third writer has replaced. */
+/**
+ * Whether this merge imitates a client of release 0.5 or earlier. Those releases merge neither concurrent moves in a
+ * list with ids, nor concurrent edits of a value that a third writer has replaced.
+ */
 export function isReadAs05({ sides }: MergePath): boolean {
   return sides[0]?.version.isReadAs05 === true;
 }
@@ -141,7 +157,10 @@ export function hasSeen(side: Side, other: Side): boolean {
   return coversAll(side.version.clock, other.at.marks);
 }
 
-/** Whether the record names a change, at or below the path, that the clock does not cover. */
+/**
+ * Whether the side's record proves a change, at or below this path, that the clock does not cover. Entries that are
+ * only upper bounds do not count.
+ */
 export function hasUnseenEntry({ at }: Side, clock: VersionVector): boolean {
   let isFound = false;
   eachEntry(at.node, ({ isExact, marks }) => (isFound ||= isExact && !coversAll(clock, marks)));
@@ -149,8 +168,8 @@ export function hasUnseenEntry({ at }: Side, clock: VersionVector): boolean {
 }
 
 /**
- * Whether the side's value is a carried candidate. It stops being one when a write that saw no conflict here changes
- * one of its parts.
+ * Whether the side's value is a conflicting value that a write has stored again, to keep its conflict open. It stops
+ * being one when a write that saw no conflict here changes one of its parts.
  */
 export function isCarrier({ at: { node } }: Side): boolean {
   return carriedBy(node?.entry) !== undefined && (node?.children === undefined || isEditedCandidate(node.entry));

@@ -32,7 +32,7 @@ interface Placed {
   readonly index: number;
 }
 
-/** Versions of one kind, ready to be merged. */
+/** Versions that are parsed and ready to be merged. They are all JSON, or all text. */
 interface Prepared {
   readonly kind: "json" | "text";
   readonly root: MergePath;
@@ -50,7 +50,10 @@ export function mergeVersions(versions: readonly MergeVersion[], rules: MergeRul
   );
 }
 
-/** One version is its own merge, so its record is decoded only for questions about its past. */
+/**
+ * The result for a key with only one version, which is simply that version. Its change record is decoded only if the
+ * caller asks for `changed()`. Undefined if the value is neither JSON nor text.
+ */
 function alone(placed: readonly Placed[], count: number, rules: MergeRules, options: MergeOptions): Merge | undefined {
   const { version } = placed[0] as Placed;
   const content = contentOf(version, options.text);
@@ -77,7 +80,8 @@ function merged(placed: readonly Placed[], count: number, rules: MergeRules, opt
   const walk = new Walk({ ancestors, mergeText, decide, isText: kind === "text", isRecorded: false });
   const { value, draft } = walk.merge(root, root.sides);
   const isComplete = walk.open.length === 0 && value !== undefined;
-  // If a version equals the result, its exact bytes are returned. The draft then takes its order of members too.
+  // If a version equals the merged value, that version's exact bytes are returned. The draft is then taken from it too,
+  // so that both have the same order of members.
   const same = isComplete ? root.sides.findLast(({ at }) => sameJson(at.value, value)) : undefined;
   const print = (result: Json): string =>
     kind === "text" && typeof result === "string" ? result : printJson(result, like);
@@ -93,7 +97,10 @@ function merged(placed: readonly Placed[], count: number, rules: MergeRules, opt
   };
 }
 
-/** The merged value with its record, for the write that follows. Undefined if the versions are not all of this kind. */
+/**
+ * Merges the versions that a writer has read, and also builds the merged value's change record, from which the write's
+ * record starts. Undefined unless all versions are of this `kind`.
+ */
 export function mergeForWrite(
   versions: readonly MergeVersion[],
   kind: "json" | "text",
@@ -108,7 +115,10 @@ export function mergeForWrite(
   return { ...walk.merge(root, root.sides), questions: walk.questions };
 }
 
-/** For questions about single paths. Undefined if the versions cannot be merged. */
+/**
+ * Parses the versions without merging them, for a caller that only wants the ancestors of single paths. Undefined if
+ * the versions cannot be merged.
+ */
 export function rootOf(
   versions: readonly MergeVersion[],
   rules: MergeRules,

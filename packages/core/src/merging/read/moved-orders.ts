@@ -1,14 +1,15 @@
 /**
  * Merges the order of a list with ids by the recorded moves of its elements (I1470, decision 100). Each move gives its
- * element a new place. The places of all versions are put into one order, like the items of a list without ids, and each
- * element takes the last of its places.
+ * element a new position, or *place*, written `c'` below. The places of all versions are put into one order, like the
+ * items of a list without ids. Each element then takes its most recent place.
  *
  *     Ada      c' a  b     d  e
  *     Bob            b  c  d  e  a'
  *     places   c' a  b  c  d  e  a'
  *     result   c     b     d  e  a
  *
- * If two writers have moved one element to different places, there is one result for each, and both have all other moves.
+ * If two writers have moved one element to different places, there is one result for each, and both have all other
+ * moves.
  */
 import { formatDot } from "../../versions/actor.js";
 import { Cursor } from "../record/cursor.js";
@@ -21,7 +22,7 @@ import { canonicalJson, sameJson, type Json } from "../values/json.js";
 import { withoutSuperseded } from "./judging.js";
 import { isCarrier, isReadAs05, type MergePath, type Side } from "./merge-path.js";
 
-/** Where one side has an element. */
+/** The position of one list element in one side. */
 interface Place {
   readonly side: Side;
   readonly id: Json;
@@ -30,17 +31,26 @@ interface Place {
   readonly move: Run | undefined;
   /** The writes that have put the element here, by moving or adding it. */
   readonly marks: Marks;
-  /** Whether the side is a carried candidate, and its rivals have the element elsewhere. */
+  /**
+   * Whether this position is part of an open conflict: the side is one conflicting order, and the others have the
+   * element elsewhere.
+   */
   readonly isCarried: boolean;
-  /** Equal for the sides that have this element in the same place, and for no other place. */
+  /**
+   * Names the position. Two sides have the same label if they have this element in the same position, and no other
+   * element or position has that label.
+   */
   label: string;
-  /** Whether another side has seen this place, and has moved the element on. */
+  /**
+   * Whether this position is out of date, because another side has seen it and has since moved the element elsewhere.
+   */
   isLeft: boolean;
 }
 
 /**
- * One side with the merged order and its moves, or else one for each candidate of a conflict. Undefined if there are no
- * concurrent moves, or if a side may have moves that its record does not name. `element`: the sides of the element with this key.
+ * Merges the orders of a list with ids by their recorded moves. Returns one side with the merged order, or one side for
+ * each conflicting order. Undefined if there are no concurrent moves, or if a side may have moves that its record does
+ * not list. `element` returns the sides at the path of the element with a given key.
  */
 export function mergedMoves(
   path: MergePath,
@@ -69,7 +79,8 @@ export function mergedMoves(
   const placesOf = (key: string): readonly Place[] => elements.get(key)?.places ?? [];
   for (const [at, list] of lists.entries()) for (const other of lists.slice(0, at)) joinAlike(other, list, placesOf);
 
-  // New places at one position are ordered by the last changes of their lists, as in a list without ids.
+  // If several sides have moved elements to the same position, those of the side whose list was changed earlier come
+  // first, as in a list without ids.
   const stamps = new Map(path.way?.parent.sides.map(({ version, at }) => [version, at.stamp]));
   const stampOf = ([first]: readonly Place[]): number => (first && stamps.get(first.side.version)) ?? 0;
   const oldestFirst = lists.toSorted((a, b) => stampOf(a) - stampOf(b));
@@ -83,7 +94,10 @@ export function mergedMoves(
   );
 }
 
-/** `element`: the side at the element itself. */
+/**
+ * Describes the position of one element in `side`, whose value is the list's order. `element` is the same version's
+ * side at the path of the element itself, and shows which write added it.
+ */
 function placeOf(side: Side, id: Json, key: string, move: Run | undefined, element: Side): Place {
   const entry = element.at.node?.entry;
   const marks = unionOf([move?.born ?? NO_MARKS, entry?.earlier[0]?.kept.kind === "absent" ? entry.marks : NO_MARKS]);
@@ -95,13 +109,17 @@ function hasSeen({ side }: Place, marks: Marks): boolean {
   return coversAll(side.version.clock, marks);
 }
 
-/** Labels the places of one element, and finds those that it has left. A move that all sides have seen makes no difference. */
+/**
+ * Compares the positions of one element in all sides, and sets their `label` and `isLeft`. A move that all sides have
+ * seen does not distinguish positions, so it is left out of the label.
+ */
 function compare(places: readonly Place[]): void {
   for (const place of places) {
     if (places.some((other) => other.isCarried || !hasSeen(other, place.marks)))
       place.label += ` ${place.marks.map(formatDot).join()}`;
   }
-  // A carried candidate has seen the places of its rivals, without having chosen between them.
+  // In an open conflict, each stored order has seen the positions in the others. That does not mean that it has
+  // replaced them.
   const replaces = (later: Place, place: Place): boolean =>
     later.label !== place.label &&
     hasSeen(later, place.marks) &&
@@ -110,7 +128,11 @@ function compare(places: readonly Place[]): void {
   if (left.length < places.length) for (const place of left) place.isLeft = true;
 }
 
-/** Two moves of an element lead to one place if it follows the same element in both lists, among those that they share. */
+/**
+ * Finds the elements that two sides have independently moved to the same position, and gives both positions one label,
+ * so that they do not conflict. Two positions are the same if they follow the same element, counting only the elements
+ * that both lists have.
+ */
 function joinAlike(one: readonly Place[], other: readonly Place[], placesOf: (key: string) => readonly Place[]): void {
   const pairsOf = (list: readonly Place[], side: Side | undefined): (readonly [Place, Place])[] =>
     list.flatMap((place) => {
@@ -127,25 +149,34 @@ function joinAlike(one: readonly Place[], other: readonly Place[], placesOf: (ke
   }
 }
 
-/** The places that an element may take, the newest move last. A mere exchange with a neighbour gives way to any other move. */
+/**
+ * Given the positions of one element in all sides, returns those that may win, the newest move last. Different
+ * positions in the result are a conflict. Outdated positions are dropped, and a mere swap with a neighbor loses against
+ * any other move.
+ */
 function contendersAmong(places: readonly Place[]): Place[] {
   const standing = places.filter(({ isLeft }) => !isLeft).sort((a, b) => a.side.at.stamp - b.side.at.stamp);
   const isCertain = ({ label, move, isCarried }: Place): boolean =>
     standing.some((other) => other.label !== label && (isCarried || !hasSeen(other, move?.changed ?? NO_MARKS)));
   const labels = standing.filter(isCertain).map(({ label }) => label);
-  // An element that several writers have added, or exchanged with a neighbour, stays where the oldest version has it.
+  // If the writers have only added the element, or swapped it with a neighbor, it stays where the oldest version has
+  // it.
   if (labels.length === 0) labels.push((places.find(({ isLeft }) => !isLeft) as Place).label);
   return standing.filter(({ label }) => labels.includes(label));
 }
 
 interface Merging {
   readonly sides: readonly Side[];
-  /** The labels of all places. */
+  /** The labels of all positions that any side gives to any element, in their merged order. */
   readonly order: readonly string[];
   readonly since: Marks;
 }
 
-/** `elements`: the contenders of each. In a dispute in which a side takes no part, its result has the newest move. */
+/**
+ * Builds the merged order, or one order for each side that takes part in a conflict. `elements` has, for each element,
+ * the positions that may win. If an element is in conflict between other sides, a side's order uses the newest of those
+ * positions.
+ */
 function resultsOf(elements: readonly (readonly Place[])[], { sides, order, since }: Merging): Side[] {
   const disputes = new Set(elements.filter((places) => places.some(({ label }) => label !== places[0]?.label)));
   const holders = new Set([...disputes].flat().map(({ side }) => side));

@@ -18,8 +18,9 @@ import { hasSeen, hasUnseenEntry, isCarrier, type Side, type MergePath } from ".
 import { mergedMoves } from "./moved-orders.js";
 
 /**
- * The sides that were not dropped. If their moves were merged, `moved` has the results. If their orders agree, `order`
- * is the result. Otherwise `judge` is set, and the caller applies a rule or reports a conflict.
+ * The result of merging the order of a list with ids. `sides` has the sides that were not dropped as superseded or
+ * unchanged. If their recorded moves could be merged, `moved` has the results. If their orders agree, `order` is the
+ * result. Otherwise `judge` is set, and the caller applies a merge rule or reports a conflict.
  */
 export interface MergedOrder {
   readonly sides: readonly Side[];
@@ -28,7 +29,10 @@ export interface MergedOrder {
   readonly judge?: Judge;
 }
 
-/** `element`: the sides of the element with this key. */
+/**
+ * Merges the order of a list with ids. `taking` has the sides that take part, whose values are lists of ids. `element`
+ * returns the sides at the path of the element with a given key.
+ */
 export function mergedOrder(
   path: MergePath,
   taking: readonly Side[],
@@ -52,7 +56,7 @@ export function mergedOrder(
     const same: Same = (a, b) => inSameOrder(settled(a), settled(b));
     const judge = new Judge(ancestors, path, same);
     sides = judge.withoutUnchanged(sides);
-    // The sides whose moves are not known may be out now.
+    // Try the recorded moves again, because the sides whose records lack them may have been dropped by now.
     moved = mergedMoves(path, sides, element);
     if (moved !== undefined) return { sides, moved };
     if (sides.some((a, at) => sides.slice(0, at).some((b) => !same(a.at.value, b.at.value)))) return { sides, judge };
@@ -66,8 +70,9 @@ export function mergedOrder(
 
 /**
  * Puts the sides that have recorded a move first, because `interleaved` follows the first order. This matters if both
- * sides have created the list: all elements then count as added, and the comparison cannot see the move. Only versions
- * with an annex are preferred, so that siblings from releases before 0.4 merge as they always did.
+ * sides have created the list: all elements then count as added, and comparing the orders cannot show the move. Only
+ * versions whose record has an annex, which release 0.4 introduced, are preferred, so that the merge of older siblings
+ * does not change.
  */
 function moversFirst(sides: readonly Side[]): Side[] {
   const hasMoved = (side: Side): boolean =>

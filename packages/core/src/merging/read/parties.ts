@@ -1,4 +1,7 @@
-/** Finds the writers who have set the conflicting values of a key. A version's own writer may only have passed them on (I1630). */
+/**
+ * Finds the clients that have set the conflicting values of a key. A version's own writer may be a different client,
+ * which has only stored those values again while editing another field (I1630).
+ */
 import { weightOfVersions } from "../../base/computation.js";
 import { ok } from "../../base/failure.js";
 import type { Computation } from "../../base/primitives.js";
@@ -8,15 +11,22 @@ import { mergeVersions } from "./merge.js";
 import { areCarried } from "./waiting.js";
 
 interface Input {
-  /** With the deletes that have raced them. */
+  /** All versions of the key, including the tombstones of deletes that were concurrent with its values. */
   readonly versions: readonly MergeVersion[];
   readonly rules: MergeRules;
 }
 
-/** For each version, the writers who have set its conflicting values, each once. Undefined stands for those without a name. */
+/**
+ * For each version, the distinct names of the clients that have set its conflicting values. Undefined stands for a
+ * client that gave no name.
+ */
 export type Parties = readonly (readonly (string | undefined)[])[];
 
-/** A version has its own writer as its party if it counts as a whole: as a delete or beside one, as bytes, or if all versions merge. */
+/**
+ * Finds, for each version of a key, the clients that have set its conflicting values. If there are no conflicts at
+ * single paths to go by, the version's own writer is named instead. That is so for a tombstone, for values that only
+ * conflict with a delete, for values that are neither JSON nor text, and if all versions merge cleanly.
+ */
 export const PARTIES: Computation<Input, Parties> = {
   name: "search for the writers of conflicting values",
   weightOf: ({ versions }) => weightOfVersions(versions),
@@ -33,7 +43,7 @@ export const PARTIES: Computation<Input, Parties> = {
   },
 };
 
-/** The names among these writers, each once. */
+/** The distinct names in a list of writers, without the writers that gave no name. */
 export function namesAmong(writers: readonly (string | undefined)[]): string[] {
   return [...new Set(writers)].filter((writer) => writer !== undefined);
 }

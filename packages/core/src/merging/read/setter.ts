@@ -8,7 +8,10 @@ import { eachEntry } from "../record/record.js";
 import type { Side } from "./merge-path.js";
 import type { Candidate, MergeVersion } from "../types.js";
 
-/** The instance of that node; undefined if the records do not tell. */
+/**
+ * The instance ID of the node that coordinated the write which set this conflicting value. Undefined if the change
+ * records do not tell.
+ */
 export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[]): number | undefined {
   const { at, version } = sides.find((side) => versions.includes(side.index) && side.at.stamp === stamp) as Side;
   let newest = at.entry;
@@ -18,7 +21,7 @@ export function setterOf({ versions, stamp }: Candidate, sides: readonly Side[])
   if (carried !== undefined) return carried.setter;
   if (mayBeRewritten(version, sides)) return undefined;
   const marks = at.value === undefined ? at.ownMarks : newest.marks;
-  // A write that all sides have seen is not what they disagree about.
+  // Prefer a write that some side has not seen. A write that all sides have seen cannot be the cause of the conflict.
   return (marks.find((dot) => sides.some((side) => !side.version.clock.covers(dot))) ?? marks[0])?.actor.instance;
 }
 

@@ -7,9 +7,14 @@ import type { MergeVersion } from "../types.js";
 export interface MergeSettings {
   /** The rules for merging concurrent changes, by path; absent without rules. */
   readonly merge?: MergeRules | undefined;
-  /** What a version keeps of the values that it replaced; absent for the default, `digests`. */
+  /**
+   * How much a version's change record keeps of the values that it replaced. It is absent for the default, `digests`.
+   */
   readonly changes?: ChangesSetting | undefined;
-  /** A response has it only for a bucket that has rules, and never applies them because it keeps only the last write. */
+  /**
+   * The bucket's conflict mode. A response includes it only if the bucket has merge rules and uses last-write-wins
+   * (`lww`), so that those rules never apply.
+   */
   readonly conflicts?: "siblings" | "lww" | undefined;
 }
 
@@ -25,14 +30,17 @@ export function mergeSettingsOf(json: string | undefined): MergeSettings {
   return last.settings;
 }
 
-/** What `Got.merging` says about the writers of the versions, beside the bucket's settings. */
+/**
+ * The additional fields in a read response's merge settings (`Got.merging`), which tell at which site and by which
+ * release the versions were written.
+ */
 interface Writers extends Pick<MergeVersion, "sites"> {
   readonly release02?: TimeOfRelease02 | undefined;
 }
 
 /**
- * Adds to the versions of a response what it says about their writers: the names of the sites, and whether release 0.2
- * wrote them, which matters for counters.
+ * Annotates the versions of a read response with what its merge settings (`json`) say about their origin: the names of
+ * their sites, and whether release 0.2 wrote them, which matters for counters.
  */
 export function withWriters(given: readonly Sibling[], json: string | undefined): readonly Sibling[] {
   const { sites, release02 } = mergeSettingsOf(json) as Writers;
@@ -45,7 +53,10 @@ export function withWriters(given: readonly Sibling[], json: string | undefined)
   }));
 }
 
-/** For spreading into a result, so that the field is left out in a bucket that is not linked. */
+/**
+ * An object to spread into a result, which adds `site` only if it is defined. A bucket without cross-cluster
+ * replication has no sites.
+ */
 export function siteField(site: string | undefined): { readonly site: string } | undefined {
   return site === undefined ? undefined : { site };
 }

@@ -12,12 +12,15 @@ import type { MergeVersion } from "../types.js";
 import { recordOf } from "../record/contents.js";
 
 interface Input {
-  /** At least one has a value. */
+  /** The key's versions. At least one of them is not a tombstone. */
   readonly versions: readonly MergeVersion[];
   readonly rules: MergeRules;
 }
 
-/** When the oldest question got its second candidate, in milliseconds since the epoch. Null without a question. */
+/**
+ * Computes since when a key has had an unresolved conflict, in milliseconds since the epoch: the earliest time at which
+ * one of its conflicts got a second value. The result is null if the versions merge without a conflict.
+ */
 export const WAITING_SINCE: Computation<Input, number | null> = {
   name: "search for questions",
   weightOf: ({ versions }) => weightOfVersions(versions),

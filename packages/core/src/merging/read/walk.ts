@@ -33,12 +33,13 @@ import { interleaved, isKeyed, putTogether, type Parts, type Shape } from "../va
 import { hasSeen, hasUnseenEntry, isCarrier, isReadAs05, type Level, type Side, type MergePath } from "./merge-path.js";
 import type { MergeOptions, OpenPath, Place } from "../types.js";
 
+/** The result of merging one path. */
 export interface Outcome {
-  /** Without open paths. */
+  /** The merged value, without the paths that are in conflict. */
   readonly value: Json | undefined;
-  /** With a candidate at each open path. */
+  /** The merged value, with one of the conflicting values filled in at each conflict. */
   readonly draft: Json | undefined;
-  /** The record of `draft`, if the walk makes one. */
+  /** The change record of `draft`. It is built only if the option `isRecorded` is set. */
   readonly node: ChangeNode | undefined;
 }
 
@@ -48,36 +49,53 @@ export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> 
   readonly isText: boolean;
   /** Whether a write follows, which needs the record of the merged value. */
   readonly isRecorded: boolean;
-  /** If set, each question gets the candidate with this place, counted from the newest, or else its oldest. */
+  /**
+   * If set, each conflict is given one of its conflicting values: 0 chooses the newest, 1 the second newest, and so on.
+   * A conflict with too few values gets its oldest.
+   */
   readonly choice?: number;
 }
 
-/** A path, and the sides that are still in the running there. The path's other sides only help to find ancestors. */
+/**
+ * The state of the merge at one path: the sides that no step has dropped yet. The dropped sides are still in
+ * `path.sides`, where they help to find the common ancestor.
+ */
 interface Contest {
   readonly path: MergePath;
-  /** At least two. */
+  /** The remaining sides. There are at least two. */
   readonly sides: readonly Side[];
-  /** Whether they have equal values. */
+  /** Whether all remaining sides have the same value. */
   readonly isEqual: boolean;
-  /** Whether the conflicting values that a write has replaced are out already. That must be judged only once at a path. */
+  /**
+   * Whether step 3 has already dropped the values of an earlier conflict that a later write has replaced. That step
+   * gives a wrong result if it runs twice at one path.
+   */
   readonly isSifted: boolean;
 }
 
 export class Walk {
+  /** The conflicts that the merge has found, unless `isRecorded` is set. */
   readonly open: OpenPath[] = [];
-  /** The same, if a write follows. */
+  /**
+   * The conflicts that the merge has found if `isRecorded` is set, with what the following write needs to keep them
+   * open.
+   */
   readonly questions: CarriedConflict[] = [];
   readonly #unequal = new Map<Json, Json>();
 
   constructor(private readonly options: WalkOptions) {}
 
-  /** The steps in their order. Each gives the outcome, or leaves the path to the next. One that drops sides starts again with the rest. */
+  /**
+   * Merges the sides `taking` at one path, by trying the seven steps of the merge in order. Each step either returns
+   * the result, or leaves the path to the next step. A step that only drops some sides calls this method again with the
+   * rest, and with `isSifted` set.
+   */
   merge(path: MergePath, taking: readonly Side[], isSifted = false): Outcome {
     const sides = this.#dropSuperseded(path, taking, isSifted);
     const [first] = sides as [Side];
     if (sides.length === 1) return this.#take(path, sides);
     const isEqual = sides.every(({ at }) => sameJson(at.value, first.at.value, this.#unequal));
-    // Under a sum, equal numbers may hide changes: 10 became 9 twice.
+    // Equal values need no merge, unless they may contain a counter: two writers may each have changed 10 to 9.
     if (isEqual && !path.trail.rules.maySum) return this.#take(path, sides);
     const contest = { path, sides, isEqual, isSifted };
     return this.#mergeByParts(contest) ?? this.#mergeAsOneValue(contest);
@@ -95,13 +113,19 @@ export class Walk {
     );
   }
 
-  /** Step 1. A side that has seen all changes of another, and has gone on from there, replaces it. */
+  /**
+   * Step 1. Drops each side whose changes another side has seen and built on. For a counter with an open conflict, the
+   * remaining sides then get the increments that they have missed.
+   */
   #dropSuperseded({ trail: { rules } }: MergePath, taking: readonly Side[], isSifted: boolean): readonly Side[] {
     const sides = withoutSuperseded(taking);
     return rules.maySum && sides.length > 1 && !isSifted ? withCarriedSums(sides, rules.rule) : sides;
   }
 
-  /** The value that these sides all have. The entries above it will be joined with those of the other sides, so it may need one of its own. */
+  /**
+   * The result for sides that all have the same value. The path may get an explicit entry in the merged record.
+   * Otherwise it would inherit the merged entry above it, and so seem to have been changed by the dropped sides.
+   */
   #take({ trail, sides: all }: MergePath, sides: readonly Side[]): Outcome {
     const { at } = sides.at(-1) as Side;
     if (!this.options.isRecorded) return plain(at.value, undefined);
@@ -117,8 +141,9 @@ export class Walk {
   /**
    * Step 2. Objects, sets and lists with ids are merged part by part.
    *
-   * That does not work for a carried conflicting value: its clock covers the other values of its conflict, so their parts would
-   * count as removed. Only a rule that a list has got meanwhile takes such values apart, while all of them are there.
+   * That does not work for a conflicting value that a write has stored again. Its clock covers the other values of its
+   * conflict, so their parts would count as removed. The exception is a list that has since been given a rule such as
+   * `set` or `by`, as long as none of its conflicting values has been dropped.
    */
   #mergeByParts({ path, sides, isSifted }: Contest): Outcome | undefined {
     const { rule } = path.trail.rules;
@@ -127,7 +152,10 @@ export class Walk {
     return shape === undefined || haveOtherIds(path, sides, shape) ? undefined : this.#mergeParts(path, sides, shape);
   }
 
-  /** Step 3. Where a conflict was open before, a resolution replaces the values that it has seen, and the edits of one value merge. */
+  /**
+   * Step 3, for a path that was already in conflict before. It drops the conflicting values that a resolution has seen,
+   * and merges concurrent edits of the same conflicting value.
+   */
   #followOpenConflict(
     { path, sides, isSifted }: Contest,
     sequences: readonly SequenceGroup<Side>[],
@@ -139,7 +167,10 @@ export class Walk {
     return branches.length > 0 ? this.#mergeBranches(path, sides, branches) : undefined;
   }
 
-  /** Step 4. A counter gets each side's increments once. Equal values that are no such counter are the result. */
+  /**
+   * Step 4. Adds up a counter, so that each side's increments count once. If that does not apply and all values are
+   * equal, that value is the result. But equal counters that may hide uncounted increments are reported as a conflict.
+   */
   #addUp({ path, sides, isEqual }: Contest): Outcome | undefined {
     const { rule } = path.trail.rules;
     const isCounter =
@@ -160,7 +191,10 @@ export class Walk {
     return changed.length < sides.length ? this.merge(path, changed, true) : undefined;
   }
 
-  /** Step 6. Lists without ids, and texts, are merged item by item. Each group leaves one side, or one for each conflicting value. */
+  /**
+   * Step 6. Merges lists without ids, and texts, item by item. Each group of sides with matching item identities is
+   * replaced by its merged result, or by one side for each conflicting value.
+   */
   #mergeSequences({ path, sides }: Contest, sequences: readonly SequenceGroup<Side>[]): readonly Side[] {
     const merged = sequences.flatMap((group) => mergedSides(group, path.trail) ?? []);
     return withMerged(sides, merged);
@@ -170,7 +204,11 @@ export class Walk {
     return trail.rules.rule ?? (this.options.isText ? "text" : undefined);
   }
 
-  /** Edits that are in conflict make further candidates. Those of the newest are enough, because the others have the same edits. */
+  /**
+   * Merges concurrent edits of the values of an open conflict. Each group in `branches` has the edited copies of one
+   * conflicting value, and is merged into one value again. Edits that conflict with each other add further conflicting
+   * values, but only for the newest group: the other groups have the same edits, so none is lost.
+   */
   #mergeBranches(path: MergePath, sides: readonly Side[], branches: readonly (readonly Side[])[]): Outcome {
     if (branches[0]?.length === sides.length) {
       const plainly = withoutCarrying(path, branches[0]);
@@ -189,11 +227,16 @@ export class Walk {
     return this.#ask(path, withMerged(sides, merged), kind, sides);
   }
 
-  /** Merges sides of one shape into one candidate, which has this `choice` at each of the conflicts `open`. */
+  /**
+   * Merges a group of objects or lists part by part, into one side. Where they conflict with each other, `choice`
+   * selects the value: 0 for the newest, 1 for the second newest, and so on. Those inner conflicts are returned as
+   * `open`.
+   */
   #mergeGroup(path: MergePath, group: readonly Side[], choice: number): { side: Side; open: readonly OpenPath[] } {
     const plainly = withoutCarrying(path, group);
     const shape = plainly.path.shapeOf(plainly.sides) as Shape;
-    // A candidate that is being edited keeps its origin and its stamp. Otherwise all changes together make a new one.
+    // If the group consists of edits of one conflicting value, the result keeps that value's entry, and so its origin
+    // and timestamp. Otherwise the result is a new value, whose entry covers the changes of all sides.
     const isEdited = group.some(({ at }) => isEditedCandidate(at.node?.entry));
     const rank = (side: Side): number => (isEdited ? Number(isCarrier(side)) : side.at.stamp);
     const holder = group.toSorted((a, b) => rank(a) - rank(b)).at(-1 - choice) as Side;
@@ -206,8 +249,9 @@ export class Walk {
   }
 
   /**
-   * Where one writer has removed a value or changed its type, the changes of the others still merge with each other (I1473).
-   * If they are in conflict too, each stays a candidate as it was written. Mixed values could not be told apart by their marks.
+   * If one writer has removed a value or changed its type, the other writers' changes still merge with each other
+   * (I1473). This returns those merged sides. If the others conflict among themselves too, each stays a separate
+   * conflicting value, as it was written. Values that mixed their changes could not be told apart by their marks.
    */
   #mergeAlike(path: MergePath, sides: readonly Side[]): Side[] {
     const merged = alikeAmong(path, sides)
@@ -240,7 +284,11 @@ export class Walk {
     return plain(value, leafOf({ ...entry, ...details }));
   }
 
-  /** Equal decisions about one conflict are one decision. */
+  /**
+   * Whether equal values of a counter may hide increments that were not added up, as when two writers each change 10 to
+   * 9. That is ruled out if the sides have seen each other's changes, or have resolved the same conflict with the same
+   * number.
+   */
   #mayHideChanges(path: MergePath, [first, ...others]: readonly Side[]): boolean {
     const { ancestors } = this.options;
     const one = first as Side;
@@ -250,7 +298,10 @@ export class Walk {
     return !others.every(isSettled);
   }
 
-  /** Step 7. If each side is known to have changed the path, its rule decides. Otherwise it stays open. `left`: the sides after step 6. */
+  /**
+   * Step 7. If each side is known to have changed the path, the path's merge rule decides. If not, or if no rule
+   * applies, this reports a conflict. `left` has the sides after step 6 has merged their lists and texts.
+   */
   #applyRuleOrAsk(path: MergePath, sides: readonly Side[], judge: Judge, left = sides): Outcome {
     const { ancestors, mergeText } = this.options;
     const [{ at, group }] = left as [Side];
@@ -258,7 +309,8 @@ export class Walk {
     if (carriesUnknown(sides)) return this.#ask(path, left, "unknown", sides);
     const isConflict = group?.length === sides.length || judge.isConflict(sides);
     if (path.way?.shape === "[]") {
-      // An addition wins, so it does not matter whether the others have removed the element or never had it.
+      // For an element of a set, an addition wins. So it does not matter whether the other sides have removed the
+      // element or never had it.
       const lacking = sides.filter(({ at }) => at.value === undefined);
       const isAdded = (side: Side): boolean =>
         side.at.value !== undefined &&
@@ -274,7 +326,10 @@ export class Walk {
     return this.#ask(path, withMerged(left, this.#mergeAlike(path, left)), "conflict", sides);
   }
 
-  /** `all`: the sides of which those were made. */
+  /**
+   * Reports a conflict between `sides`, unless the option `choice` or `decide` picks a value. Some of `sides` may be
+   * results of partial merges. `all` has the original sides, from which the ancestor and the record are computed.
+   */
   #ask(path: MergePath, sides: readonly Side[], kind: OpenPath["kind"], all = sides): Outcome {
     const { ancestors, decide, isRecorded, choice } = this.options;
     const candidates = candidatesOf(sides, path.trail.hashing.text);
@@ -322,7 +377,7 @@ export class Walk {
       const last = parts.at(-1)?.get(key);
       let outcome = plain(last, undefined);
       if (maySum || !parts.every((each) => sameJson(each.get(key), last, this.#unequal))) {
-        // An answer about the order may name an element that no version has.
+        // A resolution of a conflict about the order may name an element that no version has.
         if (parts.every((each) => !each.has(key))) continue;
         const child = path.below(shape, key);
         outcome = this.merge(child, within(child));
@@ -349,14 +404,15 @@ export class Walk {
     }
     const { value, entry } = (moved[0] as Side).at;
     const movers = withoutSuperseded(sides).map(({ at }) => at);
-    // A single mover's entry keeps the earlier orders, from which a conflict gets its ancestor.
+    // If only one side has moved elements, reuse its entry. That has the earlier orders, from which a later conflict
+    // gets its ancestor.
     const own = movers.length === 1 && !carriesAny(movers[0] as Cursor) ? movers[0]?.node?.entry : undefined;
     const { provenance } = entry;
     return plain(value, isRecorded ? leafOf({ ...(own ?? joinWholes(movers, false)), provenance }) : undefined);
   }
 }
 
-/** The merged sides in the place of those that they were made of. */
+/** Replaces the sides that were merged with each other by the results of those merges, `merged`. */
 function withMerged(sides: readonly Side[], merged: readonly Side[]): readonly Side[] {
   if (merged.length === 0) return sides;
   return [...sides.filter((side) => !merged.some(({ group }) => group?.includes(side))), ...merged];
@@ -366,7 +422,10 @@ function carriedAt(sides: readonly Side[]): Carried[] {
   return sides.flatMap(({ at }) => carriedBy(at.node?.entry) ?? []);
 }
 
-/** Carried candidates look like changes, which they may not be. */
+/**
+ * Whether a side carries a value of a conflict of the kind `unknown`, in which it was not known who had changed the
+ * path. Storing such a value again makes it look like a real change, so the conflict must keep its kind.
+ */
 function carriesUnknown(sides: readonly Side[]): boolean {
   return carriedAt(sides).some(({ kind }) => kind === "unknown");
 }

@@ -17,38 +17,54 @@ import { ORDER } from "./trail.js";
 
 /** The last byte of an annex. A receipt ends with an ASCII digit, so this byte tells whether there is an annex. */
 const FORMAT = 1;
-/** A receipt of size 0, at which a search of the receipts stops. */
+/**
+ * An annex begins with two zero bytes. It is stored directly after the receipts of increments, and code that scans
+ * those reads the zeros as a receipt of size 0, and stops.
+ */
 const HEAD_BYTES = 2;
-/** The checksum, the size and the format. */
+/** The last bytes of an annex: its checksum (4), its size (4) and its format (1). */
 const TAIL_BYTES = 9;
 
-/** A generous size for a run. Growing a buffer costs more than writing ten runs. */
+/**
+ * A generous estimate of the bytes for one run of items in a provenance, to size the buffer in advance. Growing the
+ * buffer costs more than writing ten runs.
+ */
 const RUN_BYTES = 20;
 
-/** The flags of a run, for its fields that are not the default. */
+/**
+ * The fields of a run that hold marks. Bit `i` in the run's flags says that field `i` is stored, because it is not
+ * empty.
+ */
 const MARKED = ["born", "changed", "gap", "disputed"] as const;
 const INDEX = 16;
 const COUNT = 32;
 const NAME = 64;
 
 /**
- * Revision 2 stores its additional fields as a second provenance, under this path. No record has such a token, so
- * release 0.4 skips it.
+ * Revision 2 of the provenance format stores its additional fields as a second provenance, whose path is this one
+ * token. No record has a node at that path, so release 0.4 skips the second provenance.
  */
 const REVISION_2 = "+2";
 
-/** The moves of a list with ids are stored under this token below its order. Earlier releases skip them, so their writes drop them. */
+/**
+ * The moves of a list with ids are stored under the path of the list's order, with this token appended. No record has a
+ * node there, so earlier releases skip the moves, and drop them when they write.
+ */
 const MOVES = "+m";
 
-/** The writer of the entries whose stamps are up to `stamp`, and above that of the span before. */
+/**
+ * Names the client that made a range of a record's entries: those whose timestamps are later than the previous span's
+ * `stamp`, up to and including this `stamp`.
+ */
 export interface WriterSpan {
   readonly stamp: number;
   readonly writer: string | undefined;
 }
 
 /**
- * Empty if there is nothing to store. What exceeds `room` bytes is left out, the longest provenances first. That can
- * cause a needless conflict, but never a wrong merge.
+ * Encodes a record's annex, which has the names of its writers and the provenance of its lists and texts. The result is
+ * empty if there is nothing to store. What does not fit into `room` bytes is left out, the longest provenances first.
+ * That can cause a needless conflict, but never a wrong merge.
  */
 export function encodeAnnex(
   root: ChangeNode,
@@ -82,7 +98,10 @@ export function encodeAnnex(
   return writer.view();
 }
 
-/** How many of the last bytes before a record are its annex. */
+/**
+ * The size of the annex, or 0 if there is none. `front` has the bytes that are stored before a change record: its
+ * receipts, and then its annex.
+ */
 export function annexBytes(front: Uint8Array): number {
   const size = front.at(-1) === FORMAT && front.length >= TAIL_BYTES ? u32At(front, front.length - 5) : 0;
   return size >= HEAD_BYTES + TAIL_BYTES && size <= front.length ? size : 0;
@@ -98,7 +117,7 @@ export function writersIn(annex: Uint8Array, text: TextCodec): readonly WriterSp
   }
 }
 
-/** Gives the entries of `root` their provenance. @throws MalformedError */
+/** Decodes the provenances in the annex, and attaches each to its entry in the record `root`. @throws MalformedError */
 export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: MergeVersion, text: TextCodec): void {
   if (annex.length === 0) return;
   const reader = readerOf(annex, text);
@@ -114,8 +133,9 @@ export function attachProvenances(root: ChangeNode, annex: Uint8Array, version: 
     const read = readProvenance(reader, decoder);
     if (node?.entry === undefined) continue;
     const provenance = isAddition ? node.entry.provenance && withAdditions(node.entry.provenance, read) : read;
-    // An identity must be an exact dot, and an upper bound will not do. So if the clock has lost one of these writes,
-    // the provenance is dropped, and the next write starts a new one.
+    // An item is identified by the exact dot of the write that inserted it. If the version's clock was pruned and has
+    // lost one of these dots, the decoder returns only an upper bound for it. Then the provenance is dropped, and the
+    // next write starts a new one.
     node.entry = { ...node.entry, provenance: forgotten === decoder.forgotten ? provenance : undefined };
   }
 }
@@ -137,7 +157,10 @@ interface Found {
   readonly provenance: Provenance;
 }
 
-/** An entry with a provenance is always decoded, because {@link attachProvenances} has asked for it. */
+/**
+ * Collects the provenances in a record, each with its path. It can skip the children that are not decoded yet, because
+ * {@link attachProvenances} has decoded every node that has a provenance.
+ */
 function provenancesIn(node: ChangeNode, tokens: string[], found: Found[] = []): Found[] {
   const { entry, children } = node;
   if (entry?.provenance !== undefined && children === undefined)
@@ -177,8 +200,9 @@ function readSpans(reader: Reader): WriterSpan[] {
 }
 
 /**
- * The fields that revision 1 lacks, packed into a provenance of that revision. The `index` of each run is the number of
- * the run to which it belongs.
+ * Packs the fields that only revision 2 of the provenance format has into a separate provenance of revision 1, so that
+ * the same encoder can write them. `since` holds `reordered`. In each run, `born` holds `firstBorn`, and `index` is the
+ * position of the original run.
  */
 function additionsOf({ reordered, runs: all }: Provenance): Provenance {
   const runs = all.flatMap(({ firstBorn, changed }, at) =>

@@ -11,17 +11,29 @@ import { coversAll, OWN, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import type { Assignment, Tally, Total } from "./record.js";
 
-/** No real actor has a chain with this number or a higher one. */
+/**
+ * No real actor has a chain number this high. So adding it to a dot's chain number marks a stored total as an
+ * assignment of the counter.
+ */
 const UNUSED_CHAINS = 1 << 20;
-/** An assignment names several puts only if they have set the same number, so a few are enough. */
+/**
+ * The most puts that a counter's assignment names. It names several only if they all set the counter to the same
+ * number, so a few are enough.
+ */
 const MARKS_MAX = 16;
 
-/** The tally of a put. On the entry of an object or a list, it applies to all counters below that have no entries. */
+/**
+ * The tally for a counter that a put has overwritten without reading it. In the entry of an object or a list, the tally
+ * applies to all counters inside that have no entries.
+ */
 export function assignedTally(marks: Marks, stamp: number): Tally {
   return { base: marks, totals: [], assigned: { marks, stamp } };
 }
 
-/** The counter's assignment, unless a writer with this clock has seen it. */
+/**
+ * Returns the puts that have overwritten the counter. Undefined if there are none, or if a writer with this clock has
+ * seen them all.
+ */
 export function unseenAssignment({ assigned }: Tally, clock: VersionVector): Assignment | undefined {
   return assigned === undefined || coversAll(clock, assigned.marks) ? undefined : assigned;
 }
@@ -32,8 +44,9 @@ export function joinAssignments(a: Assignment | undefined, b: Assignment | undef
 }
 
 /**
- * The totals to encode. An assignment is stored as a total of 0 in an unused chain, so that release 0.2 can read the
- * record, and keeps the assignment when it writes.
+ * The totals to encode for a counter. A put that has overwritten the counter (`assigned`) is encoded as one more total,
+ * with the sum 0 and a chain number that no real actor has. That way release 0.2 can read the record, and keeps that
+ * information when it writes.
  */
 export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
   if (assigned === undefined || assigned.marks === OWN) return totals;

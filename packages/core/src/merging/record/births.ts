@@ -10,9 +10,15 @@
 import { NO_MARKS, OWN, sameMarks, type Marks } from "./marks.js";
 import { NO_EARLIER, leafOf, type ChangeNode, type Earlier, type PathEntry, type Kept } from "./record.js";
 
-/** A birth is stored as an earlier value with an empty text. Release 0.2 reads that as a value that is not known. */
+/**
+ * Stands for "the write in `since` created this path". It is stored as an earlier value whose JSON is empty, which
+ * release 0.2 reads as a value that is not known.
+ */
 const BIRTH: Kept = { kind: "plain", json: "" };
-/** A value with this many removed children is treated as a collection, whose record will eventually forget removals. */
+/**
+ * An object or a list from which this many children were removed is treated as a collection. Its record will eventually
+ * be too full to list all removals, so it should keep which write created each child.
+ */
 const REMOVED_PARTS_MIN = 4;
 
 export function isBirth(kept: Kept): boolean {
@@ -32,8 +38,9 @@ export function birthOf({ marks, removals, isAbsent, earlier }: PathEntry): Mark
 }
 
 /**
- * For a value that a schema has derived, and that a write has only stored: the changes from which it stems (write/derived.ts).
- * Undefined for any other entry.
+ * If the entry is for a value that a client's schema has derived (a default or a migrated field), and that the write
+ * has stored without changing it: the writes from whose data it was derived (write/derived.ts). Undefined for any other
+ * entry.
  */
 export function derivedSince(entry: PathEntry): Marks | undefined {
   const { isExact, marks, tally } = entry;
@@ -41,21 +48,29 @@ export function derivedSince(entry: PathEntry): Marks | undefined {
   return sameMarks(birthOf(entry) ?? NO_MARKS, marks) ? tally.base : undefined;
 }
 
-/** The earlier values of an entry that keeps only its birth. */
+/**
+ * An `earlier` list for an entry that keeps no old values, and only says that the writes in `since` created its path.
+ */
 export function bornAt(since: Marks | undefined): readonly Earlier[] {
   return since === undefined ? NO_EARLIER : [{ since, kept: BIRTH, at: undefined }];
 }
 
-/** The earlier values of a merged path: only its birth, and only if all versions agree on that. */
+/**
+ * The `earlier` list for the entry of a merged path. It keeps no old values. It names the write that created the path,
+ * if all versions agree on that, and is otherwise empty.
+ */
 export function commonBirth(cursors: readonly { readonly entry: PathEntry }[]): readonly Earlier[] {
   const [first, ...others] = cursors.map(({ entry }) => birthOf(entry));
   return first && others.every((other) => other && sameMarks(first, other)) ? bornAt(first) : NO_EARLIER;
 }
 
 /**
- * Returns a function that copies the birth of a child of `parent` from its `old` node to the `node` that a write has
- * made for it. An entry has only two places for earlier values. If both are taken, the birth replaces the second only
- * in a collection, where it is more useful.
+ * Returns a function that preserves a path's birth (the write that created it) when a write changes the path. The
+ * function copies the birth from the `old` node of a child of `parent` to its new `node`.
+ *
+ * The birth is stored as an earlier value, and an entry has room for only two. If both are taken, the birth replaces
+ * the older one only if `parent` has lost many children. The record of such a parent will forget removals, and a merge
+ * then needs the births.
  */
 export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, old?: ChangeNode) => ChangeNode {
   let isCollection: boolean | undefined;

@@ -22,18 +22,21 @@ import {
   type CarriedConflict,
 } from "./record.js";
 
+/**
+ * What a record says about a conflicting value (a candidate) that a write has stored again, to keep its conflict open.
+ */
 export interface Carried {
   /** The writes that have set the candidate, or have edited it since. */
   readonly since: Marks;
-  /** Only the writes that have set it. */
+  /** The writes that have set the candidate. Unlike `since`, it leaves out later edits. */
   readonly origin: Marks;
   readonly setter: MarkedCandidate["setter"];
   readonly kind: OpenPath["kind"];
-  /** The ancestor of the conflict; `open` if it is not known. */
+  /** The value that the path had before the conflict. Its kind is `open` if that value is not known. */
   readonly ancestor: Kept;
 }
 
-/** The part of a `Cursor` that is needed here. That class imports this file. */
+/** The fields of a `Cursor` that this file needs. Importing `Cursor` itself would be a circular import. */
 interface At {
   readonly node: ChangeNode | undefined;
   readonly ownMarks: Marks;
@@ -44,8 +47,9 @@ export const CANDIDATE_MARKS_MAX = 8;
 const OPEN: Kept = { kind: "open" };
 
 /**
- * The entry of a carried candidate. Its second earlier value distinguishes it from a decision. Release 0.2 ignores that
- * value, and so sees several decisions that differ, which is a conflict too.
+ * Creates the entry for a conflicting value that a write stores again, to keep the conflict open. The entry has two
+ * earlier values: `open`, and the conflict's ancestor. The entry of a resolution has only the first. Release 0.2
+ * ignores the second, so it sees several resolutions that differ, which is a conflict too.
  */
 export function carriedEntry(
   { marks, origin, stamp, setter, edited, provenance }: MarkedCandidate,
@@ -64,9 +68,13 @@ export function carriedEntry(
 }
 
 /**
- * The entry for a conflict that another version of the same write resolves. This version just holds the candidate of
- * the draft. If the marks of all candidates are many, it gets only the marks of that one: a long list would be
- * shortened to the version's own dot, which the resolving version does not cover, and the conflict would return.
+ * A write that leaves some conflicts open stores several versions. If it resolves another conflict, only its last
+ * version has that resolution. This creates the entry for the same path in its other versions, which hold the newest
+ * conflicting value, and which the resolving version must supersede.
+ *
+ * Normally that is `joined`, which has the marks of all conflicting values. If those are too many, the entry gets only
+ * the marks of the value that it holds. A long list would later be shortened to the version's own dot, which the
+ * resolving version has not seen, and the conflict would return.
  */
 export function leftEntry(joined: PathEntry, { candidates }: CarriedConflict): PathEntry {
   const drafted = candidates.findLast(({ value }) => value !== undefined);
@@ -89,7 +97,7 @@ export function isEditedCandidate(entry: PathEntry | undefined): boolean {
   return carried !== undefined && !sameMarks(carried.since, carried.origin);
 }
 
-/** Whether the entry's write has closed a conflict at its path. */
+/** Whether the write that made this entry has resolved a conflict at the entry's path. */
 export function isDecision(entry: PathEntry | undefined): boolean {
   return entry?.isExact === true && entry.earlier.length === 1 && entry.earlier[0]?.kept.kind === "open";
 }
@@ -101,7 +109,10 @@ export function carriesAny({ node }: Pick<At, "node">): boolean {
   return isFound;
 }
 
-/** Like `Cursor.marks`, but a write that has only carried a candidate does not count as a change. */
+/**
+ * The dots of all changes at and below a path, like `Cursor.marks`. But a write that has only stored a conflicting
+ * value again does not count as a change: the writes that set or edited that value count instead.
+ */
 export function marksOfChanges(at: At): Marks {
   const all = [carriedBy(at.node?.entry)?.since ?? at.ownMarks];
   const add = (entry: PathEntry): unknown =>

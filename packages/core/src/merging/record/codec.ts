@@ -14,28 +14,38 @@ import { eachDecodedEntry } from "./stored-children.js";
 
 const FORMAT = 1;
 /**
- * Receipts are stored before the record and outside its checksum, so that they can be searched and copied without
- * decoding the record. The receipts and the annex that follows them are called the front.
+ * The first byte of a record that has a *front*: the receipts of its increments, followed by its annex. The front is
+ * stored before the record and outside its checksum, so that receipts can be searched and copied without decoding the
+ * record.
  */
 const WITH_RECEIPTS = 2;
 const COMPACT = 3;
 const RECEIPTS_AT = 5;
 const CHECK_BYTES = 4;
-/** A shorter record is decoded faster than it is skimmed. */
+/**
+ * A record of this size or more is skimmed: scanned once, and decoded only where a write needs it (skimming.ts). For a
+ * shorter record, decoding everything is faster.
+ */
 const SKIMMED_BYTES_MIN = 512;
 
 const writers = /* @__PURE__ */ new WeakMap<TextCodec, Writer>();
 const copies = /* @__PURE__ */ new CopyPool();
 
 export interface Encoding {
-  /** No entry has a later stamp, except those of the write itself. */
+  /**
+   * The base from which the entries' timestamps are encoded as distances. No entry is later, except those of the write
+   * itself.
+   */
   readonly newest: number;
   /** The length of the value that is written. */
   readonly valueBytes: number;
   readonly text: TextCodec;
 }
 
-/** Encodes the tree, without the front. Release 0.2 cannot read the compact format, and ignores such a record. */
+/**
+ * Encodes the tree of a change record, without the receipts and the annex, which {@link withFront} adds. Release 0.2
+ * cannot read the compact format (`isCompact`), and ignores such a record.
+ */
 export function encodeRecord(
   root: ChangeNode,
   { newest, valueBytes, text }: Encoding,
@@ -49,13 +59,16 @@ export function encodeRecord(
   if (isCompact) writeCompact(writer, root, newest, text);
   else new Encoder(writer, newest, measures).node(root, writer.length);
   writer.u32(checksumOf(writer.view(), writer.length, valueBytes));
-  // Allocating a buffer costs as much as writing a small record, so a small one is used again.
+  // Allocating a buffer costs as much as writing a small record, so a small buffer is kept for the next call.
   if (writer.capacity <= 4096) writers.set(text, writer);
   else writers.delete(text);
   return copies.copy(writer.view());
 }
 
-/** Puts the receipts of `root`, in the order of their totals, and the annex in front of its encoded record. */
+/**
+ * Completes the encoded `record` of the tree `root` by prepending two parts: the receipts of its counters' increments,
+ * in the order in which the totals are encoded, and its annex, which has the writers' names and the provenances.
+ */
 export function withFront(
   root: ChangeNode,
   record: Uint8Array,
@@ -81,7 +94,7 @@ function frontOf(changes: Uint8Array | undefined): Uint8Array {
   return changes.subarray(RECEIPTS_AT, RECEIPTS_AT + u32At(changes, 1));
 }
 
-/** All receipts of an encoded record. */
+/** The bytes of all receipts in an encoded change record. They let a retried increment be recognized. */
 export function receiptsIn(changes: Uint8Array | undefined): Uint8Array {
   const front = frontOf(changes);
   return front.length === 0 ? front : front.subarray(0, front.length - annexBytes(front));
@@ -92,7 +105,10 @@ export function annexIn(changes: Uint8Array | undefined): Uint8Array {
   return front.length === 0 ? front : front.subarray(front.length - annexBytes(front));
 }
 
-/** The version as a release before 0.4 reads it: its lists and texts have no identities, so they can only be compared as wholes. */
+/**
+ * The version without its record's annex, which is how a release before 0.4 reads it. The annex has the identities of
+ * the items in lists and texts, so those values can then only be compared as wholes.
+ */
 export function withoutAnnex<V extends MergeVersion>(version: V): V {
   const { changes } = version;
   const receipts = receiptsIn(changes);
@@ -101,12 +117,16 @@ export function withoutAnnex<V extends MergeVersion>(version: V): V {
   return { ...version, changes: inFrontOf(changes.subarray(RECEIPTS_AT + receipts.length + length), [receipts]) };
 }
 
-/** Whether one of these versions has already applied the increment with this name. */
+/** Whether one of these versions has already applied an increment of the write with the idempotency key `name`. */
 export function hasReceipt(versions: readonly Pick<MergeVersion, "changes">[], name: Uint8Array): boolean {
   return versions.some(({ changes }) => hasName(receiptsIn(changes), name));
 }
 
-/** The version's record with its placeholders filled in; undefined if it has none, or one that can't be read. A write that will leave most of it alone passes the skimmer. */
+/**
+ * Decodes a version's change record, and fills in the version's dot and timestamp where the record has placeholders for
+ * them. Returns undefined if the version has no record, or a damaged one. A write that will change few entries passes
+ * the class `Skimmer`, so that the other entries are not decoded.
+ */
 export function decodeRecord(
   version: MergeVersion,
   text: TextCodec,
@@ -123,7 +143,8 @@ export function decodeRecord(
   try {
     const reader = new Reader(text, changes, 1, end);
     const receipts = receiptsIn(version.changes);
-    // A record above its usual limit is measured entry by entry at each write (fitting.ts).
+    // Skimming does not pay for a record above its usual size limit: each write must decode and measure all its entries
+    // anyway (fitting.ts).
     const isWorthSkimming = changes[0] === FORMAT && end >= SKIMMED_BYTES_MIN && end < recordBytesMax(value.length);
     let root: ChangeNode;
     if (Skimming !== undefined && isWorthSkimming) root = new Skimming(reader, version, receipts).root();

@@ -14,7 +14,10 @@ import { CHILDREN, ENTRY } from "./layout.js";
 import { copyOf, type ChangeNode, type PathEntry } from "./record.js";
 import { DIGEST_BYTES } from "./sealing.js";
 
-/** A flag of a node without `ENTRY`: the number of an earlier entry follows. */
+/**
+ * In the compact format, a node with this flag and without `ENTRY` reuses an entry that was written earlier. That
+ * entry's number follows.
+ */
 const REPEATS = 2;
 const DIGEST_TOKEN = /^#[\w-]{10}[AEIMQUYcgkosw048]$/;
 

@@ -13,7 +13,10 @@ import { isBlindPut } from "./release-0.2.js";
 import type { Skimmer } from "./skimming.js";
 import type { MergeVersion } from "../types.js";
 
-/** `reason` continues a sentence that begins with the value's name. */
+/**
+ * A version's bytes, parsed as JSON or text if possible. Otherwise `reason` is the rest of a sentence about the value,
+ * such as "is not UTF-8".
+ */
 export type Content =
   | { readonly kind: "json" | "text"; readonly value: Json; readonly source: string }
   | { readonly kind: "bytes"; readonly reason: string };
@@ -40,8 +43,8 @@ export function recordOf(version: MergeVersion, text: TextCodec, skimmer?: typeo
   if (stored !== undefined) return stored;
   const { dot, stamp } = version;
   const own = [dot];
-  // If it is not known whether the write has set its counters or added to them (release-0.2.ts), it does not count as a
-  // creation. A merge then reports a conflict instead of guessing a sum.
+  // For some old versions it is not known whether the write overwrote its counters or added to them (release-0.2.ts).
+  // Such a version does not count as a creation, so a merge reports a conflict instead of guessing a sum.
   const isCreation = isFirst(version) && version.release02 !== "possibly";
   const root = isCreation ? creationOf(own, stamp) : leafOf(boundOf(own, own, stamp));
   if (isBlindPut(version)) root.entry = { ...(root.entry as PathEntry), tally: assignedTally(own, stamp) };
@@ -53,14 +56,20 @@ export function isFirst({ dot, clock, origin }: MergeVersion): boolean {
   return dot.n === 1 && origin?.context !== true && clock.before(dot).isEmpty;
 }
 
-/** Whether the version is a copy (copies/copies.ts) of one that {@link isFirst}. */
+/**
+ * Whether an import or an undo has copied this version (copies/copies.ts) from one whose writer had seen no other write
+ * of the key (see {@link isFirst}).
+ */
 export function isCopyOfFirst(version: MergeVersion, text: TextCodec): boolean {
   const { entry, children } = recordOf(version, text);
   const last = entry?.earlier[0]?.since.at(-1);
   return children === undefined && entry?.isExact === true && last !== undefined && isStartOfCopy(last.actor);
 }
 
-/** Whether the clock may have lost events, because it had grown too large. */
+/**
+ * Whether the vector clock is large enough that it may have been pruned, and so may lack writes that its version has
+ * seen.
+ */
 export function mayBeShortened(clock: VersionVector): boolean {
   return vectorBytes(clock) > sharedLimits.vectorBytesMax / 2;
 }

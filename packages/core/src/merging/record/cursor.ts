@@ -17,20 +17,26 @@ import { NO_MARKS, unionOf, type Marks } from "./marks.js";
 import { NO_RECEIPTS } from "./receipts.js";
 import { boundOf, eachEntry, leafOf, type ChangeNode, type PathEntry, type Tally } from "./record.js";
 
-/** What the entries above a path say about it. */
+/** What a path inherits from the change record's entries for the enclosing objects and lists. */
 export interface Above {
   /** The nearest entry above the path. */
   readonly entry: PathEntry;
-  /** Covers the removals of the paths below it. */
+  /** The writes that may have removed this path or one below it, collected from all entries above. */
   readonly removals: Marks;
-  /** Set if the parent's removals are shallow. Then this, and not `removals`, covers a removal of the path itself. */
+  /**
+   * Set if the parent's entry tracks the removals of its direct children separately (`isShallow`). Then these marks
+   * cover a removal of the path itself, and `removals` only covers those further down.
+   */
   readonly gone?: Marks;
 }
 
 export class Cursor {
   #marks: Marks | undefined;
 
-  /** `isWhole`: the value has no parts, even if it is a list or an object. Elements of sets are such values. */
+  /**
+   * `node` is the path's node in the change record, if it has one. `isWhole` means that the value is never split into
+   * parts, even if it is a list or an object. That is so for an element of a set.
+   */
   constructor(
     readonly value: Json | undefined,
     readonly node: ChangeNode | undefined,
@@ -47,7 +53,10 @@ export class Cursor {
     return this.node?.entry ?? this.above.entry;
   }
 
-  /** Covers the changes of this path and of the paths below it that have no entries. */
+  /**
+   * The marks of this path without those of the entries below it. They cover the changes of the path itself, and of its
+   * descendants that have no entries.
+   */
   get ownMarks(): Marks {
     const { value, above } = this;
     const own = this.node?.entry;
@@ -56,7 +65,10 @@ export class Cursor {
     return unionOf([this.entry.marks, own?.removals ?? NO_MARKS, above.removals]);
   }
 
-  /** Covers all changes at and below this path. */
+  /**
+   * The marks that cover all changes at and below this path: a version whose clock includes them has seen every change
+   * here.
+   */
   get marks(): Marks {
     if (this.#marks !== undefined) return this.#marks;
     const all = [this.ownMarks];
@@ -64,7 +76,10 @@ export class Cursor {
     return (this.#marks = unionOf(all));
   }
 
-  /** The stamp of the last change at or below this path. An edit of a carried candidate does not make it newer. */
+  /**
+   * The timestamp of the last change at or below this path. A conflicting value that was edited while its conflict was
+   * open keeps the time at which it was first set.
+   */
   get stamp(): number {
     let { stamp } = this.entry;
     if (isEditedCandidate(this.node?.entry)) return stamp;
@@ -72,7 +87,7 @@ export class Cursor {
     return stamp;
   }
 
-  /** What the children of this path inherit. */
+  /** What this path's members or elements inherit from its entry and from the entries above. */
   get forParts(): Above {
     const own = this.node?.entry;
     const { entry, removals, gone } = this.above;
@@ -83,8 +98,9 @@ export class Cursor {
   }
 
   /**
-   * A cursor with which the value can be split in this shape. If the record has split it in another shape, its children
-   * do not match these parts, and are replaced by one upper bound.
+   * Returns a cursor whose record fits a split of the value in this shape (object, set, or list with some ID field). If
+   * the record was made for another shape, its child nodes do not match the parts, so they are replaced by one entry
+   * that is an upper bound of them all.
    */
   shaped(shape: Shape): Cursor {
     return this.node?.children === undefined || this.node.shape === shape ? this : this.bounded(this.marks);
@@ -95,7 +111,10 @@ export class Cursor {
     return new Cursor(this.value, leafOf(boundOf(marks, marks, this.stamp)), this.above);
   }
 
-  /** For the rule `sum`. Without a stored tally, the last change is counted if the value before it is known. */
+  /**
+   * The tally of this counter (the rule `sum`): what each actor has added. If the record stores none, one is derived.
+   * It then counts only the last change, and only if the record has the value before that change.
+   */
   get tally(): Tally {
     const { value, entry } = this;
     const own = this.node?.entry;
@@ -116,7 +135,10 @@ export class Cursor {
   }
 }
 
-/** An entry for a path that has a value and no entry, which says what the path has inherited so far. */
+/**
+ * Creates an explicit entry for a path that has a value and no entry yet. It says the same as what the path has
+ * inherited from the nearest entry above.
+ */
 export function entryFrom({ entry }: Above): PathEntry {
   const { marks, stamp, earlier } = entry;
   const isCreated = earlier[0]?.kept.kind === "absent";

@@ -45,7 +45,10 @@ export class Decoder {
   constructor(
     protected readonly reader: Reader,
     private readonly version: MergeVersion,
-    /** The receipts of the totals that are not decoded yet. */
+    /**
+     * The record's encoded receipts that are not assigned yet. Each counter total takes its own from the start when it
+     * is decoded.
+     */
     private receipts: Uint8Array,
     newest = reader.uvarint(),
   ) {
@@ -98,8 +101,9 @@ export class Decoder {
     const marks = [this.#dot(undefined)];
     while (marks.length < count) marks.push(this.#dot(marks.at(-1)));
     if (this.#isCovered) return marks;
-    // The version's clock was pruned, so no later clock would ever cover these marks, and the path would always look
-    // changed. Use an upper bound instead: stand-ins if there are any, and otherwise the version's own dot.
+    // The version's clock was pruned and has lost one of these dots. No later clock would cover it, so the path would
+    // always look changed. Use an upper bound instead: later dots of the same nodes (old-starts.ts) if there are any,
+    // and otherwise the version's own dot.
     this.forgotten++;
     return (marks.length <= PAST_MARKS_MAX && withStandIns(this.version.clock, marks)) || this.own;
   }

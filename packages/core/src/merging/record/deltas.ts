@@ -1,13 +1,18 @@
 /**
- * Seals a long list or string in as many bytes as the write has removed from it (decision 97). The share of sealing.ts is as large
- * as the value. A delta copies what the next value still has, encrypts the rest with a hash of the old value, and shares only that
- * key. So two writers that have replaced the same value can still recover it together, and neither can alone.
+ * Stores a long earlier value (a list or a string) in unreadable form, in about as many bytes as the write has removed
+ * from it (decision 97).
+ *
+ * The ordinary form, a secret share of the whole value (sealing.ts), is as large as the value. A *delta* instead refers
+ * to the parts that the new value still has, and encrypts the rest. The encryption key is a hash of the old value, and
+ * only that key is secret-shared. So two writers that have replaced the same value can still recover it together, and
+ * neither can alone.
  *
  *     old   ["tea", "milk", …]
  *     Ada   ["tea", "milk", …, "figs"]   a copy of all but the bracket, and a share of the key
  *     Bob   ["tea", …]                   two copies, "milk" encrypted, and another share of the key
  *
- * A delta takes the place of the share, so earlier releases still read the digest, and take the delta for a share that fits no other.
+ * A delta is stored in the field for the share. Earlier releases still read the value's digest, and treat the delta as
+ * a share that matches no other.
  */
 import { MalformedError, Reader, Writer, equalBytes, u32At } from "../../base/bytes.js";
 import { isJsonList, parseJson, printJson, canonicalJson, type Json } from "../values/json.js";
@@ -18,7 +23,10 @@ import { bytesOf, digestOf, digestOfCanonical, inverse, multiply } from "./seali
 import { Successor, textFrom, type Range } from "./successor.js";
 import type { Trail } from "./trail.js";
 
-/** Shorter values keep a whole share, which is hardly larger than a delta. */
+/**
+ * An earlier value with less JSON than this is stored as a secret share of the whole value, which is then hardly larger
+ * than a delta.
+ */
 const DELTA_CHARS_MIN = 200;
 const REVISION = 2;
 const KEY_BYTES = 16;
@@ -26,12 +34,21 @@ const VALUE_KEY = /* @__PURE__ */ Uint8Array.of(3);
 const BRIDGE_KEY = /* @__PURE__ */ Uint8Array.of(4);
 
 interface Delta {
-  /** The point of the share. At 0 the share is the key itself, so the value is readable. */
+  /**
+   * The x coordinate at which `keyShare`, the secret share of the encryption key, was taken. At 0 the share is the key
+   * itself, so one version alone can read the value.
+   */
   readonly x: number;
   readonly keyShare: Uint8Array;
-  /** The value, from its successor. If it has ranges, its secret begins with the key of the bridge. */
+  /**
+   * Describes the earlier value as ranges copied from the value that replaced it, plus encrypted text for the rest. If
+   * there are ranges, the encrypted text begins with the key for `bridge`.
+   */
   readonly layer: Layer;
-  /** Once the successor is replaced too: what the ranges of `layer` had copied from it, from the value that has followed. */
+  /**
+   * Added when a second write replaces the value from which `layer` copies. It describes the text that `layer` had
+   * copied, in terms of the newest value, so that the earlier value stays recoverable.
+   */
   readonly bridge: Layer | undefined;
 }
 
@@ -40,7 +57,10 @@ interface Layer {
   readonly secret: Uint8Array;
 }
 
-/** A sealed value, and the present value of the version that keeps it. */
+/**
+ * A sealed (unreadable) earlier value, together with the present value at the same path in the same version. A delta
+ * needs the present value, because it copies from it.
+ */
 export interface Share {
   readonly sealed: Sealed;
   readonly successor: Successor;
@@ -51,10 +71,16 @@ export class DeltaSealer {
   readonly #next: Successor;
   readonly #old: Successor;
   #bridgeKey: Uint8Array | undefined;
-  /** Equal lines must get equal bytes, because they are encrypted with the same stream. */
+  /**
+   * The results so far, by value. Equal lines of a text are encrypted with the same key stream, so they must get the
+   * same bytes: two different plaintexts under one stream would leak information.
+   */
   readonly #sealed = new Map<Json, Sealed>();
 
-  /** Objects are recorded member by member, so only lists and strings are replaced as wholes by a small edit. */
+  /**
+   * Returns a sealer if `old` is a list or a string, and otherwise undefined. Only those values are replaced as a whole
+   * by a small edit. Objects are recorded member by member.
+   */
   static for(trail: Trail, old: Json | undefined, next: Json | undefined): DeltaSealer | undefined {
     return isJsonList(old) || typeof old === "string" ? new DeltaSealer(trail, old, next) : undefined;
   }
@@ -65,13 +91,18 @@ export class DeltaSealer {
     next: Json | undefined,
   ) {
     this.#old = new Successor(old);
-    // A value of another type may get parts later, and then change without a new entry here.
+    // The delta copies from the new value only if that has the same type. A value of another type may later be recorded
+    // part by part, and would then change without this delta being updated.
     this.#next = new Successor(typeof old === typeof next && isJsonList(old) === isJsonList(next) ? next : undefined);
   }
 
   /**
-   * Seals the old value, or one of its lines. Undefined unless that is a long list or string, which must depend on nothing else, because
-   * the shares of two writers have to be of one kind. `point` gives 0 to keep it readable. If more than `charsMax` is gone, it gets no share.
+   * Stores `value`, which is the old value or one of its lines, as a digest and an encrypted delta. Returns undefined
+   * if `value` is too short for a delta. That choice must depend on the value alone, because two writers can recover it
+   * only if both made the same choice.
+   *
+   * `point` returns the x coordinate for the secret share, or 0 to keep the value readable. If more than `charsMax`
+   * characters of the value are missing from the new one, only the digest is kept.
    */
   seal(value: Json, since: Marks, point: () => number, charsMax: number): Sealed | undefined {
     const canonical = canonicalJson(value);
@@ -98,8 +129,10 @@ export class DeltaSealer {
   }
 
   /**
-   * The value before the old one, whose deltas copy from the old one. A bridge keeps just those copies recoverable. So it does not
-   * reveal what the last write had inserted and this one removes.
+   * Keeps an older delta usable after this write. `earlier` is the value before `old`, and its delta copies ranges from
+   * `old`, which is now being replaced. So the delta gets a *bridge*: a second delta that rebuilds just those ranges
+   * from the new value. It covers no more of `old`, so it does not reveal text that the previous write inserted and
+   * this write removes.
    */
   bridged(earlier: Earlier): Earlier {
     const { hashing } = this.trail;
@@ -118,13 +151,17 @@ export class DeltaSealer {
   }
 }
 
-/** Recovers the value from the deltas among these shares, which all have its digest. Undefined if they do not suffice. */
+/**
+ * Recovers an earlier value from the encrypted deltas that different versions keep of it. All `shares` must have that
+ * value's digest. Returns undefined if they are not enough to recover it.
+ */
 export function fromDeltas(shares: readonly Share[], salt: string, hashing: Hashing): Json | undefined {
   const deltas = shares.flatMap(({ sealed, successor }) => {
     const delta = decoded(sealed, hashing);
     return delta === undefined ? [] : { ...delta, successor, digest: sealed.digest };
   });
-  // A whole share, which an earlier release has made, tells nothing of the key. But a delta that has removed nothing needs none.
+  // An earlier release stores a share of the whole value, which does not help to find the delta's key. But a delta that
+  // copies all of the old value from the new one has nothing to decrypt, so it is tried with a dummy key.
   const hasWhole = shares.some(({ sealed }) => sealed.share !== undefined && !isDelta(sealed));
   const key = keyFrom(deltas) ?? (hasWhole ? new Uint8Array(KEY_BYTES) : undefined);
   if (key === undefined) return undefined;
@@ -135,7 +172,10 @@ export function fromDeltas(shares: readonly Share[], salt: string, hashing: Hash
   return undefined;
 }
 
-/** The delta of `value` under a new salt, for copies. Undefined if the share is no delta. */
+/**
+ * Recomputes the digest and the key share of a delta for a new salt. An import or an undo needs this, because it
+ * renames the dots in the salt. `value` is the sealed value in the clear. Returns undefined if `sealed` has no delta.
+ */
 export function withSalt(sealed: Sealed, value: Json, salt: string, trail: Trail): Sealed | undefined {
   const { hashing } = trail;
   const delta = decoded(sealed, hashing);
@@ -158,12 +198,18 @@ function jsonOf(delta: Delta, key: Uint8Array, successor: Successor, hashing: Ha
   return textFrom({ ranges: layer.ranges, own: textOf(plain.subarray(KEY_BYTES)) }, copied);
 }
 
-/** Keys have no marks in their salt: a writer does not know its own dot yet, and a copy renames the others. */
+/**
+ * Derives an encryption key from a value's JSON and its path. Unlike a digest, the key is not salted with dots: a
+ * writer does not know its own dot yet, and an import or an undo renames the dots of other writes.
+ */
 function keyOf(purpose: Uint8Array, json: string, trail: Trail): Uint8Array {
   return trail.hashing.keyedHash(purpose, bytesOf(trail.salt([]) + json, trail.hashing)).slice(0, KEY_BYTES);
 }
 
-/** The point at `x` of a line whose height at 0 is the key, as in sealing.ts. */
+/**
+ * A secret share of the key: the point at `x` on a line whose height at 0 is the key. Two shares with different `x`
+ * determine the line, and so the key (see sealing.ts).
+ */
 function shareOf(key: Uint8Array, x: number, salt: string, hashing: Hashing): Uint8Array {
   const slopes = hashing.keyedHash(key, bytesOf(salt, hashing));
   return byWords((at) => u32At(key, at) ^ multiply(x, u32At(slopes, at)));
@@ -184,12 +230,18 @@ function byWords(wordAt: (at: number) => number): Uint8Array {
   return Uint8Array.from({ length: KEY_BYTES }, (_, at) => wordAt(at & ~3) >>> (24 - 8 * (at & 3)));
 }
 
-/** The first byte keeps the blocks of the stream apart from the slopes, whose salt is a text. */
+/**
+ * The nonce for encrypting a delta. The same key also hashes a salt to get the slopes for its secret share. That salt
+ * is UTF-8, which never has the byte 0xff, so the two uses cannot hash the same input.
+ */
 function nonceOf(x: number): Uint8Array {
   return Uint8Array.of(0xff, x >>> 24, x >>> 16, x >>> 8, x);
 }
 
-/** The lines of a text share the key of their bridges, and this differs between them. */
+/**
+ * The nonce for encrypting a delta's bridge. All lines of a text use the same key for their bridges, so the nonce is
+ * taken from each line's own encrypted bytes, which differ.
+ */
 function bridgeNonceOf({ layer }: Delta): Uint8Array {
   return layer.secret.subarray(0, KEY_BYTES);
 }
@@ -205,7 +257,10 @@ function crypted(bytes: Uint8Array, key: Uint8Array, nonce: Uint8Array, { keyedH
   return result;
 }
 
-/** A whole share begins with its point, which is never 0. */
+/**
+ * Whether the `share` field holds a delta, which begins with four zero bytes. A share of the whole value begins with
+ * its x coordinate, which is never 0.
+ */
 function isDelta({ share }: Sealed): boolean {
   return share !== undefined && u32At(share, 0) === 0;
 }
@@ -222,12 +277,15 @@ function encoded({ x, keyShare, layer, bridge }: Delta, { text }: Hashing): Uint
     for (const { gap, from, count } of ranges) for (const number of [gap, from, count]) writer.uvarint(number);
     writer.blob(secret);
   }
-  // Earlier releases refuse a record whose share does not consist of whole words.
+  // Pad to a multiple of four bytes. Earlier releases reject a record with a share of any other length.
   while (writer.length % 4 !== 0) writer.u8(0);
   return writer.take();
 }
 
-/** Undefined for a whole share, a later revision, and bytes that no writer makes. */
+/**
+ * Decodes the delta in a sealed value. Returns undefined if its `share` field holds no delta, a delta in a later
+ * format, or malformed bytes.
+ */
 function decoded(sealed: Sealed, { text }: Hashing): Delta | undefined {
   if (!isDelta(sealed) || sealed.share?.[4] !== REVISION) return undefined;
   const reader = new Reader(text, sealed.share, 5);

@@ -1,14 +1,20 @@
 /**
- * Recognizes the entry of a value that a schema has derived, and that its writer has only stored (write/derived.ts). It is an upper
- * bound whose `marks` and `removals` both name that write. Its tally has no totals, which says that nothing has changed the value
- * after the tally's base.
+ * Creates and recognizes the entries for *derived* values: defaults and migrated fields that a client's schema has
+ * computed, and that the write has stored without changing them (write/derived.ts).
+ *
+ * Such an entry is inexact, and its `marks` and `removals` both name the storing write. It has a tally without totals,
+ * whose `base` names the writes from whose data the value was derived.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Cursor } from "./cursor.js";
 import { coversAll, OWN, OWN_STAMP, sameMarks, type Marks } from "./marks.js";
 import { boundOf, eachEntry, type PathEntry } from "./record.js";
 
-/** `since`: the changes from which the value stems. For a value that must count as changed by its conversion, that is the write itself. */
+/**
+ * The entry for a value that a client's schema has derived (a default or a migrated field), and that this write stores
+ * unchanged. `since` names the writes from whose data it was derived. If the derivation itself must count as a change,
+ * `since` is this write.
+ */
 export function derivationEntry(since: Marks): PathEntry {
   return { ...boundOf(OWN, OWN, OWN_STAMP), tally: { base: since, totals: [] } };
 }
@@ -19,12 +25,19 @@ export function isDerivation(entry: PathEntry | undefined): boolean {
   return tally.totals.length === 0 && tally.assigned === undefined && marks.length > 0 && sameMarks(marks, removals);
 }
 
-/** The entry of an old field that a migration has removed, with the changes from which that stems. It stays exact, so that it conflicts with a change of the field. */
+/**
+ * Marks the entry of a removed field as the work of a schema migration. `since` names the writes whose data was
+ * migrated. The entry stays exact, so the removal still conflicts with a concurrent change of that field.
+ */
 export function withDerivedRemoval(entry: PathEntry, since: Marks): PathEntry {
   return { ...entry, tally: { base: since, totals: [] } };
 }
 
-/** Whether the clock covers all changes at and below a path that has a value, apart from what a schema has derived there. */
+/**
+ * Whether the only news that a path has for a writer with this clock are values that a schema has derived (defaults and
+ * migrations). That is, the path has a value with at least one such derivation, and the clock covers all its other
+ * changes.
+ */
 export function isOnlyDerived(at: Cursor, clock: VersionVector): boolean {
   const isDerived = (entry: PathEntry): boolean => {
     const since = isDerivation(entry) || entry.isAbsent ? entry.tally?.base : undefined;

@@ -11,18 +11,28 @@ import { OWN_STAMP } from "./marks.js";
 import type { Copy, PathEntry, Kept } from "./record.js";
 
 export interface Detailed extends Place {
-  /** Its entry without details; undefined if there is nothing to choose. */
+  /**
+   * The path's entry without its earlier values, which is the minimum to keep. Undefined if `keepDetails` must leave
+   * this path alone.
+   */
   outline: PathEntry | undefined;
-  /** Whether the path was removed, which makes its whole entry a detail. */
+  /** Whether the path was removed. The whole entry of such a path is optional, and is dropped if space is short. */
   isRemoved: boolean;
 }
 
-/** Typical sizes in format 1. Estimates are enough, because the caller measures the result and tries again. */
+/**
+ * The typical sizes of a dot, an entry and a sealed value in an encoded record. Estimates are enough, because the
+ * caller measures the result and tries again.
+ */
 const DOT_BYTES = 3;
 const ENTRY_BYTES = 10;
 const SEALED_BYTES = 10;
 
-/** Adds details of about `room` bytes to the outline, and returns that estimate. Only the write's own may use the last `spare` bytes. */
+/**
+ * Chooses the optional details (earlier values, and the entries of removed paths) that fit into about `room` bytes, the
+ * newest first, and sets them in `all`. The last `spare` bytes are reserved for details of the write that is being
+ * recorded. Returns the estimated bytes used.
+ */
 export function keepDetails(all: readonly Detailed[], room: number, spare: number): number {
   const choices = [];
   for (const place of all) {
@@ -53,8 +63,8 @@ export function keepDetails(all: readonly Detailed[], room: number, spare: numbe
   };
   add(own, room, withLastValue);
   add(own, room);
-  // The last earlier value comes first: it is cheap, and shows whether a concurrent writer without a record has changed
-  // the path. The other details only serve to show the ancestor of a conflict.
+  // For older entries, keep the most recent earlier value first: it is cheap, and shows whether a concurrent writer
+  // without a record has changed the path. The other details only serve to show the ancestor of a conflict.
   add(old, used + (room - spare - used) / 4, withLastValue);
   add(present, used + (room - spare - used) / 2, withLastValue);
   add(present, room - spare);

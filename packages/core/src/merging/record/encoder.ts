@@ -25,11 +25,17 @@ export interface Measures {
   sizes: number[];
   /** The length of the longest list of marks. */
   marksMax: number;
-  /** Set if children were copied without being decoded. `sizes` lacks those. */
+  /**
+   * Set if the encoder has copied the bytes of some nodes from the old record without decoding them. `sizes` does not
+   * include those nodes.
+   */
   hasCopies?: boolean;
 }
 
-/** The receipt of the write's own increment, with zeros for its dot and its amount. The decoder fills those in. */
+/**
+ * The encoded receipt (deduplication record) for the increment of the write that is being recorded. Its event number
+ * and its amount are stored as zeros, and the decoder fills them in from the version's dot and the tally.
+ */
 export function ownReceiptOf({ receipt }: Tally): Uint8Array {
   return receipt === undefined ? NO_RECEIPTS : withReceipt(NO_RECEIPTS, receipt, 0, 0);
 }
@@ -37,7 +43,10 @@ export function ownReceiptOf({ receipt }: Tally): Uint8Array {
 export class Encoder {
   readonly #actors: Actor[] = [];
   readonly #instances: number[] = [];
-  /** The new numbers of the actors, by those in the record from which children are copied. There is only one such record. */
+  /**
+   * A record refers to actors by number. For nodes that are copied undecoded from the old record, this maps an actor's
+   * number in that record to its number in the new one. A write copies from only one record.
+   */
   readonly #storedNumbers: number[] = [];
 
   constructor(
@@ -77,7 +86,10 @@ export class Encoder {
     this.node(child, start);
   };
 
-  /** Copies the bytes of a child, and writes anew only the fields whose meaning depends on the rest of the record. */
+  /**
+   * Copies an undecoded child from the old record. Only the fields that depend on the rest of the record are encoded
+   * again: actor numbers, relative timestamps, and placeholders for the old version's dot.
+   */
   readonly #copy = ({ from, end, spotsFrom, spotsEnd }: StoredChild, record: StoredRecord): void => {
     const { writer } = this;
     const { bytes, spots, actors } = record;

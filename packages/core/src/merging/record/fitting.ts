@@ -29,14 +29,21 @@ import { eachDecodedEntry } from "./stored-children.js";
  */
 const STEADY = { valueBytes: 16 * 1024, stamps: 2 ** 34 };
 
+/** The options for encoding a record within its size limit. */
 export interface Fitting extends Encoding {
-  /** The dots of the versions that were read. */
+  /**
+   * The dots of the versions that the writer has read. They serve as an upper bound in place of lists of marks that are
+   * too long.
+   */
   readonly read: Marks;
-  /** Is called once if the record is too large. It may add entries. */
+  /** Is called once before a record that is too large is trimmed. It may add entries to the record. */
   readonly beforeCut?: (() => unknown) | undefined;
 }
 
-/** Encodes the record of a write within its limit. Modifies `root`, so that it matches the bytes. */
+/**
+ * Encodes the change record of a write, and drops as much history as necessary to stay within the size limit. Modifies
+ * `root`, so that it matches the returned bytes.
+ */
 export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
   eachDecodedEntry(root, assertEntry);
   const { valueBytes, newest } = asked;
@@ -44,7 +51,8 @@ export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
     valueBytes < STEADY.valueBytes ? asked : { ...asked, newest: Math.ceil(newest / STEADY.stamps) * STEADY.stamps };
   const measures: Measures = { sizes: [], marksMax: 0 };
   let bytes = encodeRecord(root, fitting, false, measures);
-  // Shortening also decodes the children that were copied, whose sizes are needed below.
+  // `shortenMarks` visits every node, so it also decodes the children that the encoder had only copied. The second
+  // encoding then measures their sizes, which `limitOf` needs.
   if (measures.marksMax > MARKS_MAX || (measures.hasCopies === true && bytes.length > recordBytesMax(valueBytes))) {
     shortenMarks(root, fitting.read);
     measures.sizes = [];
@@ -56,7 +64,10 @@ export function fitted(root: ChangeNode, asked: Fitting): Uint8Array {
   return new Trimmer(root, fitting).bytes();
 }
 
-/** Encodes a record without dropping anything. This is for copies, whose originals were within the limit. */
+/**
+ * Encodes a record without dropping anything, in the compact format if it would otherwise be too large. This is for
+ * records that are rewritten from an original which was within the size limit, as in an import.
+ */
 export function encodedWhole(root: ChangeNode, encoding: Encoding): Uint8Array {
   const bytes = encodeRecord(root, encoding);
   const most = recordBytesMax(encoding.valueBytes) + sharedLimits.changesCountedBytesMax;
@@ -71,13 +82,19 @@ interface Part extends Detailed {
   isOwn: boolean;
   /** Whether this write carries a candidate at this path or below it. */
   isCarried: boolean;
-  /** Whether an entry at this path or below it {@link isCounted}. */
+  /**
+   * Whether this path, or one below it, has an entry that merges need however old it is, such as that of a counter (see
+   * {@link isCounted}).
+   */
   isCounted: boolean;
 }
 
-/** Chooses what an oversized record keeps. It marks its choices on a tree of parts, and measures them by encoding. */
+/**
+ * Chooses what to keep of a change record that is too large. It builds a parallel tree of `Part`s, notes there what to
+ * drop, and encodes the result to see whether it fits.
+ */
 class Trimmer {
-  /** Children before their parents, without the root. */
+  /** One `Part` for each node of the record except the root, with children before their parents. */
   readonly #parts: Part[] = [];
   readonly #top: Part;
   #isCompact = false;
@@ -120,7 +137,8 @@ class Trimmer {
     const isCandidate = carriedBy(full) !== undefined;
     const isRemoved = node !== this.root && full?.isAbsent === true && !isCandidate && node.children === undefined;
     const isOwn = full?.marks === OWN;
-    // An element of a set needs no birth, because its addition wins over a concurrent removal anyway.
+    // The entry for an element of a set need not say which write created it. That only serves to rule out a concurrent
+    // removal, and in a set the addition wins anyway.
     const entry =
       full === undefined || isCandidate ? full : isInSet ? withEarlier(full, NO_EARLIER) : withoutValues(full);
     const part: Part = {
@@ -145,16 +163,22 @@ class Trimmer {
       part.isCarried ||= below.isCarried;
       part.isCounted ||= below.isCounted;
     });
-    // Keep the entry of a single removed child, because an upper bound in its parent would take as much space.
+    // If only one child was removed, keep its entry. Dropping it would add its dots to the parent's entry, which takes
+    // as much space.
     const removed = part.below.filter((below) => below.isRemoved);
     if (removed.length === 1 && full?.isShallow !== true)
       Object.assign(removed[0] as Part, { isRemoved: false, isDropped: false });
     return part;
   }
 
-  /** Makes the outline of `size` bytes fit into `room`, or into `roomMax` if the write's own entries need more. Returns its size. */
+  /**
+   * Shrinks the record's outline (its entries without earlier values), which now takes `size` bytes, by dropping old
+   * entries or switching to the compact format. The goal is `room` bytes, or `roomMax` if the entries of this write
+   * need more. Returns the new size.
+   */
   #shrink(size: number, room: number, roomMax: number): number {
-    // The sort is stable and no child ranks behind its parent, so children are dropped first.
+    // Sort the parts into the order in which they are dropped. A child must be dropped before its parent. That holds
+    // because children come first in `#parts`, none ranks higher than its parent, and the sort is stable.
     const rank = ({ isOwn, isCounted }: Part): number => 2 * Number(isOwn) + Number(isCounted);
     const all = this.#parts
       .filter(({ isRemoved, isCarried }) => !isRemoved && !isCarried)
@@ -177,7 +201,10 @@ class Trimmer {
     return this.#dropOldest(old, thin, room) ?? this.#dropOldest(all, thin, roomMax) ?? thin;
   }
 
-  /** Drops parts from the start of the list until the outline fits, and returns its size. Drops none if all are not enough. */
+  /**
+   * Drops entries from the start of `parts` until the record, which now takes `size` bytes, fits into `room`. Returns
+   * its new size. If dropping them all is not enough, it drops none and returns undefined.
+   */
   #dropOldest(parts: readonly Part[], size: number, room: number): number | undefined {
     if (size <= room) return size;
     const sizeWithout = (count: number): number => {
@@ -197,7 +224,8 @@ class Trimmer {
   }
 
   /**
-   * Drops the ancestors that are stored with carried candidates, except for as many of the smallest as fit a budget.
+   * Saves space in the entries of carried conflicting values, each of which stores the value from before its conflict
+   * (the ancestor). The smallest ancestors are kept as long as they fit a fixed budget, and the others are dropped.
    */
   #dropLargestAncestors(): void {
     const carried = this.#parts.concat(this.#top).filter(({ entry }) => carriedBy(entry) !== undefined);

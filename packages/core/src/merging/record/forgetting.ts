@@ -21,11 +21,14 @@ export interface Place {
   readonly token: string;
   readonly below: readonly Place[];
   entry: PathEntry | undefined;
-  /** A place may be dropped only if all places below it are dropped too. */
+  /** Whether to leave this node out of the trimmed record. It may be set only if all nodes below are dropped too. */
   isDropped: boolean;
 }
 
-/** A new record of what is to be kept. `above`: the nearest entry above the place. */
+/**
+ * Builds the trimmed record for a tree of `Place`s: it leaves out the dropped nodes, and folds their entries into their
+ * parents. `above` is the nearest entry above this place.
+ */
 export function keptOf({ node, below, entry: own }: Place, above?: PathEntry): ChangeNode {
   const nearest = (own ?? above) as PathEntry;
   let children: Map<string, ChangeNode> | undefined;
@@ -43,8 +46,9 @@ export function keptOf({ node, below, entry: own }: Place, above?: PathEntry): C
 }
 
 /**
- * The parent's entry with the dropped entries folded in. Removed children go into shallow `removals` and not into
- * `marks`, so that the remaining children do not look changed (I626).
+ * Folds the entries of dropped children into their parent's entry, which becomes an upper bound of them all. The dots
+ * of removed children go into `removals` and not into `marks`, so that the remaining children do not look changed
+ * (I626). `own` is the parent's entry, if it has one, and `nearest` is the entry that applies to the parent.
  */
 function withDroppedEntries(own: PathEntry | undefined, nearest: PathEntry, dropped: readonly PathEntry[]): PathEntry {
   const isShallow = own?.isShallow === true || dropped.some(({ isAbsent }) => isAbsent);
@@ -70,7 +74,10 @@ function withDroppedEntries(own: PathEntry | undefined, nearest: PathEntry, drop
   };
 }
 
-/** The `marks` that an entry needs when its removals become shallow: they must then cover the deeper removals. */
+/**
+ * The `marks` that an entry needs once `isShallow` is set. Its `removals` then apply only to its direct children, so
+ * `marks` must also cover the removals further down.
+ */
 export function coveringDeep({ marks, removals, isShallow }: PathEntry): Marks {
   return isShallow === true ? marks : unionOf([marks, removals]);
 }
@@ -81,7 +88,10 @@ export function withEarlier(entry: PathEntry, earlier: readonly Earlier[]): Path
   return { marks, removals, isExact, isAbsent, stamp, earlier, tally };
 }
 
-/** The entry without its earlier values, but with its birth. A carried candidate loses only its conflict's ancestor. */
+/**
+ * The entry without the old values that it keeps. It still says which write created the path. The entry of a carried
+ * conflicting value loses only the conflict's ancestor.
+ */
 export function withoutValues(entry: PathEntry): PathEntry {
   const [first, second] = entry.earlier;
   if (first === undefined) return entry;
@@ -100,8 +110,9 @@ export function forgetValues(node: ChangeNode): void {
 }
 
 /**
- * The entry with only its birth and its last earlier value. A sealed value loses its share but keeps its digest, which
- * is enough to recognise it in a sibling.
+ * Shrinks an entry to its most recent earlier value, and the write that created its path. If that value is sealed, it
+ * loses the secret share from which it could be recovered. It keeps its digest, which is enough to recognize it in a
+ * sibling.
  */
 export function withLastValue(entry: PathEntry): PathEntry {
   const [first, second] = entry.earlier;

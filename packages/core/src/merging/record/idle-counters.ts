@@ -13,10 +13,16 @@ import { OWN } from "./marks.js";
 import { leafOf, type ChangeNode } from "./record.js";
 import type { Trail } from "./trail.js";
 
-/** Entries for thousands of idle counters would outgrow their value. */
+/**
+ * At most this many counters in a value get an entry although they were not changed. Entries for thousands of them
+ * would be larger than the value.
+ */
 const COUNTERS_MAX = 64;
 
-/** Gives entries to the first counters of a value, in the record that `root` has. Returns whether one was missing. */
+/**
+ * Gives each unchanged counter its own entry in the record of `root`, up to `COUNTERS_MAX` counters. Trimming the
+ * record then cannot make it look as if later writes had changed them. Returns whether an entry was added.
+ */
 export function addIdleCounters(trail: Trail, root: Cursor): boolean {
   let left = COUNTERS_MAX;
   const visit = (here: Trail, at: Cursor): ChangeNode | undefined => {
@@ -24,7 +30,8 @@ export function addIdleCounters(trail: Trail, root: Cursor): boolean {
     const { rules } = here;
     if (rules.rule === "sum" && isCountable(value)) {
       left--;
-      // The write that is being recorded has no dot yet, which a tally would need.
+      // Skip a counter that has a tally already, or that this very write has changed. A new tally would need the
+      // write's dot, which is not assigned yet.
       if (node?.entry?.tally !== undefined || at.entry.marks === OWN) return node;
       return leafOf({ ...(node?.entry ?? entryFrom(at.above)), tally: at.tally });
     }

@@ -41,7 +41,7 @@ function assertItems({ born, firstBorn = NO_MARKS, changed, gap, disputed, index
   );
 }
 
-/** Strictly, so no actor appears twice. */
+/** Whether the dots are in strictly ascending order of their actors, so that no actor appears twice. */
 function isSorted(marks: Marks): boolean {
   for (let at = 1; at < marks.length; at++)
     if (compareActors((marks[at - 1] as Dot).actor, (marks[at] as Dot).actor) >= 0) return false;

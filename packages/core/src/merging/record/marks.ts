@@ -7,19 +7,27 @@
 import { COPIED_INSTANCE, compareActors, compareDots, type Actor, type Dot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 
-/** Sorted by actor, with at most one dot for each actor. */
+/**
+ * The dots of the writes that last changed something. They are sorted by actor, with at most one dot for each actor.
+ */
 export type Marks = readonly Dot[];
 
 export const NO_MARKS: Marks = [];
-/** A write replaces longer lists by the dots of the versions that it has read. */
+/**
+ * The most dots in one list of marks. A write replaces a longer list by an upper bound: the dots of the versions that
+ * it has read.
+ */
 export const MARKS_MAX = 16;
 
 const placeholder = (n: number): Marks => [{ actor: { instance: -1, boot: 0, birth: 0, chain: 0 }, n }];
 /** A placeholder for the write that is being recorded, which has no dot yet. The decoder puts in the version's dot. */
 export const OWN = /* @__PURE__ */ placeholder(2);
-/** A placeholder for everything that this write has seen. */
+/**
+ * A placeholder for all writes that the write being recorded has seen. The decoder puts in the dots from the version's
+ * clock.
+ */
 export const OWN_PAST = /* @__PURE__ */ placeholder(1);
-/** A placeholder for the stamp of this write. It is later than any real stamp. */
+/** A placeholder for the timestamp of the write that is being recorded. It is later than any real timestamp. */
 export const OWN_STAMP = Infinity;
 
 export function coversAll(clock: VersionVector, marks: Marks): boolean {
@@ -50,7 +58,10 @@ function unionOfTwo(a: Marks, b: Marks): Marks {
   return union;
 }
 
-/** Whether one of the lifetimes is that of a copy (copies/copies.ts) of which `other` knows nothing. */
+/**
+ * Whether one of these actor lifetimes was made up by an import or an undo for the history of its copies
+ * (copies/copies.ts), and the clock `other` has no event of it.
+ */
 export function hasUnseenCopy(lifetimes: readonly Omit<Actor, "chain">[], other: VersionVector): boolean {
   return lifetimes.some((each) => each.instance === COPIED_INSTANCE && other.runsOf(each.instance, each).length === 0);
 }

@@ -1,7 +1,8 @@
 /**
- * Each start of a node adds a lifetime to the clocks of the keys that it writes. A clock that is full drops the oldest
- * lifetimes, but records still name writes from them, which no clock would then cover. A writer that has seen a much
- * later start of the same node has seen those writes too, so that start stands in for them (I660).
+ * Each restart of a node adds new entries (a *lifetime*) to the vector clocks of the keys that it writes. A clock that
+ * is full drops the oldest lifetimes. But change records still name writes from them, which no clock would then cover.
+ * A writer that has seen a write from a much later start of the same node has seen those old writes too, so that later
+ * dot stands in for them (I660).
  *
  *     an entry names    a write from start 3 of node A
  *     the clock has     a write from each of the starts 11 to 20 of node A
@@ -14,8 +15,10 @@ import { unionOf, type Marks } from "./marks.js";
 const LATER_MIN = 8;
 
 /**
- * A dot from the middle of the node's later lifetimes: old enough that concurrent writers have seen it, and new enough
- * that their clocks still have it. Undefined if there are too few.
+ * Finds a substitute for a dot of this actor that the pruned clock has lost. The substitute is the first write after a
+ * later restart of the same node. It is taken from the middle of the restarts that the clock has: old enough that
+ * concurrent writers have seen it, and new enough that their clocks still have it. Undefined if there are too few later
+ * restarts.
  */
 export function standInFor(clock: VersionVector, { instance, boot }: Actor): Dot | undefined {
   const later = clock.lifetimes.filter((each) => each.instance === instance && each.boot > boot && each.runs[1] !== 0);
@@ -23,7 +26,10 @@ export function standInFor(clock: VersionVector, { instance, boot }: Actor): Dot
   return middle && { actor: { instance, boot: middle.boot, birth: middle.birth, chain: 0 }, n: 1 };
 }
 
-/** The marks, with stand-ins for the dots that the clock has lost. Undefined if one of those has no stand-in. */
+/**
+ * Replaces each dot that the pruned clock has lost by a later dot of the same node, as an upper bound. Returns
+ * undefined if {@link standInFor} finds none for one of them.
+ */
 export function withStandIns(clock: VersionVector, marks: Marks): Marks | undefined {
   const lost = marks.find((dot) => !clock.covers(dot));
   if (lost === undefined) return marks;

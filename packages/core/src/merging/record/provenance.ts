@@ -1,6 +1,10 @@
 /**
- * Gives the elements of a list without ids, and the lines of a text, identities: the write that inserted each, and its place among
- * the items of that write (decision 62). It keeps no values, and only the names of the last removed items, so it does not grow with history.
+ * Provenance gives an identity to each element of a list without ids, and to each line of a text, so that concurrent
+ * edits can be merged item by item (decision 62). An item's identity is the write that inserted it, plus its number
+ * among the items of that write. The items of the *first value*, with which the tracking began, have only a number.
+ *
+ * A provenance stores no contents, and remembers only the last few removed items, so it does not grow with the number
+ * of writes.
  *
  *     the first value   ["a", "b"]         a: index 0      b: index 1
  *     write 7           ["a", "B", "c"]    a: index 0      B: index 1, changed 7      c: born 7, index 0
@@ -18,22 +22,26 @@ import { NO_MARKS, OWN, sameMarks, unionOf, type Marks } from "./marks.js";
  */
 export interface Origin {
   /**
-   * The write that put it into this place, by inserting or moving it.
+   * The write that put the item at its present position, by inserting or moving it.
    *
-   * Invariant: it is empty for an item of the first value. Like all marks of an item, it is sorted by actor (asserted).
+   * Invariant: it is empty for an item that was already there when the tracking of identities began. Like all marks of
+   * an item, it is sorted by actor (asserted).
    */
   readonly born: Marks;
   /**
-   * Its number among the items that `born` has placed, or among those of the first value. That of a moved element
-   * includes its {@link weightOf weight}.
+   * The item's number among those that the write `born` has inserted or moved. If `born` is empty, it is the item's
+   * index in the value with which the tracking began. For a moved element, the high bits also hold its {@link weightOf
+   * weight}, which says how much it was moved.
    *
    * Invariant: it is not negative (asserted), and insertions and removals around the item do not change it.
    */
   readonly index: number;
   /**
-   * Added to the index, it gives the item's {@link tagOf tag}. If it is 0, a hash of `born` is used instead.
+   * A number that is normally taken from the idempotency key of the write that inserted the item. `name + index` is the
+   * item's {@link tagOf tag}, an ID that survives retries and moves. If `name` is 0, a hash of `born` is used instead.
    *
-   * Invariant: all attempts of one write give their items the same names, and a move keeps the tag.
+   * Invariant: all attempts of one write give their items the same names, and a move adjusts the name so that the tag
+   * stays the same.
    */
   readonly name: number;
   /**
@@ -42,45 +50,62 @@ export interface Origin {
    * Invariant: it is set only if the element is older than its place, because it was moved or had an id before.
    */
   readonly firstBorn: Marks | undefined;
-  /** The last write that replaced its content, or none. Invariant: a move does not change it. */
+  /**
+   * The last write that replaced the item's content. Empty if none has. Invariant: moving the item does not change
+   * this.
+   */
   readonly changed: Marks;
   /**
    * The last write that removed lines just before this item, or resolved a conflict there. Removed lines leave no items
-   * behind, so this is their only trace. Invariant: a move clears it, because it belongs to the place.
+   * behind, so this is their only trace. Invariant: moving the item clears this field, because it describes the
+   * position and not the item.
    */
   readonly gap: Marks;
   /**
-   * For an item of a carried candidate that is in conflict: the writes that have set it. Otherwise it is empty.
+   * Set if the item is in conflict, and a later write has stored it again to keep the conflict open. It names the
+   * writes that originally set the item. Otherwise it is empty.
    *
-   * Invariant: a write that stores such an item names itself in `changed`, as the write that carries it.
+   * Invariant: the write that stores such an item again puts its own dot into `changed`.
    */
   readonly disputed: Marks;
 }
 
 /** Consecutive items that differ only in their index, which rises by one from each to the next. */
 export interface Run extends Origin {
-  /** Invariant: at least 1 (asserted). */
+  /** The number of items in the run. Invariant: it is at least 1 (asserted). */
   readonly count: number;
 }
 
+/** The identities of all items of a list without ids, or of a text. */
 export interface Provenance {
-  /** 2 if release 0.5 or a later one has written it. Only that has `firstBorn` and `reordered`. Siblings of revision 1 merge as they always did. */
+  /**
+   * The revision of the format: 2 if release 0.5 or a later one has written it. Only revision 2 tracks moved elements,
+   * in `firstBorn` and `reordered`. If all siblings have revision 1, they are merged by that revision's rules.
+   */
   readonly revision: 1 | 2;
-  /** The writes that have set the first value, or an upper bound of them unless `isExact`. */
+  /**
+   * The writes that set the first value, with which the tracking of identities began. Unless `isExact` is set, this is
+   * only an upper bound.
+   */
   readonly since: Marks;
   readonly isExact: boolean;
   /** The last write that changed a text between LF and CRLF. */
   readonly lineEnds: Marks;
-  /** The last writes that have reordered the elements of the first value, while these had ids. */
+  /**
+   * If the list's elements had unique ids before this provenance began: the last writes that reordered them during that
+   * time.
+   */
   readonly reordered: Marks;
   /**
-   * The {@link tagOf tags} of the items that were removed last, the newest last. Invariant: at most {@link GONE_MAX}
-   * (asserted).
+   * The {@link tagOf tags} (IDs) of the most recently removed items, the newest last. They keep a retried insertion
+   * from bringing such an item back. Invariant: there are at most {@link GONE_MAX} (asserted).
    */
   readonly gone: readonly number[];
   /**
-   * Invariant: they have one item more than the value. The last item marks the end of the sequence, and its index is
-   * the length of the first value.
+   * The identities of all items in their order, run-length encoded.
+   *
+   * Invariant: there is one item more than the value has. That last item stands for the end of the sequence. Its index
+   * is the length of the value with which the tracking began.
    */
   readonly runs: readonly Run[];
 }
@@ -90,16 +115,23 @@ export function originOf(born: Marks, index: number): Origin {
 }
 
 /**
- * Enough for a cart or a note during a network partition. If a version removes more items, it forgets the oldest, and
- * such an item can come back if its insertion was retried elsewhere.
+ * How many removed items a list or a text remembers. That is enough for a cart or a note during a network partition. If
+ * a version removes more, it forgets the oldest, and such an item can come back if its insertion was retried through
+ * another node.
  */
 export const GONE_MAX = 32;
 
-/** No write places this many items, so the index of a moved element has room for its {@link weightOf weight} above that. */
+/**
+ * The `index` of a moved element also stores its {@link weightOf weight}, multiplied by this number. No write inserts
+ * this many items, so the two parts cannot overlap.
+ */
 const WEIGHT_UNIT = 2 ** 24;
 const WEIGHT_MAX = 2 ** 20;
 
-/** How much an element was moved: 1 for each exchange with a neighbour, and 2 for each other move (I1471). */
+/**
+ * How much an element has been moved: 1 for each swap with a neighbor, and 2 for each other move. If two writers move
+ * the same element concurrently, the position with the higher weight wins (I1471).
+ */
 export function weightOf({ index }: Origin): number {
   return Math.floor(index / WEIGHT_UNIT);
 }
@@ -108,7 +140,10 @@ export function withWeight(index: number, weight: number): number {
   return index + Math.min(weight, WEIGHT_MAX) * WEIGHT_UNIT;
 }
 
-/** An item keeps its tag when it is moved. The items that two attempts of one write have inserted under different dots share one. */
+/**
+ * An item's tag: a 32-bit ID that, unlike `born` and `index`, stays the same when the item is moved. If a retried write
+ * has inserted the same item twice, under different dots, both have the same tag.
+ */
 export function tagOf(item: Origin): number {
   return (nameOf(item) + item.index) >>> 0;
 }
@@ -122,7 +157,10 @@ export function hashOf(text: string): number {
   return checksumOf(bytes, bytes.length, 0);
 }
 
-/** Names the items that the write which is being recorded has inserted. `receipt`: as in `RecordOptions`. */
+/**
+ * Sets the `name` of each item that the write being recorded has inserted, so that a merge can recognize the same
+ * insertion from another attempt. The name is taken from `receipt`, an ID that all attempts of the write share.
+ */
 export function withName(provenance: Provenance | undefined, receipt: Uint8Array | undefined): Provenance | undefined {
   if (provenance === undefined || receipt === undefined) return provenance;
   const name = u32At(receipt, 0);
@@ -131,7 +169,10 @@ export function withName(provenance: Provenance | undefined, receipt: Uint8Array
   return { ...provenance, runs: provenance.runs.map((run) => (isInserted(run) ? { ...run, name } : run)) };
 }
 
-/** Joins items, or shorter runs. */
+/**
+ * Run-length encodes the identities of items: neighbors that differ only in their consecutive indexes become one run.
+ * The input may contain runs already.
+ */
 export function runsOf(items: readonly (Origin & Partial<Run>)[]): Run[] {
   const runs: (Origin & { count: number })[] = [];
   for (const { born, index, name, firstBorn, changed, gap, disputed, count = 1 } of items) {
@@ -155,7 +196,11 @@ export function itemCount({ runs }: Provenance): number {
   return runs.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** For copies, whose dots are renamed (copies/renaming.ts). The items keep their tags. */
+/**
+ * Applies `change` to all marks in a provenance. An import or an undo uses this to rename the dots
+ * (copies/renaming.ts). A name that was implied by the old dots is made explicit, so that the items keep their
+ * {@link tagOf tags}.
+ */
 export function withMarks(provenance: Provenance, change: (marks: Marks) => Marks): Provenance {
   const runs = provenance.runs.map((run) => ({
     ...run,

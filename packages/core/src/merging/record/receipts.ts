@@ -30,7 +30,7 @@ export function withReceipt(receipts: Uint8Array, name: Uint8Array, n: number, a
   return joined([receipts, Uint8Array.of(size >>> 8, size), name, rest.view()]);
 }
 
-/** The name in the first receipt. */
+/** The idempotency key (8 bytes) in the first of these encoded receipts. Undefined if there is no receipt. */
 export function nameIn(receipts: Uint8Array): Uint8Array | undefined {
   return endOf(receipts, 0) > 0 ? receipts.subarray(NAME_AT, NUMBER_AT) : undefined;
 }
@@ -45,8 +45,9 @@ export function hasName(receipts: Uint8Array, name: Uint8Array): boolean {
 }
 
 /**
- * Keeps the first receipt of each operation, and subtracts the amounts of its duplicates, whose sum is `excess`.
- * `totals` are sorted by actor, so every merge keeps the same receipt.
+ * Undoes increments that a retry has applied twice. If several receipts have the same idempotency key, the first is
+ * kept, and the amounts of the others are subtracted from their totals. `excess` is the sum of those amounts. `totals`
+ * are sorted by actor, so every merge keeps the same receipt.
  */
 export function withoutRepeats(totals: readonly Total[]): { readonly totals: Total[]; readonly excess: Decimal } {
   const names = new Set<bigint>();
@@ -71,12 +72,15 @@ export function withoutRepeats(totals: readonly Total[]): { readonly totals: Tot
   return { totals: totals.map(once), excess };
 }
 
-/** The names in the receipts of these totals. */
+/** The idempotency keys in the receipts of these totals. */
 export function namesIn(totals: readonly Total[]): Set<bigint> {
   return new Set(totals.flatMap(({ receipts }) => startsIn(receipts).map((at) => nameAt(receipts, at))));
 }
 
-/** The total without the receipts that have one of these names, up to event `n`. Its sum stays. */
+/**
+ * Removes from a counter's total the receipts whose idempotency key is in `names`, but only those of events up to
+ * number `n`. The total's sum does not change.
+ */
 export function withoutNames(total: Total, names: ReadonlySet<bigint>, n: number): Total {
   const { receipts } = total;
   const kept = startsIn(receipts).filter((at) => numberAt(receipts, at).n > n || !names.has(nameAt(receipts, at)));
@@ -84,15 +88,16 @@ export function withoutNames(total: Total, names: ReadonlySet<bigint>, n: number
 }
 
 /**
- * Drops old receipts of writes that are settled, which means that no unseen attempt of them can exist. Other receipts
- * are dropped only if they exceed the limit. Modifies the record.
+ * Limits the space that the receipts of increments take in a record, which it modifies. It drops old receipts of writes
+ * for which `isSettled` says that no unseen attempt can exist. Other receipts are dropped only if they exceed the size
+ * limit.
  */
 export function thinReceipts(root: ChangeNode, isSettled: ((dot: Dot) => boolean) | undefined): void {
   const totals = totalsWithReceipts(root);
   if (isSettled !== undefined) {
     for (const total of totals) {
       const { receipts, dot } = total;
-      // The newer half stays, since it recognises a retry even if all owners have restarted.
+      // Always keep the newer half of the receipts, because they recognize a retry even if all replicas have restarted.
       const stays = (at: number): boolean =>
         at >= receipts.length / 2 || !isSettled({ actor: dot.actor, n: numberAt(receipts, at).n });
       total.receipts = receipts.subarray(startsIn(receipts).find(stays) ?? receipts.length);

@@ -19,15 +19,24 @@ import type { Candidate, OpenPath } from "../types.js";
 import { NO_MARKS, type Marks } from "./marks.js";
 import type { Provenance } from "./provenance.js";
 
-/** One path of the value. The root always has an entry. */
+/** A node in the tree of a change record. It stands for one path of the value. The root always has an entry. */
 export interface ChangeNode {
-  /** It also applies to each path below that has no entry of its own. */
+  /**
+   * What is known about the last change of this path. The entry also applies to each path below that has no entry of
+   * its own.
+   */
   entry: PathEntry | undefined;
   /** How the value was split into `children`: as an object, a set, or a list with ids. */
   shape: Shape | undefined;
-  /** By token (trail.ts). */
+  /**
+   * The nodes of the value's members or elements. The key is a *token*: the member's name or the element's ID, or a
+   * digest of that if it could be a secret (trail.ts).
+   */
   children: Map<string, ChangeNode> | undefined;
-  /** Never stored. A merge sets it for the write that follows, if this path or one below it has a conflict. */
+  /**
+   * Whether this path (`here`) or one below it (`below`) has an unresolved conflict. A merge sets this for the write
+   * that follows the merge. It is never stored.
+   */
   open?: "here" | "below";
   /** The conflict, if `open` is `here`. */
   question?: CarriedConflict;
@@ -40,17 +49,24 @@ export interface CarriedConflict extends OpenPath {
   readonly totals: readonly Total[];
 }
 
+/** A conflicting value, with the history that a write needs to store it again in a new version. */
 export interface MarkedCandidate extends Candidate {
   /** Covers the writes that have set this value, and those that have edited it while the conflict was open. */
   readonly marks: Marks;
-  /** Covers only the writes that have set it. */
+  /** The writes that have set this value. Unlike `marks`, it leaves out edits made while the conflict was open. */
   readonly origin: Marks;
-  /** The instance of the node that coordinated the last write in `origin`, if that is known. It tells the site. */
+  /**
+   * The instance ID of the node that coordinated the last write in `origin`, if known. It shows at which site the value
+   * was set.
+   */
   readonly setter: number | undefined;
   readonly provenance: Provenance | undefined;
-  /** Candidates that result from one merge of sequences share this object. Only its identity matters. */
+  /**
+   * Candidates that came out of the same merge of arrays or texts share this object, which shows that their items have
+   * matching identities. It is only compared by reference.
+   */
   readonly group: object | undefined;
-  /** The record of the edits inside this value since it was first carried. */
+  /** The change record of the edits that were made inside this value while its conflict was open. */
   readonly parts: ChangeNode | undefined;
   /** Set if the write that is being recorded edits the candidate. `from` is its value before the edit. */
   readonly edited?: { readonly from: Json | undefined };
@@ -64,18 +80,20 @@ export interface MarkedCandidate extends Candidate {
  */
 export interface PathEntry {
   /**
-   * The last changes of this path, and of the paths below it that have a value and no entry.
+   * The dots of the writes that last changed this path, and the paths below it that have a value but no entry of their
+   * own.
    *
    * Invariant: a version whose clock covers these marks has seen all of those changes. The dots are sorted by actor,
    * one for each actor (asserted, as for all other marks).
    */
   readonly marks: Marks;
   /**
-   * The last changes of the paths below that have neither a value nor an entry. For an element of a set: its own
-   * removals, including those that lost against a concurrent addition.
+   * The dots of the writes that may have removed paths below this one, for those removed paths that have no entry of
+   * their own. For an element of a set, it has the removals of the element itself, including those that lost against a
+   * concurrent addition.
    *
-   * Invariant: together with the `removals` of the entries above, they cover each removal that has no entry, except as
-   * `isShallow` says.
+   * Invariant: together with the `removals` of the entries above, these dots cover each removal that has no entry,
+   * except as `isShallow` says.
    */
   readonly removals: Marks;
   /**
@@ -85,8 +103,8 @@ export interface PathEntry {
    */
   readonly isShallow?: boolean;
   /**
-   * Invariant: if it is set, the writes in `marks` did change this path. Otherwise `marks` are only an upper bound,
-   * which can prove that a version has seen all changes, but not that it has missed one.
+   * Whether the writes in `marks` are known to have changed this path. If not, `marks` are only an upper bound: they
+   * can prove that another version has seen all changes of the path, but not that it has missed one.
    */
   readonly isExact: boolean;
   /** Whether the last change removed the path. Invariant: if it is set, the version has no value here. */
@@ -97,31 +115,40 @@ export interface PathEntry {
    */
   readonly stamp: number;
   /**
-   * What the path held before, the newest first.
+   * The values that the path had before its last change, the newest first. A merge finds the common ancestor in them.
    *
-   * Invariant: there are at most two (asserted). Only an exact entry of a single write keeps values, but any entry may
-   * end with the birth of its path (births.ts). A carried candidate uses both places differently (carried.ts).
+   * Invariant: there are at most two (asserted). Only an exact entry of a single write keeps values. But in any entry,
+   * the last element may instead name the write that created the path (births.ts). The entry of a carried conflicting
+   * value uses both elements for other purposes (carried.ts).
    */
   readonly earlier: readonly Earlier[];
-  /** For a counter, its increments. On an object or a list, it only names the put that has set the counters below. */
+  /**
+   * For a counter: how much each actor has added to it. For an object or a list, the tally only names the put that has
+   * overwritten the counters inside.
+   */
   readonly tally: Tally | undefined;
   /**
-   * For a list without ids or a text, the identities of its items. For the order of a list with ids, the moves of
-   * its elements (sequences/moved-ids.ts).
+   * For a list without ids or a text: which write inserted each element or line. For the entry of the order of a list
+   * with ids: which write last moved each element (sequences/moved-ids.ts).
    *
-   * Invariant: it is stored only if the node has no children, and the identities are used only if they are as many as the items.
+   * Invariant: it is stored only if the node has no children. The identities are used only if their number matches the
+   * value.
    */
   readonly provenance?: Provenance | undefined;
 }
 
-/** What a path held after the changes `since`, until its next change. */
+/** An earlier value of a path: what the path held from the writes in `since` until its next change. */
 export interface Earlier {
   readonly since: Marks;
   readonly kept: Kept;
-  /** The index that a removed element had in its list. Carried candidates store something else here (carried.ts). */
+  /**
+   * If the path is an element that was removed from a list: its former index. The entry of a carried conflicting value
+   * uses this field for other data (carried.ts).
+   */
   readonly at: number | undefined;
 }
 
+/** The form in which a record stores an earlier value. */
 export type Kept =
   | { readonly kind: "absent" }
   /** The path had a conflict, so the write that followed has resolved it, or has carried it over. */
@@ -132,10 +159,17 @@ export type Kept =
 
 export type KeptValue = { readonly kind: "plain"; readonly json: string } | Sealed;
 
+/**
+ * An earlier value that cannot be read from one version alone. The digest recognizes the value if a sibling still has
+ * it.
+ */
 export interface Sealed {
   readonly kind: "sealed";
   readonly digest: Uint8Array;
-  /** A share of the whole value (sealing.ts), or a delta from the version's present value (deltas.ts). */
+  /**
+   * A secret share: the shares of two writers that replaced the same value together reveal that value. It is a share of
+   * the whole value (sealing.ts), or for a long value an encrypted delta from the present one (deltas.ts).
+   */
   readonly share: Uint8Array | undefined;
 }
 
@@ -151,11 +185,11 @@ export interface Copy {
  */
 export interface Tally {
   /**
-   * Invariant: covers every change that no total counts, such as the write that set the start value. The totals can be
-   * added only to a version that has seen `base`.
+   * The changes of the counter that no total counts, such as the write that set the start value. Invariant: it covers
+   * all of them. The totals can be added only to a version that has seen `base`.
    */
   readonly base: Marks;
-  /** Invariant: sorted by actor, with at most one total for each actor (asserted). */
+  /** One running total for each actor. Invariant: they are sorted by actor, and no actor has two (asserted). */
   readonly totals: readonly Total[];
   /**
    * The puts that have overwritten the counter without reading it (assignments.ts).
@@ -169,7 +203,10 @@ export interface Tally {
    * Invariant: a decoded tally never has it, because the decoder adds it to the total of the version's actor.
    */
   readonly own?: Decimal;
-  /** The name under which `own` is deduplicated (receipts.ts). Invariant: only set together with `own` (asserted). */
+  /**
+   * The ID by which a retry of the increment `own` is recognized (receipts.ts). Invariant: it is only set together with
+   * `own` (asserted).
+   */
   readonly receipt?: Uint8Array | undefined;
 }
 
@@ -185,7 +222,10 @@ export interface Total {
   readonly from: number;
   readonly sum: Decimal;
   readonly stamp: number;
-  /** The receipts of those increments in `sum` that another actor may have applied too (receipts.ts). */
+  /**
+   * The encoded deduplication records of the increments in `sum` that a retry may also have applied through another
+   * node (receipts.ts).
+   */
   receipts: Uint8Array;
 }
 
@@ -196,23 +236,35 @@ export function leafOf(entry: PathEntry): ChangeNode {
   return { entry, shape: undefined, children: undefined };
 }
 
-/** An inexact entry. It says only that nothing here has changed after these marks. */
+/**
+ * Creates an entry that is only an upper bound. It says that the path has not changed after these writes, but not which
+ * of them changed it.
+ */
 export function boundOf(marks: Marks, removals: Marks, stamp: number): PathEntry {
   return { marks, removals, isExact: false, isAbsent: false, stamp, earlier: NO_EARLIER, tally: undefined };
 }
 
-/** The record of a write that created the value, after the changes `since`. */
+/**
+ * The change record of a value that the write `marks` has created. `since` has the earlier writes, such as a delete,
+ * after which there was no value.
+ */
 export function creationOf(marks: Marks, stamp: number, since: Marks = NO_MARKS): ChangeNode {
   const earlier = [{ since, kept: ABSENT, at: undefined }];
   return leafOf({ marks, removals: since, isExact: true, isAbsent: false, stamp, earlier, tally: undefined });
 }
 
-/** The sealed value, or the sealed lines. */
+/**
+ * The parts of an earlier value that are stored in sealed (unreadable) form: the value itself, some lines of a text, or
+ * none.
+ */
 export function sealedIn(kept: Kept): Sealed[] {
   return (kept.kind === "lines" ? kept.lines : [kept]).filter((each) => each.kind === "sealed");
 }
 
-/** Replaces the sealed value, or each sealed line. */
+/**
+ * Applies `change` to each part of an earlier value that is stored in sealed (unreadable) form: the value itself, or
+ * lines of a text.
+ */
 export function withSealed(kept: Kept, change: (sealed: Sealed) => Sealed): Kept {
   if (kept.kind !== "lines") return kept.kind === "sealed" ? change(kept) : kept;
   return { kind: "lines", lines: kept.lines.map((line) => (line.kind === "sealed" ? change(line) : line)) };
@@ -233,7 +285,10 @@ export function withEntries(
   return { entry: entry && change(entry), shape, children: below };
 }
 
-/** Recording and fitting modify nodes in place, so a record that is used twice must be copied. Entries are shared. */
+/**
+ * Copies the nodes of a record, and shares their immutable entries. Recording a write and trimming a record modify
+ * nodes in place, so a record that is used twice must be copied.
+ */
 export function copyOf(node: ChangeNode): ChangeNode {
   const copy = { ...node };
   copy.children &&= new Map(Array.from(copy.children, ([token, child]) => [token, copyOf(child)]));

@@ -6,14 +6,20 @@
 import { stampMs } from "../../base/hlc.js";
 import type { MergeVersion } from "../types.js";
 
-/** When a cluster ran release 0.2, in milliseconds since the epoch. */
+/** The period in which a cluster ran release 0.2, in milliseconds since the epoch. */
 export interface TimeOfRelease02 {
-  /** Before this, either release may have written. */
+  /**
+   * From this time up to `until`, all versions were written by release 0.2. An earlier version may come from 0.2 or
+   * from another release.
+   */
   readonly certainFrom: number;
   readonly until: number;
 }
 
-/** `time`: undefined if the cluster has never run 0.2. */
+/**
+ * Sets `release02` on the versions that release 0.2 has written, or may have, judging by their timestamps. `time` is
+ * undefined if the cluster has never run 0.2.
+ */
 export function withReleases<V extends MergeVersion>(
   versions: readonly V[],
   time: TimeOfRelease02 | undefined,
@@ -26,7 +32,10 @@ export function withReleases<V extends MergeVersion>(
   });
 }
 
-/** For a version without a record: whether it has set its counters, instead of adding to them. */
+/**
+ * For a version without a change record: whether it was put without a read, and so has overwritten its counters instead
+ * of adding to them.
+ */
 export function isBlindPut({ origin, release02 }: MergeVersion): boolean {
   return origin?.context === false && release02 === undefined;
 }

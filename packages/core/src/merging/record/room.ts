@@ -6,25 +6,32 @@ import { earlierBytes } from "./details.js";
 import type { ChangeNode, PathEntry } from "./record.js";
 
 /**
- * Two weeks, as a difference of stamps. Older entries are dropped before a record gets more space or the compact
- * format.
+ * Two weeks, in the unit of hybrid timestamps. When a record is too large, entries older than this are dropped first,
+ * before it gets more space or the compact format.
  */
 export const RECENT = 14 * 86_400_000 * 1024;
 /**
- * The outline of a record (fitting.ts) leaves this many bytes free, so that a small write can keep its earlier values.
+ * When a record is trimmed, its entries must leave this many bytes free for earlier values, so that a small write can
+ * still keep the values that it has replaced.
  */
 export const DETAILS_BYTES_MIN = 192;
-/** The compact format saves little on a write with so few entries. */
+/**
+ * Up to this many entries of each recent write raise the record's size limit, if they need to. The compact format would
+ * save little on so few entries.
+ */
 const SMALL_WRITE_ENTRIES = 4;
 const BIRTH_BYTES = 7;
 
-/** The usual limit. */
+/** The usual size limit for the change record of a value of this size. {@link limitOf} raises it for some records. */
 export function recordBytesMax(valueBytes: number): number {
   const { changesBytes, changesWithValueBytesMax } = sharedLimits;
   return changesBytes + Math.max(0, Math.min(valueBytes, changesWithValueBytesMax - valueBytes));
 }
 
-/** The space for the annex: what a record of this size leaves of the highest limit. */
+/**
+ * How many bytes a record's annex (the writers' names and the provenances) may take: the highest limit for a record,
+ * minus what the rest of the record takes.
+ */
 export function annexBytesMax(valueBytes: number, recordBytes: number): number {
   return recordBytesMax(valueBytes) + sharedLimits.changesCountedBytesMax - recordBytes;
 }
@@ -42,9 +49,10 @@ export function isCounted(entry: PathEntry | undefined, isInSet: boolean): boole
 }
 
 /**
- * The limit for this record. It is higher than {@link recordBytesMax} if the entries that {@link isCounted} need more
- * space, or if those of recent small writes do, which happens only if the fields are smaller than their entries.
- * `sizes`: the bytes of each node in format 1, parents first.
+ * The size limit for this particular record. It is higher than {@link recordBytesMax} in two cases: if the entries that
+ * merges always need (see {@link isCounted}) take more space, or if the entries of recent small writes do. The latter
+ * happens only if the value's fields are smaller than their entries. `sizes` has the encoded size of each node, parents
+ * first.
  */
 export function limitOf(
   root: ChangeNode,

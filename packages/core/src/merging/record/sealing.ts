@@ -39,7 +39,11 @@ export function digestOfCanonical(canonical: string, salt: string, hashing: Hash
   return hashing.keyedHash(DIGEST_KEY, bytesOf(salt + canonical, hashing)).slice(0, DIGEST_BYTES);
 }
 
-/** `x`: not 0, and different for each writer. Values of more than `charsMax` characters get no share. */
+/**
+ * Stores a value so that it cannot be read from the result alone: as a digest, and one of the two secret shares that
+ * are needed to recover it. `x` returns the share's x coordinate, which must not be 0, and should differ between
+ * writers. A value of more than `charsMax` characters gets only the digest.
+ */
 export function seal(value: Json, salt: string, hashing: Hashing, x: () => number, charsMax: number): Sealed {
   const { keyedHash } = hashing;
   const canonical = canonicalJson(value);
@@ -62,7 +66,10 @@ export function seal(value: Json, salt: string, hashing: Hashing, x: () => numbe
   return { kind: "sealed", digest, share: share.take() };
 }
 
-/** Recovers the value that both have sealed. Undefined unless they have different shares of the same value. */
+/**
+ * Recovers a value from two secret shares of it. Returns undefined unless `a` and `b` are different shares of the same
+ * value.
+ */
 export function unseal(a: Sealed, b: Sealed, salt: string, hashing: Hashing): Json | undefined {
   const one = a.share;
   const other = b.share;

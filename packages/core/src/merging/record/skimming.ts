@@ -1,6 +1,7 @@
 /**
- * Reads a record of format 1 for a write: it checks all that the decoder checks, and notes where each child is, but decodes only
- * what the write asks for (stored-children.ts).
+ * A lazy decoder for change records in the ordinary (not compact) format, used by writes. It scans the record once,
+ * validates it as the full decoder would, and notes where each child node is. It decodes only the nodes that the write
+ * asks for (stored-children.ts).
  */
 import type { Reader } from "../../base/bytes.js";
 import { sharedLimits } from "../../base/limits.js";
@@ -13,15 +14,21 @@ import type { ChangeNode } from "./record.js";
 import { DIGEST_BYTES } from "./sealing.js";
 import { StoredChildren, type Spot, type StoredChild, type StoredRecord } from "./stored-children.js";
 
-/** The token of a list's order, as a byte. */
+/** The byte of "#". In a record, the child with that name stands for the order of a list. */
 const ORDER = 0x23;
 
 export class Skimmer extends Decoder implements StoredRecord {
   readonly spots: Spot[] = [];
   readonly bytes: Uint8Array;
-  /** Counts the fields that keep a child from being {@link StoredChild.isPlain plain}. */
+  /**
+   * Counts the fields seen so far that force a node to be decoded, such as tallies and conflicts. A child is
+   * {@link StoredChild.isPlain plain} if this count does not rise while it is scanned.
+   */
   #unusual = 0;
-  /** The numbers of the actors, by the offset of their first appearance. */
+  /**
+   * A record spells out each actor once, and then refers to it by number. This maps the byte offset of each such
+   * definition to the actor's number.
+   */
   readonly #introduced = new Map<number, number>();
 
   constructor(reader: Reader, version: MergeVersion, receipts: Uint8Array) {
@@ -48,7 +55,10 @@ export class Skimmer extends Decoder implements StoredRecord {
     return this.#node(below);
   }
 
-  /** An actor keeps its number when its first appearance is read again. */
+  /**
+   * Assigns the next number to an actor that the record defines. The skimmer reads some bytes twice, so a definition
+   * that it has read before keeps its number.
+   */
   protected override introduce(actor: Actor): number {
     const { offset } = this.reader;
     if (!this.#introduced.has(offset)) this.#introduced.set(offset, super.introduce(actor));
@@ -117,7 +127,10 @@ export class Skimmer extends Decoder implements StoredRecord {
     }
   }
 
-  /** Its entry is decoded at once, which checks the rest. */
+  /**
+   * Skips a counter's tally without validating it. A node with a tally is always decoded in full afterwards, which
+   * validates it.
+   */
   #skipTally(): void {
     const { reader } = this;
     this.#unusual++;
@@ -146,7 +159,7 @@ export class Skimmer extends Decoder implements StoredRecord {
     check((reader.offset - from) % 4 === 0);
   }
 
-  /** Only a text that is not ASCII must be decoded, to see that it is UTF-8. */
+  /** Skips a string. It is decoded only if it has bytes outside ASCII, to check that they are valid UTF-8. */
   #skipText(): void {
     const { reader, bytes } = this;
     const from = reader.offset;

@@ -7,26 +7,38 @@
 import type { Actor } from "../../versions/actor.js";
 import type { ChangeNode, PathEntry } from "./record.js";
 
-/** Where a child is in its record (skimming.ts). Its bytes begin with its token. */
+/**
+ * The byte range of an undecoded child node in an encoded change record (skimming.ts). The range begins with the
+ * child's name (its token).
+ */
 export interface StoredChild {
   readonly from: number;
   readonly end: number;
-  /** Its range in {@link StoredRecord.spots}. */
+  /**
+   * With `spotsEnd`, the range in {@link StoredRecord.spots} that lists this child's fields which may need to be
+   * encoded again when the child is copied.
+   */
   readonly spotsFrom: number;
   readonly spotsEnd: number;
   /**
-   * Whether it may stay undecoded. Invariant: such a child and all below it have no tally, no conflict, no order of a list, no long
-   * list of marks, and no dot that the version's clock lacks.
+   * Whether a write may copy this child's bytes without decoding them. Invariant: such a child, and all nodes below it,
+   * have no tally, no conflict, no order of a list, no long list of marks, and no dot that the version's clock lacks.
    */
   readonly isPlain: boolean;
   readonly below: readonly StoredChild[] | undefined;
 }
 
-/** A field whose bytes depend on the rest of the record, so that a copy may have to write it anew. */
+/**
+ * The position of a field whose encoding depends on the rest of its record, such as an actor's number or a relative
+ * timestamp. When the surrounding bytes are copied into a new record, this field may have to be encoded again.
+ */
 export interface Spot {
   readonly from: number;
   readonly end: number;
-  /** `own`: marks that stand for the version's dot. `new actor`: the first appearance of an actor. */
+  /**
+   * What the field holds. `own` and `own stamp` are placeholders for the version's dot and timestamp. `new actor` is
+   * the full definition of an actor, and `actor` a later reference to it by number.
+   */
   readonly kind: "own" | "actor" | "new actor" | "stamp" | "own stamp";
   /** The actor's number, or the stamp. */
   readonly value: number;
@@ -43,9 +55,12 @@ export interface StoredRecord {
 }
 
 export class StoredChildren extends Map<string, ChangeNode> {
-  /** The children that are not decoded. Those that are have an entry in the map itself. */
+  /** The children that are not decoded yet. Decoded children are stored in the inherited `Map`. */
   readonly #closed = new Map<string, StoredChild>();
-  /** All tokens in their order; undefined once the map itself has all children. */
+  /**
+   * The keys of all children, decoded or not, in their order. Undefined once all children are decoded and in the
+   * inherited `Map`.
+   */
   #tokens: string[] | undefined = [];
 
   constructor(
@@ -62,7 +77,10 @@ export class StoredChildren extends Map<string, ChangeNode> {
     }
   }
 
-  /** Visits all children in their order, without decoding any. */
+  /**
+   * Visits all children in their order, without decoding any. It calls `opened` for those that are decoded already, and
+   * `closed` for the others.
+   */
   visit(opened: (child: ChangeNode, token: string) => void, closed: (child: StoredChild) => void): void {
     if (this.#tokens === undefined) return super.forEach(opened);
     for (const token of this.#tokens) {
@@ -124,7 +142,10 @@ export class StoredChildren extends Map<string, ChangeNode> {
   }
 }
 
-/** Like `children.forEach`, but it passes over the children that are not decoded, or gives them to `closed`. */
+/**
+ * Like `children.forEach(opened)`, but it does not decode children lazily. A child that is not decoded yet is passed to
+ * `closed`, or skipped if there is no such callback.
+ */
 export function eachDecodedChild(
   { children }: ChangeNode,
   opened: (child: ChangeNode, token: string) => void,
@@ -136,7 +157,11 @@ export function eachDecodedChild(
   stored.visit(opened, (child) => closed?.(child, stored.record));
 }
 
-/** Like `eachEntry`, for a caller that looks only for what a {@link StoredChild.isPlain plain} child lacks, or that takes those in `closed`. */
+/**
+ * Like `eachEntry`, but it does not decode the nodes that are still undecoded. Those go to `closed`, or are skipped.
+ * Skipping is safe for a caller that only looks for tallies, conflicts and the like, which an undecoded
+ * ({@link StoredChild.isPlain plain}) node never has.
+ */
 export function eachDecodedEntry(
   root: ChangeNode,
   visit: (entry: PathEntry) => void,

@@ -1,5 +1,6 @@
 /**
- * The JSON of a value, as a source of copies for the value that it has replaced (deltas.ts).
+ * Describes an old value's JSON as a diff against the value that replaced it, its *successor*: ranges that are copied
+ * from the successor's JSON, and the old value's own text between them (deltas.ts).
  *
  *     old         ["tea","milk","rice"]
  *     successor   ["tea","rice","salt"]
@@ -7,7 +8,10 @@
  */
 import { printJson, type Json } from "../values/json.js";
 
-/** The text has `gap` characters of its own, and then `count` characters that the successor has at `from`. */
+/**
+ * One step in rebuilding an old text from the text that replaced it: take `gap` characters that only the old text has,
+ * and then copy `count` characters from the offset `from` in the new text.
+ */
 export interface Range {
   readonly gap: number;
   readonly from: number;
@@ -16,24 +20,39 @@ export interface Range {
 
 export interface Difference {
   readonly ranges: readonly Range[];
-  /** The characters of all gaps, and those after the last range. */
+  /**
+   * The characters that are not copied from the new text, concatenated: those before each range, and those after the
+   * last.
+   */
   readonly own: string;
 }
 
-/** The shortest copy. */
+/** The diff searches the new text for pieces of the old one of this length, so no copied range is much shorter. */
 const PROBE_CHARS = 32;
-/** Comparing whole strings is many times faster than comparing their characters. */
+/**
+ * A match is extended in blocks of this many characters, because comparing strings is many times faster than comparing
+ * their characters one by one.
+ */
 const BLOCK_CHARS = 512;
-/** A writer searches the successor at most this many times from end to end. What it has not found by then counts as removed. */
+/**
+ * Limits the time for a diff: its searches may scan the new text this many times in total. Old text that is not found
+ * by then counts as removed.
+ */
 const SEARCHES_MAX = 128;
-/** A writer copies at most this many times the successor. A reader stops at the second number, so a faulty record cannot fill its memory. */
+/**
+ * Limits how much text the ranges of a diff may copy, as a multiple of the new text's length. The limit for reading
+ * keeps a faulty record from filling the memory.
+ */
 const COPIES_MAX = { written: 4, read: 64 };
 
 export class Successor {
   #json: string | undefined;
   #searched = 0;
   #copied = 0;
-  /** Where the last copy has ended. The next is usually just behind it. */
+  /**
+   * The offset in the new text at which the last copied range ended. The next search starts there, because the next
+   * match usually follows closely.
+   */
   #cursor = 0;
 
   constructor(private readonly value: Json | undefined) {}
@@ -48,7 +67,8 @@ export class Successor {
     const last = text.length - PROBE_CHARS;
     let own = "";
     let done = 0;
-    // A line begins with a quote that its text lacks, so the search starts behind that.
+    // Start at offset 1. The JSON of a single line begins with a quote, which the JSON of the whole text does not have
+    // at that place.
     for (let at = 1, step = PROBE_CHARS; at <= last;) {
       const found = this.#find(text.slice(at, at + PROBE_CHARS));
       if (found < 0) {
@@ -66,7 +86,8 @@ export class Successor {
       )
         end = Math.min(text.length, end + BLOCK_CHARS);
       while (end < text.length && text.charCodeAt(end) === json.charCodeAt(end + shift)) end++;
-      // The rest is stored as UTF-8, which cannot hold half of a surrogate pair.
+      // The text between the ranges is stored as UTF-8, which cannot hold half of a surrogate pair. So a range must not
+      // split one.
       if (isSecondHalf(text, start)) start++;
       if (isSecondHalf(text, end)) end--;
       if ((this.#copied += end - start) > COPIES_MAX.written * json.length) break;
@@ -80,7 +101,10 @@ export class Successor {
     return { ranges, own: own + text.slice(done) };
   }
 
-  /** What these ranges copy, without their gaps. Undefined if that is more than any writer copies. */
+  /**
+   * The text that these ranges copy from this value's JSON, concatenated. Undefined if the total exceeds the limit,
+   * which only happens with a faulty record.
+   */
   copied(ranges: readonly Range[]): string | undefined {
     const { json } = this;
     for (const { count } of ranges) this.#copied += count;
@@ -97,7 +121,7 @@ export class Successor {
   }
 }
 
-/** The text of a difference. `copied`: see {@link Successor.copied}. */
+/** Rebuilds an old text from its diff. `copied` is the text of all ranges, as {@link Successor.copied} returns it. */
 export function textFrom({ ranges, own }: Difference, copied: string): string {
   let text = "";
   let inOwn = 0;

@@ -19,17 +19,26 @@ import { standInFor } from "./old-starts.js";
 import { NO_RECEIPTS, withReceipt, withoutRepeats } from "./receipts.js";
 import type { Tally, Total } from "./record.js";
 
-/** Twice the number of siblings that a key may have, so that a total which is dropped belongs to an idle actor. */
+/**
+ * The most running totals that one counter keeps, one for each actor. It is twice the number of siblings that a key may
+ * have, so a total that is dropped belongs to an actor that no longer writes.
+ */
 const TOTALS_MAX = 512;
 
-/** A number with its tally, as a reader with this clock knows it. */
+/**
+ * A counter in one version, or in a partial merge: its number, what each actor has added to it, and the clock of the
+ * writes that it includes.
+ */
 export interface Counter {
   readonly value: Decimal;
   readonly tally: Tally;
   readonly clock: VersionVector;
 }
 
-/** Adds the change of a write, now that its dot is known, to the total of its chain. */
+/**
+ * Adds the increment `own` to the running total of the actor that wrote it. The decoder calls this, because a write has
+ * no dot yet when its record is encoded.
+ */
 export function withOwnCounted(
   { base, totals, assigned }: Tally,
   own: Decimal,
@@ -76,8 +85,8 @@ export function countedOnce({ value, tally, clock }: Counter): Counter {
 }
 
 /**
- * The value of `to`, plus the changes that only `from` has seen. Undefined if the totals of `from` cannot tell exactly
- * what these changes add up to.
+ * Merges two counters: returns the value of `to`, plus the increments that only `from` has seen. Undefined if the
+ * totals of `from` cannot tell exactly what those increments add up to.
  */
 export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
   if (!coversAll(to.clock, from.tally.base)) return undefined;
@@ -97,7 +106,10 @@ export function addUnseen(to: Counter, from: Counter): Decimal | undefined {
   return value;
 }
 
-/** Whether `to` has seen this write, but its clock has lost it after many restarts of the node (old-starts.ts). */
+/**
+ * Whether the first counter already includes the write `dot`, although its pruned clock no longer shows that. This is
+ * assumed if it has seen a write from a much later restart of the same node (old-starts.ts).
+ */
 function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
   const first = clock.lifetimes.find(({ instance }) => instance === dot.actor.instance);
   const isOld = dot.actor.boot < (first?.boot ?? 0) || !from.clock.covers(dot);
@@ -105,12 +117,15 @@ function hasForgotten({ clock }: Counter, from: Counter, dot: Dot): boolean {
   return standIn !== undefined && clock.covers(standIn);
 }
 
-/** Whether the tally is full of newer totals, so that it may have counted this one and then dropped it. */
+/**
+ * Whether the tally may once have included this total, and then dropped it for lack of space. That is possible if the
+ * tally is full, and all its totals are at least as new.
+ */
 function mayHaveDropped({ totals }: Tally, { stamp }: Total): boolean {
   return totals.length >= TOTALS_MAX && totals.every((kept) => kept.stamp >= stamp);
 }
 
-/** The number from which the totals count. */
+/** The counter's start value: its present value minus all increments in its totals. */
 export function startOf({ value, tally }: Pick<Counter, "value" | "tally">): Decimal {
   return addDecimals(value, sumOf(tally), -1);
 }
@@ -156,7 +171,10 @@ export function hasDiscarded(counter: Counter, other: Counter): boolean {
   });
 }
 
-/** The tally of a merge: each chain's total comes from the side that has seen more of the chain. */
+/**
+ * Merges the tallies of two counters. Each actor's total is taken from the counter that has seen more of that actor's
+ * writes.
+ */
 export function joinTallies(a: Counter, b: Counter): Tally {
   const ofA = byActor(a.tally);
   const ofB = byActor(b.tally);
@@ -170,7 +188,10 @@ export function joinTallies(a: Counter, b: Counter): Tally {
   return { base: unionOf([a.tally.base, b.tally.base]), totals: sorted(totals), assigned };
 }
 
-/** How many events of the dot's actor a counter has seen. Its total still tells that if its clock was pruned. */
+/**
+ * How many writes of the dot's actor a counter has seen. If the counter's clock was pruned, its `total` for that actor
+ * still shows this.
+ */
 function seenOf({ clock }: Counter, { actor }: Dot, total: Total | undefined): number {
   return Math.max(clock.get(actor), total?.dot.n ?? 0);
 }

@@ -20,10 +20,11 @@ import type { Hashing } from "../types.js";
 import type { Marks } from "./marks.js";
 import { digestOf } from "./sealing.js";
 
-/** The token of a list's order. */
+/** The reserved child name (token) under which a change record keeps the entry for the order of a list with ids. */
 export const ORDER = "#";
 
-// Tokens depend on these patterns, so changing one needs a new version of the record's format.
+// These patterns decide which names and IDs a record stores readably, and which only as digests. A record's children
+// are looked up in that form, so changing a pattern needs a new version of the record's format.
 const SECRET_NAME =
   /pass|pwd|secret|token|key|auth(?!or)|credential|session|cookie|salt|hash|seed|pin(?!g)|otp|code|cv[cv]|card|ssn|iban|private|answer|phrase/i;
 const ORDINARY_NAME = /^[A-Za-z_$@-]{0,24}\d{0,3}$/;
@@ -31,20 +32,24 @@ const ORDINARY_WORDS = /^[A-Za-z\u00c0-\u024f ]{0,16}$/;
 const ORDINARY_NUMBER = /^-?(?:\d\.?){1,9}$/;
 
 /**
- * Digests are cached, because the same names and ids recur in many writes, and hashing costs more than the rest of an
- * entry.
+ * Limits for the cache of digests of field names and IDs. The same ones recur in many writes, and hashing costs more
+ * than the rest of an entry.
  */
 const RECENT = { countMax: 4_096, charsMax: 64 };
 let recent = { by: undefined as unknown, tokens: /* @__PURE__ */ new Map<string, string>() };
 
 export class Trail {
   #token: string | undefined;
-  // These are cached, because each of the many paths below would otherwise walk up to the root for them.
+  // These three values are cached, because each of the many paths below this one would otherwise walk up to the root to
+  // compute them.
   #pointer: string | undefined;
   #tokens: string | undefined;
   #secrecy: boolean | undefined;
 
-  /** `step` is missing at the root, for the order of a list, and where only the token is known. */
+  /**
+   * `step` leads from `parent` to this path. It is undefined for the root, for the order of a list, and for a path that
+   * is known only by its `token`, its name in a change record.
+   */
   private constructor(
     readonly hashing: Hashing,
     readonly rules: RulesAt,
@@ -77,7 +82,10 @@ export class Trail {
     return (this.#pointer ??= (this.parent?.pointer ?? "") + (this.step === undefined ? "" : pointerOf([this.step])));
   }
 
-  /** What a record calls the last step. A name or an identity may be a secret too, and is then replaced by its digest. */
+  /**
+   * The name under which a change record stores this path in its parent: the member's name or the element's ID. If that
+   * could be a secret, the token is its digest instead.
+   */
   get token(): string {
     if (this.#token !== undefined) return this.#token;
     const step = this.step as PathStep;
@@ -92,16 +100,18 @@ export class Trail {
   }
 
   /**
-   * Whether a record may keep this earlier value readable by default. The whole value never qualifies, because only the
-   * key's name could show that it is a secret, and that is not known here.
+   * Whether a record may by default keep `value` readable as an earlier value of this path. That is so for a small,
+   * guessable value under a name that does not suggest a secret. The root never qualifies: only the key's name could
+   * show that the whole value is a secret, and that name is not known here.
    */
   isOrdinary(value: Json): boolean {
     return this.parent !== undefined && isOrdinaryValue(value) && !this.#isSecret;
   }
 
   /**
-   * The salt for sealing the value that this path has held since these marks. Writers that replace the same value here
-   * get the same salt, and all others get a different one.
+   * The salt for the digest and the secret share of the value that the writes `since` set at this path. Writers that
+   * replace that same value get the same salt, so their shares fit together. Any other path or write gives a different
+   * salt.
    */
   salt(since: Marks): string {
     return (this.#tokens ??= `${this.parent?.salt([]) ?? ""}${this.token}/`) + since.map(formatDot).join();
@@ -121,12 +131,18 @@ function hiddenToken(key: string, hashing: Hashing): string {
   return token;
 }
 
-/** The name that a member's token stands for; undefined if it is a digest. */
+/**
+ * The member name for a token (a child's name in a change record). Undefined if the record stores only a digest of the
+ * name.
+ */
 export function nameOfToken(token: string): string | undefined {
   return token.startsWith("#") ? undefined : token;
 }
 
-/** Small numbers and short words: a digest would not hide them, because they can be guessed. */
+/**
+ * Whether the value consists only of small numbers, short words and the like. A digest would not hide such a value,
+ * because it can be guessed.
+ */
 function isOrdinaryValue(value: Json): boolean {
   if (typeof value === "string") return ORDINARY_WORDS.test(value) && !SECRET_NAME.test(value);
   if (typeof value === "number" || value instanceof JsonNumber) return ORDINARY_NUMBER.test(String(value));

@@ -15,17 +15,26 @@ import { eachDecodedEntry, type Spot } from "./stored-children.js";
 import type { MergeVersion } from "../types.js";
 import { recordOf } from "./contents.js";
 
-/** Only this many of the newest entries keep their writers, and all carried candidates. */
+/**
+ * A record names the writing client only for this many of its newest entries, and for all conflicting values that it
+ * carries.
+ */
 const STAMPS_MAX = 256;
 
-/** Returns a function that gives the writer for the stamp of one of the version's entries. */
+/**
+ * Returns a function that takes the timestamp of an entry in this version's change record, and returns the name of the
+ * client that made the entry, if known.
+ */
 export function writersOf(version: MergeVersion, text: TextCodec): (stamp: number) => string | undefined {
   const spans = writersIn(annexIn(version.changes), text);
   return (stamp) =>
     spans.find((span) => stamp <= span.stamp)?.writer ?? (stamp === version.stamp ? version.origin?.writer : undefined);
 }
 
-/** The spans for a new record, whose older entries come from the versions `read`. */
+/**
+ * Works out which client made each entry of the new record `root`, as ranges of timestamps with a name for each. The
+ * names come from the versions that the writer has `read`.
+ */
 export function writerSpans(root: ChangeNode, read: readonly MergeVersion[], text: TextCodec): WriterSpan[] {
   const named = read.filter(({ origin, changes }) => origin?.writer !== undefined || annexIn(changes).length > 0);
   if (named.length === 0) return [];

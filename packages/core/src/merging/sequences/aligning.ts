@@ -1,11 +1,13 @@
 /**
- * Gives common identities to lists whose provenances have different starts, because their ids stopped being unique at different
- * writes, or have not yet. That needs no common start if each item tells when it was inserted:
+ * Matches up the elements of lists whose versions began to track identities at different writes. That happens if a
+ * list's ids stopped being unique at different writes, or are still unique in some versions. The identities of such
+ * versions cannot be compared directly, but the elements can be matched if each one tells which write inserted it:
  *
  *     Ada   pen (write 3)   ink (write 5)
  *     Bob   pen (write 3)   pen (write 6)
  *
- * The two pens of write 3 are one element. Each of the others is unknown to the other version, and so an insertion.
+ * The two pens of write 3 are one element. Each of the other items is unknown to the other version, and so is an
+ * insertion.
  */
 import { NO_MARKS, OWN, sameMarks } from "../record/marks.js";
 import { originOf, tagOf } from "../record/provenance.js";
@@ -22,27 +24,40 @@ interface Member {
   readonly version: VersionSequence;
 }
 
-/** One element in all versions. Invariant: it has at most one member of each. */
+/**
+ * One list element, with the item that stands for it in each version that has it. Invariant: `members` has at most one
+ * item from each version.
+ */
 interface Element {
   readonly index: number;
   readonly members: Member[];
 }
 
-/** What shows that two items with one id are one element. The best evidence comes first, because several elements may have that id. */
+/**
+ * Tests for whether two items with the same id, in different versions, are the same element. The id alone is not
+ * enough, because several elements may have it. The tests are tried in this order, the strongest first.
+ */
 const EVIDENCE: readonly ((a: Member, b: Member) => boolean)[] = [
   (a, b) => a.item.key === b.item.key && sameMarks(insertionOf(a.item), insertionOf(b.item)),
   (a, b) => sameMarks(insertionOf(a.item), insertionOf(b.item)),
   (a, b) => knows(a.version, b.item, b.version) && knows(b.version, a.item, a.version),
 ];
 
-/** Whether each item tells when it was inserted. */
+/**
+ * Whether every item of the sequence records which write inserted it. Such a sequence can be matched with others that
+ * began to track identities at a different write.
+ */
 export function isDated({ revision, items }: Sequence): boolean {
   return (
     revision === 2 && items.slice(0, -1).every(({ born, firstBorn }) => born.length > 0 || firstBorn !== undefined)
   );
 }
 
-/** The versions must be {@link isDated dated}. Their common start is the write that follows the merge. */
+/**
+ * Gives new, matching identities to the items of versions that began to track identities at different writes, so that
+ * they can be merged. The new identities count as beginning with the write that follows the merge. Each version must
+ * record which write inserted each item (see {@link isDated}).
+ */
 export function withOneStart(versions: readonly VersionSequence[], rule: PathRule | undefined): VersionSequence[] {
   const shapes = possibleShapes([[]], rule);
   const labelOf = ({ key, value }: Item): string => {
@@ -85,7 +100,11 @@ export function withOneStart(versions: readonly VersionSequence[], rule: PathRul
   });
 }
 
-/** The tags of the first items mean something only within one start, and a moved item may be one of them. */
+/**
+ * Whether the item's tag (its ID across moves and retries) can be compared between any two versions. That is so if a
+ * tracked write has inserted it, and it was not moved. An item that was there before the tracking began is tagged by
+ * its index at that time, which differs between versions, and a moved item may be one of those.
+ */
 function hasOwnTag({ born, firstBorn }: Item): boolean {
   return born.length > 0 && firstBorn === undefined;
 }

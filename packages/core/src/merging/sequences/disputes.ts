@@ -1,6 +1,10 @@
 /**
- * A write to a list or a text that is in conflict. Only the disputed items are carried, so the write's other changes reach all
- * candidates through the merge, like those of any other write (I906). A dispute ends only if nothing is lost by that:
+ * Handles a write to a list or a text that has an open conflict. Only the items that are in conflict (a *dispute*, in
+ * brackets below) are stored again for each conflicting value. The write's other changes reach all conflicting values
+ * through the merge, like those of any other write (I906).
+ *
+ * The writer was shown one conflicting value, and not its rivals. So a dispute ends only if the written value loses
+ * nothing of the rivals:
  *
  *     shown     [Bob's line]           end
  *     rival     [Ada's line]           end
@@ -22,9 +26,12 @@ import { contentsOf, haveSameKeys, idOf, itemOf, keysOfItems, provenanceOf, undi
 import type { Content, Item, SequenceKind } from "./sequence.js";
 
 export interface AfterDispute {
-  /** Of the written value. */
+  /** The identities of the items in the written value. */
   readonly provenance: Provenance;
-  /** The rivals that stay. They lack the write's changes. */
+  /**
+   * The other conflicting values that remain after the write. They do not contain the write's changes, which a merge
+   * adds later.
+   */
   readonly rivals: readonly MarkedCandidate[];
 }
 
@@ -32,18 +39,27 @@ export interface DisputedWrite {
   readonly next: Json;
   readonly kind: SequenceKind;
   readonly rules: RulesAt;
-  /** Of the conflict, if it is known. */
+  /** The value that the list or text had before the conflict, if that is known. */
   readonly ancestor: Json | undefined;
-  /** The write says that it resolves the conflict. */
+  /** Whether the write explicitly resolves the conflict. */
   readonly decides: boolean;
-  /** Its writer has seen the value. Otherwise it has taken nothing over from a rival, whatever the result is. */
+  /**
+   * Whether the write may end a dispute by containing a rival's changes. This is false for a relative update, such as
+   * an append: its writer has not seen the value, so any match with a rival is a coincidence.
+   */
   readonly mayClose: boolean;
 }
 
-/** Bounds the search for the ancestor of a disputed item. */
+/**
+ * Limits the search for the earlier form of a disputed item, which compares pairs of items. With more pairs than this,
+ * the search is skipped, and the conflict stays open.
+ */
 const PAIRS_MAX = 100_000;
 
-/** `shown`: what the writer has made `write.next` of. */
+/**
+ * Applies a write to a list or a text that is in conflict, and works out which conflicting values remain. `shown` is
+ * the conflicting value that the writer saw and edited into `write.next`. `all` has the other conflicting values.
+ */
 export function afterDispute(
   shown: MarkedCandidate,
   all: readonly MarkedCandidate[],
@@ -61,15 +77,25 @@ export function afterDispute(
   };
 }
 
-/** What a write has made of the shown candidate. A place is one of {@link Disputing.disputes}. */
+/**
+ * A write's edit of the conflicting value that its writer was shown, compared with the other conflicting values (the
+ * rivals). In the methods, a `place` identifies one dispute by the number of undisputed items before it (see
+ * {@link Disputing.disputes}).
+ */
 class DisputedEdit {
   readonly #edit: Edited;
-  /** For each item of the shown candidate that the write has not removed, what it is now. */
+  /**
+   * Maps each item of the value that the writer was shown to the corresponding item of the written value. Removed items
+   * are missing.
+   */
   readonly #became: ReadonlyMap<Item | undefined, Item>;
   /** The items that the write has inserted or replaced. */
   readonly #written: readonly Item[];
   readonly #writtenKeys: ReadonlySet<string>;
-  /** The identities of the disputed items that it has replaced, before and after any move. */
+  /**
+   * The identities of the disputed items whose content the write has changed. If such an item was also moved, both its
+   * old and its new identity are here.
+   */
   readonly #replaced: ReadonlySet<string>;
   #former: readonly Content[] | undefined;
 
@@ -95,13 +121,19 @@ class DisputedEdit {
     return this.differsFrom(rival, place) && !this.#hasChangesOf(rival, place);
   }
 
-  /** Whether the write has the changes of all the rival's items. Where the rival has none, the written ones then stay. */
+  /**
+   * Whether the written value contains the rival's changes in every dispute in which the rival has items of its own, so
+   * that the rival can be dropped. In a dispute in which the rival has no such items, the written items then win.
+   */
   takesOver(rival: Disputing): boolean {
     const places = [...rival.disputes.keys()].filter((place) => this.#wanted(rival, place).length > 0);
     return places.length > 0 && places.every((place) => this.#hasChangesOf(rival, place));
   }
 
-  /** Of the written value, in which the `open` places are carried. */
+  /**
+   * The identities of the items in the written value. The items in the `open` disputes are marked as still in conflict,
+   * and those in the other disputes as resolved by this write.
+   */
   provenance(open: ReadonlySet<number>, rivals: readonly Disputing[]): Provenance {
     const places = new Map([...this.shown.disputes.keys()].flatMap((at) => this.#leftAt(at).map((item) => [item, at])));
     const ids = rivals.map(({ disputes }) => new Set([...disputes.values()].flat().map(idOf)));
@@ -111,13 +143,17 @@ class DisputedEdit {
       if (place === undefined) return item;
       if (open.has(place)) return this.#carried(item);
       if (ids.every((each) => each.has(idOf(item)))) return { ...item, changed: OWN, disputed: NO_MARKS };
-      // A version that has removed the item must not meet it again, so it gets a new identity.
+      // The write resolves the dispute by keeping an item that some rival lacks. A version that has removed the item
+      // must not be matched with it again, so the item gets a new identity.
       return itemOf(item, { ...originOf(OWN, index++), gap: OWN });
     });
     return provenanceOf({ ...this.#edit, items });
   }
 
-  /** In the other places the rival gets the items that were shown, so that the write's own version replaces them. */
+  /**
+   * Returns a rival as the write stores it again. In the `open` disputes it keeps its own items. In the resolved ones
+   * it gets the items that the writer was shown, so that the written value supersedes them in a merge.
+   */
   carry({ candidate, sequence, disputes }: Disputing, open: ReadonlySet<number>): MarkedCandidate {
     const itemsAt = (place: number): Item[] =>
       open.has(place)
@@ -129,7 +165,10 @@ class DisputedEdit {
     return { ...candidate, value: valueOf(items, this.write.kind), provenance: provenanceOf({ ...sequence, items }) };
   }
 
-  /** If the write has replaced a disputed item, its rivals count as new too, so that it does not replace them. */
+  /**
+   * Marks a disputed item as stored again by this write. If the write has changed the content of that item, all its
+   * conflicting forms count as set by this write. Otherwise the changed form would supersede the others in a merge.
+   */
   #carried(item: Item): Item {
     return { ...item, changed: OWN, disputed: this.#replaced.has(idOf(item)) ? OWN : item.disputed };
   }
@@ -138,13 +177,16 @@ class DisputedEdit {
     return (this.shown.disputes.get(place) ?? []).flatMap((item) => this.#became.get(item) ?? []);
   }
 
-  /** The rival's items that the writer was not shown. */
+  /** The rival's items in this dispute whose content the writer was not shown there. Blank lines are left out. */
   #wanted({ disputes }: Disputing, place: number): Item[] {
     const shown = new Set(keysOfItems(this.shown.disputes.get(place) ?? []));
     return (disputes.get(place) ?? []).filter(({ key }) => !shown.has(key) && key.trim() !== "");
   }
 
-  /** The write must have added the rival's items as they are, or have put their changes into the items that it was shown there. */
+  /**
+   * Whether the written value contains the rival's changes in this dispute. The write must either have added the
+   * rival's items unchanged, or have worked their changes into the disputed items that its writer was shown.
+   */
   #hasChangesOf(rival: Disputing, place: number): boolean {
     const wanted = this.#wanted(rival, place);
     if (!this.write.mayClose || wanted.length === 0) return false;
@@ -159,7 +201,9 @@ class DisputedEdit {
       const ancestors = left.length === 0 ? [] : [...new Set(missing.map((item) => this.#ancestorOf(item, shown)))];
       const rivalText = textOf(missing);
       const written = textOf([...new Set([...left, ...this.#written])]);
-      // The shown lines may have had the rival's changes all along. One with fewer lines has removed some, which words do not show.
+      // The shown lines may have contained the rival's changes even before this write, which `hasAll` accepts. But a
+      // rival with fewer lines has removed some, and comparing words cannot show whether the written text includes that
+      // removal.
       const known = ancestors.filter((line) => !shown.includes(line as Item));
       const hasAll =
         (rival.disputes.get(place)?.length ?? 0) >= left.length &&
@@ -175,8 +219,11 @@ class DisputedEdit {
   }
 
   /**
-   * The conflict's ancestor may be that of another of its disputes, and then hide some of the rival's changes. So it counts only if this
-   * write has brought changes over, which shows that its writer has looked at the rival.
+   * Whether this write has worked the rival's changes into an item: the item has them `after` the write, and lacked
+   * them `before`.
+   *
+   * Testing only `after` is not enough. `ancestor` may belong to another dispute of the same conflict, and then hides
+   * some of the rival's changes. A write that brings changes over shows that its writer has looked at the rival.
    */
   #bringsOver(ancestor: Json | undefined, rival: Json, [before, after]: readonly [Json, Json]): boolean {
     return [ancestor, undefined].some((since) => this.#has(since, rival, after) && !this.#has(since, rival, before));
@@ -187,7 +234,11 @@ class DisputedEdit {
     return hasChangesOfRival([ancestor, rival, written], kind === "text" ? rules : rules.below({ id: rival }));
   }
 
-  /** The most similar item that the ancestor had, and that has since been changed. If that is not known, the shown items stand in. */
+  /**
+   * Guesses the earlier form of a rival's `item`: the most similar item that the value had before the conflict, and
+   * that is no longer among the undisputed items. If the value before the conflict is not known, the most similar of
+   * the `shown` items is used.
+   */
   #ancestorOf(item: Item, shown: readonly Item[]): Content | undefined {
     const { ancestor } = this.write;
     if (this.#former === undefined) {

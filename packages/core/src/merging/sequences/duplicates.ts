@@ -1,8 +1,11 @@
 /**
- * Finds the insertions that are one change. Items that merely look alike are not: two sales of a pen are two sales. Only these count once:
+ * Finds insertions into a list or a text that are really one change, so that the merge keeps them only once. Equal
+ * content is not enough: two sales of a pen are two sales. Only these count once:
  *
- * - what two attempts of one write have inserted, on both sides of a network partition;
- * - two concurrent runs at one place that are equal as a whole, as in git.
+ * - the items that two attempts of one write have inserted, for example on both sides of a network partition;
+ * - two concurrent series of insertions at one position that are equal as a whole, as in git.
+ *
+ * In these two examples, the last line is the merged result:
  *
  *     Ada   x y       Ada   x y
  *     Bob   x y       Bob   x z
@@ -15,10 +18,14 @@ import { knows, type Slot } from "./slots.js";
 
 type Versions = readonly VersionSequence[];
 
-/** Changes the slots. */
+/**
+ * Keeps only one of the items that several attempts of the same write have inserted. Modifies `slots`, each of which
+ * lines up one item across the versions.
+ */
 export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): void {
   const named = slots.filter((slot) => !slot.isDisputed && slot.item !== undefined && slot.item.name !== 0);
-  // The item of one attempt must not return where a version has since removed or replaced that of the other.
+  // If a version has removed or replaced the item that one attempt inserted, the same item from another attempt must
+  // not bring it back.
   const past = versions.map(pastOf);
   for (const slot of named) {
     const { item, items } = slot as Slot & { readonly item: Item };
@@ -37,7 +44,11 @@ export function dropRepeatedWrites(slots: readonly Slot[], versions: Versions): 
   }
 }
 
-/** Finds the items of other writes between two slots of one write. It jumps over that write's own, so a long insertion takes linear time. */
+/**
+ * Returns a function that takes two slots (positions in the merged list) with items of the same write, and finds the
+ * items of other writes between them. It skips consecutive items of that write in one step, so a long insertion takes
+ * linear time.
+ */
 function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => Slot[] {
   const places = new Map(slots.map((slot, at) => [slot, at]));
   const names = slots.map(({ item }) => item?.name);
@@ -55,9 +66,14 @@ function othersBetween(slots: readonly Slot[]): (earlier: Slot, later: Slot) => 
   };
 }
 
-/** Of the slots of two attempts, the one in which their item keeps its side of the items that later writes have put between them. */
+/**
+ * Two attempts of a write have inserted the same item at the positions `earlier` and `later`. This chooses the position
+ * to keep. `between` has the items of other writes between the two. If a version has one of those together with only
+ * one of the duplicates, that duplicate's position is kept, so that the order in that version is preserved.
+ */
 function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versions: Versions): Slot {
-  // A moved element has its new place in all versions, but only those that have seen the move tell its order.
+  // A moved element has been given its new position in all versions, but only a version that has seen the move says
+  // anything about its order.
   const isBound = (slot: Slot): boolean =>
     between.some(({ items }) =>
       versions.some(({ clock }, at) => slot.items[at] && items[at] && coversAll(clock, items[at].born)),
@@ -67,8 +83,9 @@ function placeOfBoth(earlier: Slot, later: Slot, between: readonly Slot[], versi
 }
 
 /**
- * Whether a copy has an item that a version which knows nothing of the copy has removed or replaced (I1173). Nothing tells
- * which came first: a restore may have brought the item back on purpose, or a user may have removed it since.
+ * Whether a version that was restored or imported has an item which another version, unaware of the restore, has
+ * removed or replaced (I1173). Nothing tells which came first: the restore may have brought the item back on purpose,
+ * or a user may have removed it since.
  */
 export function lacksRestoredItem(versions: Versions): boolean {
   return versions.some((version) => {
@@ -78,12 +95,19 @@ export function lacksRestoredItem(versions: Versions): boolean {
   });
 }
 
-/** The tags of the items that the version has removed or replaced. */
+/**
+ * The tags (IDs that survive moves and retries) of the items that the version has recently removed, or whose content it
+ * has replaced.
+ */
 function pastOf({ gone, items }: VersionSequence): Set<number> {
   return new Set([...gone, ...items.filter(({ name, changed }) => name && changed.length).map(tagOf)]);
 }
 
-/** `near`: neighbouring insertions. A version's run, compared with another's, is what it has of them and the other lacks. */
+/**
+ * If two versions have concurrently inserted exactly the same series of items at one position, this keeps the series
+ * only once. `near` has the neighboring insertions of all versions at that position, and is modified. Items that both
+ * versions already share are left out of the comparison.
+ */
 export function dropEqualRuns(near: readonly Slot[], versions: Versions): void {
   const writers = [...versions.keys()].filter((at) => near.some(({ items }) => items[at]));
   const runOf = (one: number, other: number): Slot[] => near.filter(({ items }) => items[one] && !items[other]);
@@ -104,7 +128,9 @@ export function isInsertion({ item, items, isDisputed }: Slot): boolean {
   return item !== undefined && !isDisputed && items.includes(undefined);
 }
 
-/** Whether no version that has one of the items has seen the other. */
+/**
+ * Whether the items in the two slots were inserted concurrently: no version that has one of them has seen the other.
+ */
 function areConcurrent(a: Slot, b: Slot, versions: Versions): boolean {
   const isUnknownTo = (one: Slot, other: Slot): boolean => {
     const owner = versions[one.standing[0] as number] as VersionSequence;
@@ -113,7 +139,11 @@ function areConcurrent(a: Slot, b: Slot, versions: Versions): boolean {
   return isUnknownTo(a, b) && isUnknownTo(b, a);
 }
 
-/** Makes one item of both, in the slot `into`. All merges keep the lower identity, so no two of them remove each other's. */
+/**
+ * Turns the duplicate items of `a` and `b` into one item at the position `into`, and empties the other slot. The lower
+ * of the two identities is kept. Every merge makes that same choice, so two merges cannot each remove the duplicate
+ * that the other has kept.
+ */
 function join(a: Slot, b: Slot, into: Slot): Slot {
   const [kept, dropped] = a.id < b.id ? [a, b] : [b, a];
   const items = kept.items.map((item, at) => item ?? dropped.items[at]);

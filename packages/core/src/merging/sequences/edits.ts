@@ -1,5 +1,6 @@
 /**
- * Passes the identities of a sequence's items on to the value that a write makes of it.
+ * Compares the old and the new value of a list or a text, and passes the identities of the old items on to the new
+ * ones.
  *
  *     old    tea   milk   rice   salt
  *     next   salt  tea    MILK   figs   rice
@@ -23,16 +24,23 @@ import { afterSplice } from "./splices.js";
 import { isTupleChange, shiftOf } from "./tuples.js";
 
 export interface Edited extends Sequence {
-  /** For each item, the place of the old one that it is or has replaced, or -1. */
+  /** For each new item, the index of the old item that it is or has replaced. -1 for an inserted item. */
   readonly places: Int32Array;
-  /** How many indexes the write has used, for the items that it has inserted or moved. */
+  /** How many items the write has inserted or moved. They are numbered from 0, so this is the next free `index`. */
   readonly placed: number;
 }
 
-/** Beyond this many pairs in one gap, items are paired in their order. */
+/**
+ * Limits the search for which new item replaces which old one between two unchanged items. With more possible pairs
+ * than this, the items are simply paired in their order.
+ */
 const PAIRS_MAX = 10_000;
 
-/** Undefined unless both are lists or texts. A changed tuple starts again, which makes a conflict of any concurrent change. */
+/**
+ * The identities of the items of `next`, which a write puts in the place of `old`. Undefined unless both are lists
+ * without ids, or both are texts. It is also undefined for a changed tuple of numbers, such as a point. Its identities
+ * start anew, so any concurrent change is a conflict.
+ */
 export function provenanceAfter(
   trail: Trail,
   old: Cursor,
@@ -51,7 +59,10 @@ export function provenanceAfter(
   return provenanceOf({ ...after, items: after.items.map(undisputed) });
 }
 
-/** The provenance of {@link sequenceAt}, unless that must be made from the entries of a list with ids. */
+/**
+ * The provenance that {@link sequenceAt} would give this list, computed without creating an object for each item.
+ * Undefined if it would have to be derived from the entries of a list with ids.
+ */
 function provenanceAt(trail: Trail, at: Cursor, list: readonly Json[]): Provenance | undefined {
   const count = list.length + 1;
   const stored = at.node?.children === undefined ? at.node?.entry?.provenance : undefined;
@@ -72,7 +83,10 @@ export function sequenceAt(trail: Trail, at: Cursor): Sequence {
   );
 }
 
-/** Of a list that a write has created, by appending to none. `since`: the marks of its absence. `name`: see `Origin`. */
+/**
+ * The provenance of a list that this write has created, as if it had appended all elements to an empty list. `since`
+ * names the writes after which there was no list. `name` becomes `Origin.name` of the elements.
+ */
 export function provenanceOfAppended(list: Json, since: Marks, name: number): Provenance {
   const { length } = list as readonly Json[];
   const appended = length === 0 ? [] : [{ ...originOf(OWN, 0), name, count: length }];
@@ -91,7 +105,8 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
   for (const [end, to] of staying.entries()) {
     if (to < 0) continue;
     const left = placesBetween(from, to).filter((place) => !sources.has(place));
-    // To fill an empty line is an insertion. As a replacement, it would conflict with everybody else who types there.
+    // Typing into an empty line counts as an insertion. As a replacement, it would conflict with every other writer who
+    // types there.
     const replaceable = left.filter((place) => kind === "list" || old.items[place]?.key.trim() !== "");
     const added = placesBetween(items.length, end).filter((at) => !moved.has(at));
     const replacing = paired(added, replaceable, (at, place) => likeness(next[at], old.items[place]));
@@ -109,7 +124,8 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
     const replaced = new Set(replacing.values());
     for (const item of left.flatMap((place) => (replaced.has(place) ? [] : (old.items[place] as Item))))
       if (item.name !== 0 || kind === "list") gone.push(tagOf(item));
-    // Different elements may follow one removal, but different lines would be two replacements of it.
+    // Only a text notes where items were removed. If two writers remove the same lines and insert different ones, those
+    // are conflicting replacements. In a list, both new elements can stay.
     const hasGap = kind === "text" && replacing.size < replaceable.length;
     const kept = old.items[to] as Item;
     items.push(withContent(hasGap ? { ...kept, gap: OWN } : kept, next[end] as Content));
@@ -120,7 +136,10 @@ export function afterEdit(old: Sequence, next: readonly Content[], kind: Sequenc
   return { ...old, revision: 2, lineEnds, gone: gone.slice(-GONE_MAX), items, places, placed };
 }
 
-/** `staying`: as {@link matched}. `moved`: as {@link movesIn}. */
+/**
+ * Diffs the old items against the new contents. `staying` has, for each new item, the index of the old item that has
+ * kept its position, or -1 (see {@link matched}). `moved` maps the new index of each moved item to its old index.
+ */
 function compared(
   old: readonly Item[],
   next: readonly Content[],
@@ -139,13 +158,19 @@ function withContent(item: Item, content: Content): Item {
   return itemOf(content, item.key === content.key ? item : { ...item, changed: OWN });
 }
 
-/** As {@link matched}. `length` includes the end, which stays in its place. */
+/**
+ * The diff for a sliding window whose items have all moved by `shift` positions: for each new item, its old index, or
+ * -1 if it is new. `length` includes the extra item that marks the end, which always matches itself.
+ */
 function shifted(length: number, shift: number): Int32Array {
   const end = length - 1;
   return Int32Array.from({ length }, (_, at) => (at === end ? end : at + shift < end ? Math.max(-1, at + shift) : -1));
 }
 
-/** The old places of the moved items, by their new ones. One that has an equal in the sequence may as well be a new item. */
+/**
+ * Finds the items that the write has moved, and maps the new index of each to its old index. Only an item whose content
+ * was unique in the old sequence counts. Any other could just as well be a new item.
+ */
 function movesIn(old: readonly Item[], next: readonly string[], staying: Int32Array): Map<number, number> {
   const moves = new Map<number, number>();
   const kept = new Set(staying);
@@ -160,7 +185,10 @@ function movesIn(old: readonly Item[], next: readonly string[], staying: Int32Ar
   return moves;
 }
 
-/** It gets a new place, and keeps its tag and the marks of its content. */
+/**
+ * The item after this write has moved it. It gets a new identity for its position (`born` and `index`). It keeps its
+ * tag, by which other versions recognize it, and the writes that inserted and last changed it.
+ */
 function movedTo(item: Item, index: number): Item {
   return { ...item, born: OWN, index, name: (tagOf(item) - index) >>> 0, firstBorn: insertionOf(item), gap: NO_MARKS };
 }
@@ -169,7 +197,11 @@ function placesBetween(from: number, to: number): number[] {
   return from === to ? [] : Array.from({ length: to - from }, (_, at) => from + at);
 }
 
-/** As many pairs as the shorter list allows, in their order. Where there is a choice, the items that are most alike. */
+/**
+ * Decides which added items replace which removed ones, and maps the index of each such added item to that of the
+ * removed one. It makes as many pairs as the shorter list allows, and keeps their order. Where there is a choice, it
+ * takes the pair with the highest `score`.
+ */
 function paired(
   added: readonly number[],
   removed: readonly number[],
@@ -195,7 +227,7 @@ function paired(
   return pairs;
 }
 
-/** The length of their common start and end. */
+/** How similar two items are: the length of the common prefix of their contents, plus that of the common suffix. */
 export function likeness(one: Content | undefined, other: Content | undefined): number {
   const a = one?.key ?? "";
   const b = other?.key ?? "";

@@ -1,12 +1,13 @@
 /**
- * Gives identities to the list of a save whose read is forgotten (I1474). A later version tells which of its elements that
- * read had. Each doubt becomes a conflict about one element, so the other elements merge.
+ * Reconstructs the identities of the elements in a saved list, when the node no longer has the versions that the writer
+ * had read (I1474). A later version shows which of its elements that read included. Wherever it is unclear what the
+ * save has changed, only that one element becomes a conflict, so the other elements merge.
  *
  *     later version   a   B (changed since the read)   c   x (added since)
  *     saved           a   b                                                  y
  *
- * The save has removed `c`, and has not seen `x`. It may have changed `b`, which is a conflict with `B`. It has added `y`,
- * unless another writer has removed that since the read.
+ * The save has removed `c`, and has not seen `x`. It may have changed `b`, which is a conflict with `B`. It has added
+ * `y`, unless another writer has removed that since the read.
  */
 import type { VersionVector } from "../../versions/version-vector.js";
 import { coversAll, NO_MARKS, OWN } from "../record/marks.js";
@@ -15,17 +16,25 @@ import { afterEdit } from "./edits.js";
 import { insertionOf, itemOf, keysOfItems, provenanceOf, type Content, type Item, type Sequence } from "./sequence.js";
 import { isTupleChange } from "./tuples.js";
 
-/** No element has this key. */
+/**
+ * Stands for the content of an element that has changed since the writer's read, so that its content in that read is
+ * not known. It is not valid JSON, so it equals no real element.
+ */
 const UNKNOWN = "?";
 
-/** `witnesses`: the list in the versions that have seen all that was `read`. Undefined if a guess could lose a change. */
+/**
+ * Reconstructs the identities of the elements in the `saved` list, when only the clock of the writer's `read` is known,
+ * and not its versions. `witnesses` has the same list in the later versions whose clocks cover that read. Returns
+ * undefined if a guess could lose a change.
+ */
 export function provenanceOfForgotten(
   witnesses: readonly Sequence[],
   read: VersionVector,
   saved: readonly Content[],
 ): Provenance | undefined {
   const keys = new Set(keysOfItems(saved));
-  // The save would pass for a resolution of a conflict that its read had.
+  // Give up if the read included a conflicting element that the saved list lacks. A merge would mistake the save for a
+  // resolution of that conflict.
   const dropsRival = ({ disputed, key }: Item): boolean =>
     disputed.length > 0 && coversAll(read, disputed) && !keys.has(key);
   if (witnesses.some(({ items }) => items.some(dropsRival))) return undefined;
@@ -35,8 +44,9 @@ export function provenanceOfForgotten(
   if (base === undefined || isTupleChange(base.items, saved)) return undefined;
   const edited = afterEdit(base, saved, "list");
   if (witnesses.every(({ gone }) => gone.length === 0)) return provenanceOf(edited);
-  // A record does not say when an element was removed, so any content that seems new may be that of a removed one. It gets
-  // an identity that all versions count as having seen and removed, which makes it a conflict.
+  // A record does not say when an element was removed. So an element that seems new may instead have been in the read,
+  // and have been removed by another writer since. It gets an identity that all versions count as having seen and
+  // removed, which makes it a conflict.
   const items = edited.items.map((item, at) => {
     const before = base.items[edited.places[at] as number]?.key;
     if (before === item.key || before === UNKNOWN) return item;
@@ -45,7 +55,11 @@ export function provenanceOfForgotten(
   return provenanceOf({ ...edited, items });
 }
 
-/** The elements that the read had, without the contents that were set later. Undefined if their order is not known. */
+/**
+ * Reconstructs a list as it was at the clock `read`, from `witness`, a later version of it. Elements inserted since are
+ * left out, and elements changed since get the content `UNKNOWN`. Returns undefined if the order at that time is not
+ * known.
+ */
 function asRead(witness: Sequence, read: VersionVector): Sequence | undefined {
   const known = witness.items.filter((item) => coversAll(read, insertionOf(item)));
   const places = [witness.since, witness.reordered, ...known.map(({ born }) => born)];

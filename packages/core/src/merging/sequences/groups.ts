@@ -1,4 +1,6 @@
-/** Finds the sides of a merge whose lists or texts have the same identities, and merges those. */
+/**
+ * Groups the sides of a merge whose lists or texts have comparable item identities, and merges each group item by item.
+ */
 import type { VersionVector } from "../../versions/version-vector.js";
 import { carriedBy, carriesAny } from "../record/carried.js";
 import { Cursor } from "../record/cursor.js";
@@ -22,7 +24,10 @@ interface Sided {
   readonly at: Cursor;
 }
 
-/** Sides that can be merged with each other, with their sequences: at least two, the oldest change first. */
+/**
+ * At least two sides whose lists or texts can be merged with each other item by item, each with its items. The side
+ * with the oldest change comes first.
+ */
 export type SequenceGroup<S> = ReadonlyMap<S, VersionSequence>;
 
 export function sequenceGroups<S extends Sided>(
@@ -45,7 +50,11 @@ export function sequenceGroups<S extends Sided>(
   return (rule === "text" ? groups : withDatedInOne(groups, sorted, trail)).filter(({ size }) => size > 1);
 }
 
-/** Lists whose items tell when they were inserted need no common start, and can also be merged with lists that have ids. */
+/**
+ * Combines into one group all lists that record which write inserted each element, even if they began to track
+ * identities at different writes. Lists whose elements still have unique ids can join that group too. The other groups
+ * are returned unchanged.
+ */
 function withDatedInOne<S extends Sided>(
   groups: readonly SequenceGroup<S>[],
   sorted: readonly S[],
@@ -66,7 +75,10 @@ function withDatedInOne<S extends Sided>(
   return [...groups.filter((group) => !dated.includes(group)), new Map(aligned)];
 }
 
-/** Whether a schema has given the elements ids that another side has not seen. Its elements could then not be matched with these. */
+/**
+ * Whether a client's schema has added ids to this side's list elements, in a write that some other side has not seen.
+ * The other side's elements could then not be matched with these by id.
+ */
 function hasNewIds({ at }: Sided, all: readonly Sided[]): boolean {
   return isDerivation(at.node?.entry) && all.some(({ version }) => !coversAll(version.clock, at.entry.marks));
 }
@@ -82,7 +94,11 @@ function ofVersion(sequence: Sequence, { at, version: { clock } }: Sided): Versi
   return { ...sequence, clock, marks: at.marks, isCarried: carriesAny(at) };
 }
 
-/** One side for each candidate, or only one if the merge is clean. Each keeps the entry of the side whose disputed items it has. */
+/**
+ * Merges a group of lists or texts item by item. Returns one side if the merge is clean, and otherwise one side for
+ * each conflicting value. Each result has the record entry of the original side whose disputed items it contains.
+ * Undefined if the group cannot be merged by items.
+ */
 export function mergedSides<S extends Sided>(
   group: SequenceGroup<S>,
   { rules }: Trail,
@@ -105,7 +121,11 @@ function hasCounter(value: Json, rules: RulesAt): boolean {
   return parts.some(([name, part]) => hasCounter(part, rules.below(name)));
 }
 
-/** For a value that all sides have. It is not needed, because equal items have equal places. */
+/**
+ * Merges the provenances of a list or a text that is equal in all sides. The value itself is not needed: equal items
+ * are at equal positions, so the positions stand in for the contents. Undefined if the provenances do not merge
+ * cleanly.
+ */
 export function provenanceOfEqual(sides: readonly Sided[]): Provenance | undefined {
   const first = sides[0]?.at.node?.entry?.provenance;
   if (first === undefined || itemCount(first) > ITEMS_MAX) return undefined;
@@ -122,5 +142,8 @@ export function provenanceOfEqual(sides: readonly Sided[]): Provenance | undefin
   });
 }
 
-/** No value is at hand to check a faulty record against. */
+/**
+ * The most items that {@link provenanceOfEqual} creates. It has no value against which to check the length, so a faulty
+ * record could otherwise make it fill the memory.
+ */
 const ITEMS_MAX = 1 << 20;

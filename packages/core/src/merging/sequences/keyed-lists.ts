@@ -1,6 +1,9 @@
 /**
- * A list is merged by its ids only while they are unique. When a `sku` appears a second time, the list becomes a sequence, and later it
- * may become a list with ids again. Both records say when each element was inserted and last changed, so one is made of the other:
+ * A list is merged by the ids of its elements only while those are unique. When a `sku` appears a second time, the list
+ * is merged as a sequence, and later its ids may become unique again.
+ *
+ * The change record describes the two forms differently: with an entry for each element, or with a provenance. Both say
+ * which writes inserted and last changed each element, so this file converts between them:
  *
  *     entries      sku=pen: created by write 3    sku=ink: created by write 5, qty changed by write 8
  *     provenance   firstBorn 3, changed 3         firstBorn 5, changed 8
@@ -17,7 +20,10 @@ import { isKeyed, partsIn, stepTo, takeApart, type Shape } from "../values/shape
 import { contentsOf, firstSequence, insertionOf, isMoved, itemOf, marksOf, sequenceOf } from "./sequence.js";
 import type { Item, Sequence } from "./sequence.js";
 
-/** Undefined unless the value is a list with ids. */
+/**
+ * Converts a list with ids into a sequence, whose items get their history from the record's entries for the elements.
+ * Undefined unless the value is a list with ids.
+ */
 export function sequenceOfElements(trail: Trail, list: Cursor): Sequence | undefined {
   const shape = isJsonList(list.value) ? shapeOf(trail, list) : undefined;
   if (shape === undefined || !isKeyed(shape)) return undefined;
@@ -37,12 +43,18 @@ function shapeOf({ rules }: Trail, { value, node }: Cursor): Shape | undefined {
   return node?.shape && partsIn(value, node.shape) ? node.shape : takeApart([value], rules.rule)?.shape;
 }
 
-/** If it is not known, every version counts as having seen it. So the element may cause a conflict, but is never doubled. */
+/**
+ * The write that inserted the list element with this entry. If that is not known, the result is empty, so every version
+ * counts as having seen the element. It may then cause a needless conflict, but is never duplicated.
+ */
 function insertionIn(entry: PathEntry): Marks {
   return entry.isExact && entry.earlier[0]?.kept.kind === "absent" ? entry.marks : (birthOf(entry) ?? NO_MARKS);
 }
 
-/** The cursor for taking the value apart in this shape, with an entry for each element if it was a sequence until now. */
+/**
+ * Returns a cursor whose record fits a split of the value in this shape. If the value is a list that was recorded as a
+ * sequence and now has unique ids, its provenance is converted into one entry for each element.
+ */
 export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cursor {
   const { value, node, above, entry } = list;
   const isSequence = node?.children === undefined && node?.entry?.provenance?.revision === 2 && isKeyed(shape);
@@ -59,12 +71,12 @@ export function withElementEntries(trail: Trail, list: Cursor, shape: Shape): Cu
   }
   const reordered = reorderingOf(sequence);
   if (reordered.length > 0) children.set(ORDER, leafOf(changedBy(reordered)));
-  // Any of its writes may have removed elements.
+  // Any write that has changed the list may have removed elements from it, so all of them count as `removals`.
   const own = { ...boundOf(sequence.since, list.marks, entry.stamp), isShallow: true };
   return new Cursor(value, { entry: own, shape, children }, above);
 }
 
-/** The last writes that have moved its elements. */
+/** The last writes that have changed the order of the sequence's elements. */
 export function reorderingOf({ reordered, items }: Sequence): Marks {
   return unionOf([reordered, ...items.filter(isMoved).map(({ born }) => born)]);
 }

@@ -1,6 +1,7 @@
 /**
- * Finds the items that two sequences have in common. Those that each has only once are matched first, as in the patience diff,
- * because they tell more than blank lines do. Among equal items, those in equal places are preferred:
+ * A diff for lists and texts: it finds the items that two sequences have in common. Items that occur exactly once in
+ * each are matched first, as in the patience diff, because they are better evidence than repeated items such as blank
+ * lines. Among equal items, those at the same index are preferred. `places` has the old index of each new item, or -1:
  *
  *     old      free   free   free   free
  *     next     Ada    free   free   Ada
@@ -9,13 +10,22 @@
 import { countsOf } from "../values/containment.js";
 import { unmoved } from "../values/shapes.js";
 
-/** The work is counted in steps and not in time, so that all writers get the same result. What is left then counts as replaced. */
+/**
+ * Limits the work of one diff. Items that are not matched by then count as replaced. The limit is in steps and not in
+ * time, so that all writers get the same result.
+ */
 const STEPS_MAX = 1_000_000;
 
-/** From where to where, in the old sequence and in the next. */
+/**
+ * A part of a diff that is still to be done: the indexes `from` up to `to` in the old sequence, and `at` up to `end` in
+ * the new one.
+ */
 type Range = readonly [from: number, to: number, at: number, end: number];
 
-/** For each item of `next`, its place in `old`, or -1. The places rise. */
+/**
+ * Diffs two sequences. Returns for each item of `next` the index of the matching item in `old`, or -1 if there is none.
+ * The matched indexes are in ascending order.
+ */
 export function matched(old: readonly string[], next: readonly string[]): Int32Array {
   const places = new Int32Array(next.length).fill(-1);
   const ranges: Range[] = [[0, old.length, 0, next.length]];
@@ -47,8 +57,12 @@ export function matched(old: readonly string[], next: readonly string[]): Int32A
 }
 
 /**
- * As {@link matched}, for a row of slots, in which a value comes and goes among equal ones. Comparing contents would move the equal
- * ones instead, and with them the changes of other writers. Undefined if that explains the write with fewer changes than the places do.
+ * An alternative to {@link matched} for a list that is used as a row of fixed slots, such as seats, where most values
+ * are equal. It matches items only at the same index. An ordinary diff would instead shift the equal values, and with
+ * them the concurrent changes of other writers.
+ *
+ * Returns undefined if the list does not look like such a row, or if `byContents`, the ordinary diff, explains the
+ * write with fewer changes.
  *
  *     old      free   free   Ada    free
  *     next     Ada    free   free   free
@@ -70,14 +84,15 @@ export function matchedByPlaces(
 }
 
 /**
- * Whether the item that has moved from `place` to `at` has passed only one other. From `a b` to `b a`, the writer may as
- * well have moved that other one (I1471). `staying`: the result of {@link matched}.
+ * Whether the item that has moved from the index `place` to `at` has only swapped with a neighbor. Such a move is
+ * ambiguous: from `a b` to `b a`, the writer may have moved either item (I1471). `staying` is the result of
+ * {@link matched}.
  */
 export function isExchange(staying: Int32Array, at: number, place: number): boolean {
   return (place > 0 && staying[at + 1] === place - 1) || staying[at - 1] === place + 1;
 }
 
-/** The keys that stand there only once, with their places, in their order. */
+/** The keys that occur exactly once between the indexes `from` and `to`, in their order, each with its index. */
 export function singlesIn(keys: readonly string[], from: number, to: number): Map<string, number> {
   const places = new Map<string, number>();
   for (let at = from; at < to; at++) places.set(keys[at] as string, places.has(keys[at] as string) ? -1 : at);
@@ -85,7 +100,10 @@ export function singlesIn(keys: readonly string[], from: number, to: number): Ma
   return places;
 }
 
-/** A longest common subsequence. */
+/**
+ * Finds a longest common subsequence of `old` and `next` within the range, and writes the old index of each matched
+ * item into `places`.
+ */
 function matchLongest(
   old: readonly string[],
   next: readonly string[],

@@ -17,25 +17,34 @@ import { keysOfItems, lineEndOf, marksOf, undisputed, valueOf } from "./sequence
 import type { Item, Sequence, SequenceKind, VersionSequence } from "./sequence.js";
 import { sinceOf, slotsOf, type Slot } from "./slots.js";
 
-/** The merged sequence with one version's items in the disputed places. */
+/** One result of merging lists or texts. Where items are in conflict, it has those of the version `holder`. */
 export interface Variant extends Sequence {
   readonly value: Json;
-  /** That version's place. */
+  /** The index, in the list of merged versions, of the version whose conflicting items this result has. */
   readonly holder: number;
 }
 
-/** What some versions have in a series of disputed slots. */
+/**
+ * One of the conflicting contents for a part of a list or a text. `holders` has the indexes of the versions with that
+ * content.
+ */
 interface Alternative {
   readonly holders: number[];
   readonly items: readonly Item[];
 }
 
-/** An item that all results have, or a dispute. */
+/**
+ * A part of a merged list or text: an item on which the versions agree, or the conflicting alternatives for one
+ * position.
+ */
 type Part = Item | Alternative[];
 
 /**
- * One variant if the merge is clean, and otherwise the candidates of a question. The versions come from the oldest change to the newest,
- * and so do the variants. Undefined if the versions contradict each other, or if the items have counters and the result would miss an increment.
+ * Merges the versions of a list or a text item by item. Returns one result if the merge is clean, and otherwise one for
+ * each conflicting value. `versions` must be sorted from the oldest change to the newest, and the results are too.
+ *
+ * Returns undefined if the versions' records contradict each other, or if an element has a counter (`hasCounter`) and
+ * the result would miss an increment.
  */
 export function mergeSequences(
   versions: readonly VersionSequence[],
@@ -52,26 +61,37 @@ export function mergeSequences(
     dropEqualRuns(near, versions);
     if (areRivals(near, versions)) for (const slot of near) slot.isDisputed = true;
   }
-  // Neighbouring lines belong together, but each element of a list stands for itself.
+  // In a text, neighboring lines that are in conflict form one conflict. In a list, each element is a separate one,
+  // except with records of revision 1.
   const isByBlocks = kind === "text" || revision === 1;
   if (isByBlocks) widenDisputes(slots, versions);
   if (revision === 2) for (const slot of slots) if (slot.isDisputed) catchUp(slot);
   return variantsOf(partsOf(slots, versions, isByBlocks), versions, kind, revision);
 }
 
-/** Whether concurrent writes have given the item the same content. A count of 10 may then have become 9 twice. */
+/**
+ * Whether concurrent writes have changed the item to the same content. If it has a counter, keeping that content would
+ * lose an increment: two writers may each have changed 10 to 9.
+ */
 function isChangedTwice({ items, standing, isDisputed }: Slot): boolean {
   const changed = standing.flatMap((at) => (items[at]?.disputed.length === 0 ? [items[at].changed] : []));
   return !isDisputed && changed.some((marks) => !sameMarks(marks, changed[0] ?? marks));
 }
 
-/** A version may take part in the dispute about a neighbouring line, and have an outdated state of this one. Its alternative gets the newest. */
+/**
+ * Gives the newest state of a disputed item to the versions that have an outdated state of it. Such a version may still
+ * provide one of the conflicting values, because of a neighboring line, and that value must not bring the old state
+ * back.
+ */
 function catchUp(slot: Slot): void {
   const newest = slot.items[Math.max(...slot.standing)];
   slot.items = slot.items.map((item, at) => (item === undefined || slot.standing.includes(at) ? item : newest));
 }
 
-/** With `isByBlocks`, neighbouring disputed slots make one dispute, also if removed items lie between them. */
+/**
+ * Turns the lined-up items into the parts of the result: agreed items, and the alternatives for each conflict. With
+ * `isByBlocks`, neighboring items that are in conflict form one conflict, even if removed items lie between them.
+ */
 function partsOf(slots: readonly Slot[], versions: readonly VersionSequence[], isByBlocks: boolean): Part[] {
   const parts: Part[] = [];
   for (let at = 0, end; at < slots.length; at = end) {
@@ -98,7 +118,8 @@ function variantsOf(
   revision: Sequence["revision"],
 ): Variant[] {
   const { since, isExact } = versions.at(-1) as VersionSequence;
-  // A text gets the line ends of a version that has changed them.
+  // If a version has changed the line endings (LF or CRLF) and another has not seen that, the merged text gets the
+  // changed ones.
   const ended = versions.filter(({ items }) => kind === "text" && lineEndOf(items) !== undefined);
   const styled =
     ended.findLast(({ lineEnds }) => versions.some(({ clock }) => !coversAll(clock, lineEnds))) ?? ended.at(-1);
@@ -117,7 +138,10 @@ function variantsOf(
   return [...variants.values()];
 }
 
-/** The series of neighbouring items that some version has not seen. */
+/**
+ * Finds the positions at which more than one version has inserted items. Returns the neighboring inserted items for
+ * each such position.
+ */
 function insertionsIn(slots: readonly Slot[], versions: readonly VersionSequence[]): Slot[][] {
   const series: Slot[][] = [[]];
   for (const slot of slots) {
@@ -127,7 +151,10 @@ function insertionsIn(slots: readonly Slot[], versions: readonly VersionSequence
   return series.filter((near) => versions.filter((_, at) => near.some(({ items }) => items[at])).length > 1);
 }
 
-/** Whether two versions have put different items where both have removed some. Mere insertions all stay. */
+/**
+ * Whether the insertions in `near` conflict: two versions have each removed lines at this position, and have put
+ * different ones there. Insertions that replace nothing never conflict, and are all kept.
+ */
 function areRivals(near: readonly Slot[], versions: readonly VersionSequence[]): boolean {
   const replacing = versions.flatMap(({ clock, items: all }, at) => {
     const own = near.flatMap(({ items }) => items[at] ?? []);
@@ -140,7 +167,10 @@ function areRivals(near: readonly Slot[], versions: readonly VersionSequence[]):
   return replacing.some((a) => replacing.some((b) => isUnseen(a, b) && isUnseen(b, a) && differ(a.at, b.at)));
 }
 
-/** A write that has replaced one line by several has made one change. */
+/**
+ * Extends each conflict to the neighboring items that the same write has changed. A write that has replaced one line by
+ * several has made one change, so those lines must win or lose together.
+ */
 function widenDisputes(slots: readonly Slot[], versions: readonly VersionSequence[]): void {
   const isOfSameWrite = (slot: Slot, disputed: Slot): boolean =>
     slot.item !== undefined &&
@@ -163,8 +193,9 @@ function widenDisputes(slots: readonly Slot[], versions: readonly VersionSequenc
 }
 
 /**
- * The different contents of these slots, the newest last. If Ada and Bob dispute two lines, and Cy has the first as Ada does and
- * has not changed the second, Cy adds nothing to Ada's alternative, and gets none.
+ * The different contents that the versions have in these disputed slots, the newest last. A version is left out if it
+ * adds nothing. For example, Ada and Bob disagree about two lines. Cy has the same first line as Ada, and has not
+ * changed the second. Then Cy gets no alternative of his own.
  */
 function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequence[]): Alternative[] {
   const hasAllOf = (one: number, other: number): boolean =>
@@ -172,7 +203,8 @@ function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequen
   let holders = [...versions.keys()].filter((at) => slots.some(({ standing }) => standing.includes(at)));
   for (const at of holders) {
     const others = holders.filter((other) => other !== at);
-    // It may be the only one that is left for a version which has gone before.
+    // Leave this version out only if the remaining ones still have every conflicting item. It may be the last to have
+    // an item of a version that was left out earlier in this loop.
     const areEnough = slots.every(({ items, standing }) =>
       standing.every((one) => others.some((other) => items[other]?.key === items[one]?.key)),
     );
@@ -192,7 +224,10 @@ function alternativesIn(slots: readonly Slot[], versions: readonly VersionSequen
   return [...byContent.values()];
 }
 
-/** An initial value has no marks, and none would mean that the item is not disputed. */
+/**
+ * The writes that set this item, for its `disputed` field. An item of an `initial` value has none, but an empty field
+ * would mean that the item is not in conflict. So the last changes of the whole sequence are used then.
+ */
 function disputedSince(item: Item, version: VersionSequence): Item["disputed"] {
   const since = sinceOf(item, version);
   return since.length > 0 ? since : version.marks;
@@ -204,8 +239,9 @@ interface Choice {
 }
 
 /**
- * One for each version that has an alternative. Where a version takes no part in a dispute it shows an older alternative of another, so
- * that the candidates do not multiply with the disputes.
+ * Combines the alternatives of several independent disputes into whole conflicting values: at most one for each version
+ * that takes part in a dispute. In a dispute in which a version takes no part, its value gets an alternative of another
+ * version. Listing all combinations would make the number of values grow exponentially.
  */
 function choicesIn(disputes: readonly Alternative[][], count: number): Choice[] {
   const ownOf = (dispute: Alternative[], at: number): Alternative | undefined =>

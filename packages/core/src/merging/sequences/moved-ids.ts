@@ -26,11 +26,15 @@ export function movesFrom(since: Marks, runs: readonly Run[]): Provenance {
   return { revision: 1, since, isExact: false, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], runs };
 }
 
-/** The moves that a version knows of. `order`: the cursor at the order of its list. */
+/**
+ * Which write last moved each element of a list with ids, according to one version's record. `order` is the cursor at
+ * the entry for the list's order.
+ */
 export function movesAt(order: Cursor): Provenance {
   const { node, entry, marks } = order;
   const stored = node?.entry?.provenance;
-  // Candidates without a disputed element differ by moves that have no runs.
+  // If this order is a carried conflicting value and names no disputed element, the conflict is about moves that were
+  // not recorded one by one. The stored moves are then incomplete, and are ignored.
   if (stored !== undefined && (carriedBy(entry) === undefined || hasDisputedMove(stored))) return stored;
   const birth = node === undefined ? birthOf(entry) : undefined;
   // The write that has created a list has moved nothing in it.
@@ -42,12 +46,18 @@ export function hasDisputedMove(moves: Provenance | undefined): moves is Provena
   return moves?.runs.some(({ disputed }) => disputed.length > 0) === true;
 }
 
-/** `order`: the trail of the list's order. The name is never 0, which `withName` would replace. */
+/**
+ * The 32-bit hash by which the recorded moves of a list name the element with this id. `order` is the path of the
+ * list's order. The hash is never 0, because `withName` would take that for a missing name and replace it.
+ */
 export function nameOfId(order: Trail, id: Json): number {
   return hashOf(order.below({ id }).token) || 1;
 }
 
-/** The moves after a write that changes the ids from `before` to `after`. It finds them as it would in a list without ids. */
+/**
+ * Updates the recorded moves (`old`) of a list with ids, for a write that changes the order of the ids from `before` to
+ * `after`. The moved elements are found with the same diff as in a list without ids.
+ */
 export function movesAfter(order: Trail, old: Provenance, before: readonly Json[], after: readonly Json[]): Provenance {
   const keys = before.map(canonicalJson);
   const nextKeys = after.map(canonicalJson);
@@ -65,7 +75,10 @@ export function movesAfter(order: Trail, old: Provenance, before: readonly Json[
   return movesFrom(old.since, runs);
 }
 
-/** To resolve a conflict counts as a move of the disputed elements, so two different resolutions are a conflict again. */
+/**
+ * The recorded moves after this write has resolved a conflict about a list's order. The resolution counts as a new move
+ * of each disputed element, so two different concurrent resolutions are a conflict again.
+ */
 export function withDisputesSettled({ since, runs }: Provenance): Provenance {
   const settled = (run: Run): Run => ({ ...run, born: OWN, changed: OWN, disputed: NO_MARKS });
   return movesFrom(
@@ -74,14 +87,17 @@ export function withDisputesSettled({ since, runs }: Provenance): Provenance {
   );
 }
 
-/** One run for these moves of one element, which have all led to the same place. */
+/** Combines the records of several moves of one element, which have all led to the same position, into one. */
 export function joinedMove(runs: readonly Run[]): Run {
   const born = unionOf(runs.map((run) => run.born));
   const changed = unionOf(runs.map((run) => run.changed));
   return { ...(runs[0] as Run), born, changed, disputed: NO_MARKS };
 }
 
-/** The moves of versions whose orders agree. Undefined if none has any. */
+/**
+ * Merges the recorded moves of versions that have a list in the same order. Undefined if no version has recorded a
+ * move.
+ */
 export function movesOfEqual(orders: readonly Cursor[]): Provenance | undefined {
   const all = orders.map(movesAt);
   const byName = new Map<number, Run[]>();

@@ -1,26 +1,29 @@
 /**
- * Brings each moved element into one place in all versions, so that the rest of the merge sees only insertions, replacements
- * and removals. Ada moves `c` to the front, while Bob changes it:
+ * Brings each moved element to the same position in all versions, so that the rest of the merge sees only insertions,
+ * replacements and removals. Ada moves `c` to the front, while Bob changes it:
  *
  *     Ada   c a b           c a b
  *     Bob     a b C    →    C a b
  *
- * If two writers have moved one element, one of the two places is taken, and the element stays one. The writer
- * that has moved it less gives way, because one that has exchanged it with a neighbour may have moved the neighbour.
+ * If two writers have moved the same element, one of the two positions wins, and the element is not duplicated. A swap
+ * with a neighbor loses against a longer move, because its writer may have meant to move the neighbor.
  */
 import { coversAll } from "../record/marks.js";
 import { tagOf, weightOf } from "../record/provenance.js";
 import { idOf, insertionOf, isMoved, type Item, type VersionSequence } from "./sequence.js";
 
-/** An element's item in one version. */
+/** A moved element as one version has it. `version` is that version's index in the merge. */
 interface Placed {
   readonly item: Item;
-  /** The identity of its place there. */
+  /** Identifies the element's position in this version, by the write that inserted or moved it there (see `idOf`). */
   readonly id: string;
   readonly version: number;
 }
 
-/** For each version, its items by the identities of the places that they have in the merge. */
+/**
+ * For each version, its items by their identities (see `idOf`). A move gives an element a new identity, so each moved
+ * element is listed in all versions under the identity of the position that wins the merge.
+ */
 export function itemsByPlace(versions: readonly VersionSequence[]): Map<string, Item>[] {
   const byPlace = versions.map(({ items }) => new Map(items.map((item) => [idOf(item), item])));
   for (const all of movedElements(versions)) {
@@ -35,7 +38,11 @@ export function itemsByPlace(versions: readonly VersionSequence[]): Map<string, 
   return byPlace;
 }
 
-/** Those that several versions have. A tag that one version has twice names no element. */
+/**
+ * Finds the elements that some version has moved and that several versions have, and returns the items of each.
+ * Elements are matched by their tag, a hash that survives moves. A tag that occurs twice in one version is ambiguous,
+ * and is ignored.
+ */
 function movedElements(versions: readonly VersionSequence[]): Placed[][] {
   const byTag = new Map(
     versions.flatMap(({ items }) => items.filter(isMoved).map((item) => [tagOf(item), [] as Placed[]])),
@@ -48,7 +55,11 @@ function movedElements(versions: readonly VersionSequence[]): Placed[][] {
   );
 }
 
-/** A place is out of date if a version has seen it, and has the element elsewhere. All merges take the same of the others. */
+/**
+ * Chooses the position of an element that the versions have in different places. A position is out of date if a version
+ * has seen it and has the element elsewhere. Among the others, the one with the most movement wins, and then the lowest
+ * identity, so every merge makes the same choice.
+ */
 function lastPlaceOf(all: readonly Placed[], versions: readonly VersionSequence[]): Placed {
   const isLeft = ({ item, id }: Placed): boolean =>
     all.some((other) => other.id !== id && coversAll((versions[other.version] as VersionSequence).clock, item.born));

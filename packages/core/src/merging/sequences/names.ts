@@ -1,23 +1,30 @@
 /**
- * Recognises the elements that a write has changed, wherever it has put them. A ranking is sorted again after each change:
+ * Recognizes a list element that one write has both changed and moved. For example, a ranking is sorted again after
+ * each change:
  *
  *     old    { name: "Ada", score: 5 }   { name: "Bob", score: 4 }
  *     next   { name: "Bob", score: 6 }   { name: "Ada", score: 5 }
  *
- * Taken for a removal and an insertion, two concurrent changes of Bob's score would list him twice. So a string that only one element
- * has in a field, before and after, names that element. If that is a coincidence, the worst result is a needless conflict.
+ * If that were recorded as a removal and an insertion, two concurrent changes of Bob's score would list him twice. So
+ * if only one element has a certain string in a field, before and after the write, the two are taken for the same
+ * element. If that is a coincidence, the worst result is a needless conflict.
  */
 import { isJsonObject } from "../values/json.js";
 import { keysOfItems, type Content } from "./sequence.js";
 
-/** The keys of `next`, in which a recognised element has the key that it had in `old`. Both have the item for the end. */
+/**
+ * The keys (contents as JSON) by which to diff `next` against `old`. A changed element that is recognized by a unique
+ * string field, such as a name, gets the key of its old content, so that the diff matches the two. Both lists include
+ * the extra item that marks the end.
+ */
 export function keysByNames(old: readonly Content[], next: readonly Content[]): string[] {
   const keys = keysOfItems(next);
   const before = new Set(keysOfItems(old));
   const after = new Set(keys);
   const lacking = new Set([...old.keys()].filter((place) => !after.has(old[place]?.key as string)));
   if (lacking.size === 0 || keys.every((key) => before.has(key))) return keys;
-  // A queue drops one end and grows at the other.
+  // If an element disappears at one end and a similar one appears at the other, the list is probably a queue. Those two
+  // are not taken for the same element.
   const last = old.length - 2;
   const isShift = (place: number, at: number): boolean =>
     old.length === next.length && last > 1 && Math.abs(place - at) === last;
@@ -30,7 +37,10 @@ export function keysByNames(old: readonly Content[], next: readonly Content[]): 
   return keys;
 }
 
-/** -1 for a string that several elements have in that field. */
+/**
+ * Maps each combination of a field name and a string value to the index of the element that has it, or to -1 if several
+ * elements do.
+ */
 function placesByName(elements: readonly Content[]): Map<string, number> {
   const places = new Map<string, number>();
   for (const [at, { value }] of elements.entries()) {

@@ -1,12 +1,13 @@
 /**
- * Writers that never resolve anything add a rival with each race, and each rival costs a copy of the document. Joining the oldest
- * bounds their number, and loses no word:
+ * Bounds the number of conflicting values of a list or a text. If writers never resolve the conflict, each race adds a
+ * value (a rival), and each value costs a copy of the document. So the oldest rivals are combined into one that has all
+ * their words:
  *
  *     rivals   [meet at noon]   [meet on Monday]   and four newer ones
  *     joined   [meet on Monday at noon]            and four newer ones
  *
- * The joined rival has no more items than one of its parts, and their identities. New items would multiply, because two sites that
- * join the same rivals would each make their own.
+ * The combined rival reuses the items of one original rival, with their identities. New items would multiply, because
+ * two sites that combine the same rivals would each create their own.
  */
 import { OWN, sameMarks, unionOf } from "../record/marks.js";
 import { withPartsOf } from "../values/containment.js";
@@ -16,7 +17,10 @@ import { haveSameKeys, idOf, keysOfItems, type Item, type SequenceKind } from ".
 
 const RIVALS_MAX = 5;
 
-/** `open`: the places that stay disputed. */
+/**
+ * Limits the conflicting values of a list or a text to `RIVALS_MAX`, by combining the oldest into one that has all
+ * their words and fields. `open` has the positions that are still in conflict.
+ */
 export function withOldestJoined(
   rivals: readonly Disputing[],
   open: ReadonlySet<number>,
@@ -25,7 +29,8 @@ export function withOldestJoined(
   if (rivals.length <= RIVALS_MAX) return rivals;
   const oldest = rivals.slice(0, 1 - RIVALS_MAX);
   const others = rivals.slice(1 - RIVALS_MAX);
-  // Each rival has numbered the items that this write gives it from 0, so those of two rivals may collide.
+  // This write has given new identities to some items, and has numbered them from 0 in each rival. Number them again,
+  // so that those of two rivals cannot collide.
   let index = 0;
   const renumbered = (item: Item): Item => (sameMarks(item.born, OWN) ? { ...item, index: index++ } : item);
   const joinedAt = (place: number): readonly Item[] => {
@@ -36,11 +41,15 @@ export function withOldestJoined(
     return more.flat().reduce((items, item) => withItem(items, item, kind), longest);
   };
   const disputes = new Map([...open].map((place) => [place, joinedAt(place).map(renumbered)]));
-  // No writer wrote the joined value. It gets the oldest rival's time, so that a merge prefers to show any other.
+  // No writer wrote the combined value. It gets the oldest rival's timestamp, so that a merge prefers to show any other
+  // value.
   return [{ ...(oldest[0] as Disputing), disputes }, ...others];
 }
 
-/** Its content goes into the item with its identity, or else into the last. */
+/**
+ * Adds the words or fields of `item` to `items`, without adding an item. They go into the item that has the same
+ * identity, or else into the last one.
+ */
 function withItem(items: readonly Item[], item: Item, kind: SequenceKind): readonly Item[] {
   if (items.some(({ key }) => key === item.key)) return items;
   const place = items.findIndex((each) => idOf(each) === idOf(item));
@@ -50,7 +59,10 @@ function withItem(items: readonly Item[], item: Item, kind: SequenceKind): reado
   return items.with(place, { ...into, key, value, disputed: unionOf([into.disputed, item.disputed]) });
 }
 
-/** Each with a space before it. An earlier join may have put a word into another line. */
+/**
+ * The words of a line that none of `lines` has, each with a space before it. All lines are searched, because an earlier
+ * combination of rivals may have put a word into a different line.
+ */
 function wordsMissingIn(lines: readonly Item[], { key }: Item): string {
   const text = keysOfItems(lines).join("\n");
   return (withPartsOf(text, key) as string).slice(text.length);

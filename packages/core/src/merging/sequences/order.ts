@@ -1,5 +1,6 @@
 /**
- * Puts the items of all versions into one order. An insertion follows its predecessor, behind the insertions of older versions:
+ * Puts the items of all versions into one order. An inserted item follows the item that preceded it in its version. If
+ * several versions have inserted at one position, the older version's items come first:
  *
  *     Ada      a   x y       b
  *     Bob      a       z     b   w
@@ -9,9 +10,13 @@ import { coversAll } from "../record/marks.js";
 import { interleaved } from "../values/shapes.js";
 import { idOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
 
-/** The places that moved elements have left are still in it, so that an insertion beside one stays where it was made. */
+/**
+ * The identities of the items of all versions, in their merged order. The result also includes the old positions of
+ * moved elements, so that an item inserted next to such an element stays where it was inserted.
+ */
 export function orderOf(versions: readonly VersionSequence[]): readonly string[] {
-  // The first order prevails. Versions disagree about it if one has reordered the list while its elements had ids.
+  // Where the orders disagree, the first one wins. They can disagree if a version reordered the list while its elements
+  // still had ids, so the versions with such an unseen reordering go first.
   const isAhead = ({ reordered }: Sequence): boolean => versions.some(({ clock }) => !coversAll(clock, reordered));
   const ahead = versions.filter(isAhead);
   const others = versions.filter((each) => !isAhead(each));
@@ -22,20 +27,27 @@ export function orderOf(versions: readonly VersionSequence[]): readonly string[]
   return (versions.some(({ revision }) => revision === 2) && agreeingWith(orders, order)) || order;
 }
 
-/** One order of the places that these lists have. Where they contradict each other, the first prevails. */
+/**
+ * Merges several orders of overlapping sets of keys into one. Where the orders contradict each other, the first wins.
+ */
 export function joinedOrder(orders: readonly (readonly string[])[]): readonly string[] {
   const order = interleaved(orders);
   return agreeingWith(orders, order) ?? order;
 }
 
-/** Rivals stay together, so that a later insertion stands before or behind all of them. */
+/**
+ * Merges the orders of versions that carry an open conflict. The conflicting items of one dispute are kept next to each
+ * other, so that a later insertion goes before or after all of them. `byId` has each version's items, by identity.
+ */
 function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly string[] {
   const orders = byId.map((items) => [...items.keys()]);
   const isDisputed = (id: string): boolean => byId.some((each) => each.get(id)?.disputed.length);
   const isOld = (id: string): boolean => isDisputed(id) || byId.every((each) => each.has(id));
-  // The candidate that is shown keeps the order in which it was written.
+  // The newest version goes first, so that the conflicting value which readers are shown keeps the order in which it
+  // was written.
   const old = interleaved(orders.map((ids) => ids.filter(isOld)).reverse());
-  // Each version's insertions are placed as if it had the rivals of its own disputed items.
+  // Add to a version's order the conflicting items of other versions, next to its own disputed items. Its insertions
+  // then cannot land between them.
   const withRivals = (ids: readonly string[], place: number): string[] => {
     const around = new Map<string, string[]>();
     let before: string[] = [];
@@ -53,8 +65,9 @@ function orderWithRivals(byId: readonly ReadonlyMap<string, Item>[]): readonly s
 }
 
 /**
- * Of Ada's `b`, Bob's `a` and Cy's `a b`, the first two give `b a`, and only the third tells that this is wrong. So each item is
- * preceded by all that precede it in any version. Undefined if the versions contradict each other.
+ * Adjusts the `proposed` order so that it agrees with each of `orders` (a topological sort). Merging orders one by one
+ * is not enough: Ada's `b` and Bob's `a` give `b a`, and only Cy's `a b` shows that this is wrong. Returns undefined if
+ * the orders contradict each other.
  */
 function agreeingWith(orders: readonly (readonly string[])[], proposed: readonly string[]): string[] | undefined {
   const predecessors = new Map(proposed.map((id) => [id, new Set<string>()]));

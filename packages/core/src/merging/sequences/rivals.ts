@@ -13,17 +13,23 @@ import { contentsOf, firstSequence, idOf, itemOf, keysOfItems, sequenceOf, undis
 import type { Item, Sequence } from "./sequence.js";
 import { mayHaveOneStart } from "./slots.js";
 
-/** The disputed items of a candidate, by the number of other items before them, which is the same in all candidates. */
+/**
+ * The items of one conflicting value that are in conflict, grouped by position. The key is the number of undisputed
+ * items before the group, which is the same in all values of the conflict.
+ */
 export type Disputes = ReadonlyMap<number, readonly Item[]>;
 
-/** A candidate, taken apart. */
+/** A conflicting value of a list or a text, with its items, and with those of them that are in conflict. */
 export interface Disputing {
   readonly candidate: MarkedCandidate;
   readonly sequence: Sequence;
   readonly disputes: Disputes;
 }
 
-/** The shown candidate comes first, and then its rivals, the oldest first. */
+/**
+ * Lines up the conflicting values of a list or a text, and finds the items in which they differ. The result begins with
+ * `shown`, the value that the writer saw. The other values (`all`) follow, the oldest first.
+ */
 export function disputing(shown: MarkedCandidate, all: readonly MarkedCandidate[]): [Disputing, ...Disputing[]] {
   const rivals = all.some(({ group }) => group !== undefined) && !areOfOneMerge(shown, all) ? needed(shown, all) : all;
   const candidates = [shown, ...rivals];
@@ -39,8 +45,9 @@ function areOfOneMerge({ group }: MarkedCandidate, rivals: readonly MarkedCandid
 }
 
 /**
- * Writes that have given a question different identities have each made all its candidates again. Those that only combine the
- * differences of others go, or they would double with each such race.
+ * Drops the conflicting values that add nothing: those whose differences from `shown` are all found in the values that
+ * are kept. If concurrent writes give the items of a conflict different identities, each write stores all its values
+ * again. Without this step, their number would double with each such race.
  */
 function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): MarkedCandidate[] {
   const keysIn = ({ value }: MarkedCandidate): Set<string> => new Set(keysOfItems(contentsOf(value)));
@@ -59,10 +66,15 @@ function needed(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Mar
   }
 }
 
-/** The candidates with the identities of the shown one. If the merge has not given a rival those, its contents tell what it shares. */
+/**
+ * Returns the items of `shown` and of each rival, with the same identities for the items that they all share. The
+ * remaining items are marked as disputed. A rival that came out of the same merge has matching identities already. Any
+ * other is matched by content.
+ */
 function aligned(shown: MarkedCandidate, rivals: readonly MarkedCandidate[]): Sequence[] {
   const [own, ...others] = [shown, ...rivals].map(({ value, provenance }) => sequenceOf(contentsOf(value), provenance));
-  // A later write of a rival must not take the identities that it gets here for its own.
+  // Keep the identities of `shown`, unless a rival from a different merge has identities that look comparable with
+  // them. A later edit of that rival could then confuse its own identities with those that it gets here.
   const isKept =
     own !== undefined &&
     others.every(

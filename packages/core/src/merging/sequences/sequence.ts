@@ -1,4 +1,7 @@
-/** A list without ids or a text, as items with their origins. */
+/**
+ * A *sequence* is a list without ids or a text, as a series of items (elements or lines), each with its content and its
+ * identity.
+ */
 import { formatDot } from "../../versions/actor.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import { canonicalJson, isJsonList, type Json } from "../values/json.js";
@@ -8,7 +11,10 @@ import { isKeyedRule, type PathRule } from "../values/rules.js";
 
 export type SequenceKind = "list" | "text";
 
-/** An element or a line. Equal ones have one key, which for a line leaves out its end. */
+/**
+ * The content of a list element or of a line. Contents are compared by `key`: the canonical JSON of an element, or a
+ * line without its line ending.
+ */
 export interface Content {
   readonly key: string;
   readonly value: Json;
@@ -17,29 +23,39 @@ export interface Content {
 export type Item = Content & Origin;
 
 export interface Sequence extends Omit<Provenance, "runs"> {
-  /** With the item that stands for the end. */
+  /** The elements or lines, followed by one extra item that marks the end of the sequence. */
   readonly items: readonly Item[];
 }
 
-/** The sequence of one version of a merge. */
+/** A list or a text in one of the versions that are being merged, with that version's clock. */
 export interface VersionSequence extends Sequence {
   readonly clock: VersionVector;
   /** The last changes of the whole sequence. */
   readonly marks: Marks;
-  /** Whether it is a carried candidate. Its clock then covers disputed items that it lacks, and has not removed. */
+  /**
+   * Whether this value is in conflict, and was stored again by a later write. Its clock then covers the disputed items
+   * of the other conflicting values, so their absence here does not mean that they were removed.
+   */
   readonly isCarried: boolean;
 }
 
-/** No line or element has this key. */
+/** The extra item that marks the end of every sequence. No real line or element has this key. */
 const END: Content = { key: "\n", value: null };
 
-/** Undefined if the rule makes the value one, or a set. A list is merged as a sequence only while its elements lack unique ids. */
+/**
+ * Whether the value can be merged item by item, as a `text` or as a `list`. Undefined if its type or its merge rule
+ * excludes that, as `whole` and `set` do. The caller must also check for ids: a list is merged as a sequence only while
+ * its elements lack unique ids.
+ */
 export function sequenceKind(value: Json | undefined, rule: PathRule | undefined): SequenceKind | undefined {
   if (typeof value === "string") return rule === "text" ? "text" : undefined;
   return isJsonList(value) && (rule === undefined || rule === "ask" || isKeyedRule(rule)) ? "list" : undefined;
 }
 
-/** With the end. A missing value has nothing else. */
+/**
+ * Splits a text into lines, or a list into elements, and appends the item that marks the end. For any other value, the
+ * result has only that item.
+ */
 export function contentsOf(value: Json | undefined): Content[] {
   const contents =
     typeof value === "string"
@@ -55,7 +71,10 @@ export function itemOf(
   return { key, value, born, index, name, firstBorn, changed, gap, disputed };
 }
 
-/** The items of a run share their marks, and a merge asks for each identity several times. */
+/**
+ * Caches the text form of marks for `idOf`. Consecutive items of one write share their marks, and a merge asks for each
+ * identity several times.
+ */
 const formatted = /* @__PURE__ */ new WeakMap<Marks, string>();
 
 export function idOf({ born, index }: Item): string {
@@ -65,12 +84,15 @@ export function idOf({ born, index }: Item): string {
   return `${dots} ${index}`;
 }
 
-/** The write that has inserted the item. None if the first value had it, and nothing more is known. */
+/**
+ * The write that inserted the item. Empty if the item was there before identities were tracked, and its insertion is
+ * not known.
+ */
 export function insertionOf({ firstBorn, born }: Item): Marks {
   return firstBorn ?? born;
 }
 
-/** The last change of an item's content. A move is none. */
+/** The write that last set the item's content. Moving the item does not count as a change. */
 export function marksOf(item: Item, { since }: Sequence): Marks {
   const marks = item.changed.length > 0 ? item.changed : insertionOf(item);
   return marks.length > 0 ? marks : since;
@@ -84,7 +106,10 @@ export function undisputed(item: Item): Item {
   return item.disputed.length === 0 ? item : { ...item, disputed: NO_MARKS };
 }
 
-/** Undefined unless the provenance fits the contents. */
+/**
+ * Pairs each element or line with its identity from the provenance. Undefined if there is no provenance, or if it has a
+ * different number of items.
+ */
 export function sequenceOf(contents: readonly Content[], provenance: Provenance | undefined): Sequence | undefined {
   if (provenance === undefined || itemCount(provenance) !== contents.length) return undefined;
   const { revision, since, isExact, lineEnds, reordered, gone, runs } = provenance;
@@ -98,7 +123,10 @@ export function sequenceOf(contents: readonly Content[], provenance: Provenance 
   return { revision, since, isExact, lineEnds, reordered, gone, items };
 }
 
-/** A value with which a provenance begins. */
+/**
+ * Starts tracking identities for a value that has none yet: each item is identified by its present index. `since` names
+ * the writes that set this value.
+ */
 export function firstSequence(contents: readonly Content[], since: Marks, isExact: boolean): Sequence {
   const items = contents.map((content, index) => itemOf(content, originOf(NO_MARKS, index)));
   return { revision: 1, since, isExact, lineEnds: NO_MARKS, reordered: NO_MARKS, gone: [], items };
@@ -108,14 +136,20 @@ export function provenanceOf({ revision, since, isExact, lineEnds, reordered, go
   return { revision, since, isExact, lineEnds, reordered, gone, runs: runsOf(items) };
 }
 
-/** How all lines of a text end: `mixed` if they differ, and undefined if it has only one. */
+/**
+ * The line ending that all lines of a text use. The result is `mixed` if they differ, and undefined if the text has
+ * only one line.
+ */
 export function lineEndOf(lines: readonly Content[]): "\n" | "\r\n" | "mixed" | undefined {
   const ended = lines.slice(0, -2);
   const returns = ended.filter(({ key, value }) => key !== value).length;
   return ended.length === 0 ? undefined : returns === 0 ? "\n" : returns === ended.length ? "\r\n" : "mixed";
 }
 
-/** Without `lineEnd`, each line keeps its own. */
+/**
+ * Joins items into a list or a text again. In a text, all lines get `lineEnd`. If that is missing or `mixed`, each line
+ * keeps its own ending.
+ */
 export function valueOf(items: readonly Content[], kind: SequenceKind, lineEnd?: ReturnType<typeof lineEndOf>): Json {
   const parts = items.slice(0, -1);
   if (kind === "list") return parts.map(({ value }) => value);

@@ -1,5 +1,6 @@
 /**
- * Lines the items of all versions up by their identities, and merges each as the walk merges a member of an object:
+ * Lines up the items of all versions by their identities, one *slot* for each identity, and merges each slot as a field
+ * of an object is merged:
  *
  *     Ada      a   B   c       d
  *     Bob      a   b       x   D
@@ -15,29 +16,41 @@ import { itemsByPlace } from "./moves.js";
 import { orderOf } from "./order.js";
 import { insertionOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
 
-/** One identity in all versions. The numbers are places in the list of versions. */
+/**
+ * One list element or line, lined up across all versions of a merge. Versions are referred to by their index in the
+ * merge.
+ */
 export interface Slot {
   id: string;
-  /** One for each version: undefined if that has removed the item, or has not seen it. */
+  /**
+   * The item as each version has it. An element is undefined if that version has removed the item, or has never seen
+   * it.
+   */
   items: readonly (Item | undefined)[];
-  /** The result, unless it is disputed. Undefined if the item was removed. */
+  /** The merged item, which is only meaningful if `isDisputed` is false. Undefined if the item was removed. */
   item: Item | undefined;
-  /** The versions whose item, or whose removal of it, no other has replaced. */
+  /**
+   * The indexes of the versions whose state of this item (its content, or its removal) no other version has superseded.
+   */
   standing: readonly number[];
-  /** Whether those versions differ. */
+  /** Whether the item is in conflict, because the versions in `standing` disagree about it. */
   isDisputed: boolean;
 }
 
-/** An item, with its version and that version's place. */
+/** An item, the version that has it, and that version's index in the merge. */
 interface Held {
   readonly version: VersionSequence;
   readonly place: number;
   readonly item: Item;
 }
 
-/** Whether the identities of both mean the same, because they began with the same value. */
+/**
+ * Whether the item identities of two versions can be compared. The items that were there when the tracking began are
+ * identified by their index at that time, so both versions must have begun with the same value.
+ */
 export function haveOneStart(a: VersionSequence, b: VersionSequence): boolean {
-  // Lists that began empty have no first items, so it does not matter when they began.
+  // A list that began empty has no such items, so it does not matter when it began. The index of the end marker is the
+  // length at that time.
   if ([a, b].every(({ revision, items }) => revision === 2 && items.at(-1)?.index === 0)) return true;
   if (!mayHaveOneStart(a, b)) return false;
   return sameMarks(a.since, b.since) || (coversAll(a.clock, b.since) && coversAll(b.clock, a.since));
@@ -47,7 +60,10 @@ export function mayHaveOneStart(a: Sequence, b: Sequence): boolean {
   return a.items.at(-1)?.index === b.items.at(-1)?.index && (sameMarks(a.since, b.since) || !(a.isExact && b.isExact));
 }
 
-/** In the merged order. Undefined if the versions contradict each other, as only faulty records do. */
+/**
+ * Lines up the items of all versions by identity, and merges each. Returns one slot for each identity, in the merged
+ * order. Undefined if the versions contradict each other, which only happens with faulty records.
+ */
 export function slotsOf(versions: readonly VersionSequence[]): Slot[] | undefined {
   const byId = itemsByPlace(versions);
   if (byId.some(({ size }, at) => size !== versions[at]?.items.length)) return undefined;
@@ -61,12 +77,18 @@ export function slotsOf(versions: readonly VersionSequence[]): Slot[] | undefine
   return slots.at(-1)?.items.every((item, at) => item === versions[at]?.items.at(-1)) === true ? slots : undefined;
 }
 
-/** The last change of an item. To carry it counts as none. */
+/**
+ * The write that last really changed an item. A write that has only stored a disputed item again, to keep its conflict
+ * open, does not count.
+ */
 export function sinceOf(item: Item, version: VersionSequence): Marks {
   return version.isCarried && item.disputed.length > 0 ? item.disputed : marksOf(item, version);
 }
 
-/** Whether a version has seen the item. If it lacks it, it has then removed it, or carries its rival. */
+/**
+ * Whether the first version has seen `item`, which belongs to the version `owner`. A version that has seen an item and
+ * lacks it has either removed it, or holds a conflicting item in its place.
+ */
 export function knows({ clock }: VersionSequence, item: Item, owner: VersionSequence): boolean {
   return coversAll(clock, insertionOf(item)) || (item.disputed.length > 0 && coversAll(clock, sinceOf(item, owner)));
 }
@@ -83,7 +105,9 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
     if (coversAll(clock, marks) && !coversAll(version.clock, marksOf(other.item, other.version))) return true;
     const news = sinceOf(other.item, other.version);
     if (since === marks || !coversAll(clock, since) || coversAll(version.clock, news)) return false;
-    // Another version of that write may carry this item too. It has then not replaced it, but is its rival.
+    // `other` has seen the write that set this disputed item, and has a newer change. But if the write of `other` has
+    // also stored this item again, in another of its versions, it has kept the conflict open and has not replaced the
+    // item.
     return !having.some(
       (each) => each.version.isCarried && sameMarks(each.item.disputed, since) && coversAll(each.version.clock, news),
     );
@@ -105,13 +129,15 @@ function slotOf(id: string, items: readonly (Item | undefined)[], versions: read
 }
 
 /**
- * Versions that have seen each other's changes of an item differ only in what a schema has added to it (write/derived.ts). The oldest
- * that has the fields of all stays.
+ * Avoids a conflict between forms of an item that differ only in the defaults that a client's schema has added
+ * (write/derived.ts). That is the case if all versions have seen each other's changes of the item. Then the oldest form
+ * that has the fields of all others wins. Otherwise `standing` is returned unchanged.
  */
 function withOneDerivation(standing: readonly Held[]): readonly Held[] {
   const key = standing[0]?.item.key;
   if (standing.every(({ item }) => item.key === key)) return standing;
-  // Lists without a common start were matched by their ids (aligning.ts), so these may be two elements whose id repeats.
+  // If aligning.ts has matched these items, it went by their ids. They may then be two different elements with the same
+  // id, and neither may be dropped.
   if (standing[0]?.version.since === OWN) return standing;
   const isSeenByAll = ({ item, version }: Held): boolean =>
     item.disputed.length === 0 && standing.every((other) => coversAll(other.version.clock, marksOf(item, version)));

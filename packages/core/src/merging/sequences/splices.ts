@@ -1,12 +1,16 @@
 /**
- * A fast path of edits.ts, for a write that only inserts elements into a list at one place, or only removes some. It changes the runs
- * of the provenance, and makes no item for the elements that stay. The result is the same.
+ * A fast path for edits.ts, for a write that only inserts elements at one position of a list, or only removes
+ * consecutive elements. It edits the run-length encoded provenance directly, without creating an object for each
+ * element. The result is the same as on the ordinary path.
  */
 import { NO_MARKS, OWN } from "../record/marks.js";
 import { GONE_MAX, itemCount, originOf, runsOf, tagOf, type Provenance, type Run } from "../record/provenance.js";
 import { sameJson, type Json } from "../values/json.js";
 
-/** Undefined if the write is no such splice. `provenance` must fit `old`. */
+/**
+ * The provenance of the list `next`, given that of `old`. Returns undefined unless the write has only inserted elements
+ * at one position, or only removed consecutive elements. `provenance` must have as many items as `old` needs.
+ */
 export function afterSplice(
   provenance: Provenance,
   old: readonly Json[],
@@ -33,7 +37,9 @@ export function afterSplice(
   return { ...provenance, revision: 2, gone: [...provenance.gone, ...removed].slice(-GONE_MAX), runs: runsOf(runs) };
 }
 
-/** The items at these places, none of them disputed. */
+/**
+ * The part of a provenance for the items from index `from` up to `to`. In the result, no item is marked as disputed.
+ */
 function runsBetween({ runs }: Provenance, from: number, to: number): Run[] {
   const between: Run[] = [];
   let place = 0;

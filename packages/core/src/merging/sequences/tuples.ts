@@ -11,25 +11,35 @@ import { countsOf } from "../values/containment.js";
 import { isJsonNumber } from "../values/json.js";
 import { keysOfItems, type Content, type Item } from "./sequence.js";
 
-/** Bounds the search in a long list of equal numbers. */
+/**
+ * Limits the comparisons in the search for a shift. In a long list of equal numbers, it would otherwise take quadratic
+ * time.
+ */
 const STEPS_MAX = 1_000_000;
 
-/** Points, colours and rectangles have no more numbers. */
+/** A list of up to this many numbers is probably a tuple, such as a point, a color or a rectangle. */
 const TUPLE_MAX = 4;
 
-/** Items of a sequence, or contents whose past is not known. */
+/**
+ * The items of a list before a write. `born`, the write that inserted an item, is missing if the list's history is not
+ * known.
+ */
 type Old = readonly (Content & Partial<Pick<Item, "born">>)[];
 
 export function isTupleChange(old: Old, next: readonly Content[]): boolean {
   return areEquallyManyNumbers(old, next) && shiftOf(old, next) === 0;
 }
 
-/** By how many places the numbers have moved toward the start, or if negative toward the end. 0 for any other change. */
+/**
+ * Detects a sliding window of numbers, such as `[5, 6, 7, 8]` to `[6, 7, 8, 9]`. Returns by how many positions the
+ * numbers have moved toward the start, or a negative number for a move toward the end. Returns 0 for any other change.
+ */
 export function shiftOf(old: Old, next: readonly Content[]): number {
   if (!areEquallyManyNumbers(old, next)) return 0;
   const length = old.length - 1;
   const inPlace = old.filter(({ key }, at) => key === next[at]?.key).length - 1;
-  // A list to which numbers were appended before is a series. In any other, the shift must explain more than the places do.
+  // A list that has had numbers inserted before is a series, and not a tuple. In any other list, a shift must match
+  // more numbers than comparing them index by index does.
   const isSeries = old.some(({ born }) => born?.length);
   if (!isSeries && mostEqual(old) > (length <= TUPLE_MAX ? 1 : length - 2)) return 0;
   const keptMin = isSeries ? Math.max(1, inPlace) : Math.max(2, inPlace + 1);
@@ -40,7 +50,10 @@ export function shiftOf(old: Old, next: readonly Content[]): number {
   return 0;
 }
 
-/** Whether the write may be the next step of a window whose numbers repeat, although it counts as a new tuple. */
+/**
+ * Whether the change could be a sliding window that has moved by one position. {@link shiftOf} does not accept a shift
+ * if most numbers are equal, so this is the weaker test for callers that must not take a window for a tuple.
+ */
 export function mayBeShift(old: Old, next: readonly Content[]): boolean {
   return old.length - 1 > TUPLE_MAX && (follows(old, next, 1) || follows(next, old, 1));
 }

@@ -10,10 +10,13 @@ import { canonicalJson, isJsonList, isJsonObject, memberOf, sameJson, type Json 
 import type { PathStep } from "./paths.js";
 import type { Held, Place } from "../types.js";
 
-/** The value to put at a place. Undefined removes what is there. */
+/** The resolution of one conflict: the value to put at its path. The value undefined removes the path. */
 export type Answer = Pick<Place, "steps" | "order"> & Held;
 
-/** `draft` with the answers in it. An answer for a place whose parent is gone has no effect. */
+/**
+ * Returns `draft`, the merged value, with each resolution (`Answer`) put at its path. A resolution has no effect if the
+ * object or list around its path is gone.
+ */
 export function applyAnswers(draft: Json | undefined, answers: readonly Answer[]): Json | undefined {
   return answers.reduce(
     (result, { steps, order, value }) =>

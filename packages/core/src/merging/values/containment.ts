@@ -1,5 +1,6 @@
 /**
- * Tells whether a value has the changes of a conflicting one, so that nothing is lost if that is dropped.
+ * Tells whether a newly written value already contains the changes of a conflicting value (the rival). If so, the rival
+ * can be dropped without losing anything.
  *
  *     ancestor   "meet on Monday"
  *     rival      "meet on Monday at noon"
@@ -14,7 +15,7 @@ type Values = readonly [ancestor: Json | undefined, rival: Json | undefined, wri
 type Texts = readonly [ancestor: string, rival: string, written: string];
 type Counts = ReadonlyMap<string, number>;
 
-/** A decimal is one word. */
+/** Matches the words of a text. A number such as 3.14 counts as one word. */
 const WORDS = /\p{N}+(?:[.,]\p{N}+)+|[\p{L}\p{M}\p{N}]+/gu;
 const SYMBOLS = /[^\p{L}\p{M}\p{N}\s]/gu;
 
@@ -35,7 +36,10 @@ export function hasChangesOfRival(values: Values, rules: RulesAt): boolean {
   );
 }
 
-/** The added words decide. A rival that has added none is judged by its punctuation, and by what it has removed. */
+/**
+ * Whether the written text contains the changes of the rival text. It does if it has every word that the rival has
+ * added to the ancestor. If the rival has added no word, the stricter {@link hasEveryChange} decides.
+ */
 function hasWords(...texts: Texts): boolean {
   const [old, theirs, ours] = tokensOf(texts, WORDS);
   const added = moreIn(theirs, old);
@@ -43,7 +47,10 @@ function hasWords(...texts: Texts): boolean {
   return added.every((word) => (ours.get(word) ?? 0) >= (theirs.get(word) as number));
 }
 
-/** Stricter: the text must also have the punctuation that the rival has added, and lack what that has removed. */
+/**
+ * Whether the written text has every word and punctuation mark that the rival text has added to the ancestor, and lacks
+ * those that the rival has removed.
+ */
 export function hasEveryChange(...texts: Texts): boolean {
   return hasDifferences(...tokensOf(texts, WORDS, SYMBOLS));
 }
@@ -58,7 +65,11 @@ function hasElements([ancestor = [], rival, written]: Values): boolean {
   return hasDifferences(counts(ancestor), counts(rival), counts(written));
 }
 
-/** False if the rival has only changed the order, which counts cannot show. */
+/**
+ * Whether `ours` includes all additions and removals that lead from `old` to `theirs`. Each argument counts how often a
+ * word or an element occurs. Returns false if `theirs` has the same counts as `old`: its change is then a reordering,
+ * which counts cannot show.
+ */
 function hasDifferences(old: Counts, theirs: Counts, ours: Counts): boolean {
   const added = moreIn(theirs, old);
   const removed = moreIn(old, theirs);
@@ -71,7 +82,8 @@ function hasDifferences(old: Counts, theirs: Counts, ours: Counts): boolean {
 }
 
 /**
- * Adds the members, elements and words of `other` that `value` lacks. Where they differ otherwise, as two numbers do, `value` stays.
+ * Combines two values: adds to `value` the members, elements and words of `other` that it lacks. Where the two cannot
+ * be combined, as with two numbers, `value` wins. The first line has the arguments, and the second the result:
  *
  *     { "note": "call Bob", "n": 1 }   and   { "note": "call Cy", "n": 2, "done": true }
  *     { "note": "call Bob Cy", "n": 1, "done": true }

@@ -1,6 +1,9 @@
 /** The numbers of JSON, compared and added as decimals: 0.1 + 0.2 is 0.3, and no large integer is rounded. */
 
-/** A number that JavaScript would write differently, such as `1.50` or `9007199254740993`. */
+/**
+ * A JSON number that is kept as text, because parsing and printing it as a JavaScript number would change it, as with
+ * `1.50` or `9007199254740993`.
+ */
 export class JsonNumber {
   constructor(readonly text: string) {}
 
@@ -11,7 +14,10 @@ export class JsonNumber {
 
 export type Decimal = number | JsonNumber;
 
-/** Sums are refused for numbers with more digits than this before or after the point: `1e999999999` has a short text. */
+/**
+ * A number cannot be added if it has more digits than this before or after the decimal point. Without a limit, a short
+ * text such as `1e999999999` would expand to a billion digits.
+ */
 const DIGITS_MAX = 1000;
 
 export function numberOf(text: string): Decimal {
@@ -38,7 +44,10 @@ function partsOf(number: Decimal): Parts {
   return { sign: sign === "-" ? "-" : "", digits: all.slice(first, end), point };
 }
 
-/** One text for each value: the one that JavaScript would write, if its numbers were exact. */
+/**
+ * Prints a number so that equal numbers give equal text: `1.50` and `15e-1` both give `1.5`. The format is
+ * JavaScript's, but nothing is rounded.
+ */
 export function canonicalNumber(number: Decimal): string {
   if (typeof number === "number") return String(number);
   if (number.text.length <= DIGITS_MAX) return canonicalText(number);
@@ -47,7 +56,10 @@ export function canonicalNumber(number: Decimal): string {
   return text;
 }
 
-/** An exponent of a million digits takes a second to read and print, and a merge compares a number many times. */
+/**
+ * Caches the canonical text of very long numbers. An exponent of a million digits takes a second to parse and print,
+ * and a merge compares the same number many times.
+ */
 const longTexts = /* @__PURE__ */ new WeakMap<JsonNumber, string>();
 
 function canonicalText(number: JsonNumber): string {
@@ -75,20 +87,23 @@ export function compareDecimals(a: Decimal, b: Decimal): number {
   return (x.point === y.point ? x.digits > y.digits : x.point > y.point) ? signOf(x) : -signOf(x);
 }
 
-/** Whether {@link addDecimals} takes this number. */
+/** Whether the number has few enough digits for {@link addDecimals}. */
 export function isAddable(number: Decimal): boolean {
   if (typeof number === "number") return true;
   const { digits, point } = partsOf(number);
   return point <= DIGITS_MAX && BigInt(digits.length) - point <= DIGITS_MAX;
 }
 
-/** The number in a text that may be damaged; undefined if it has none that {@link isAddable}. */
+/**
+ * Parses a number from untrusted text. Returns undefined if the text is not a JSON number, or has too many digits to be
+ * added (see {@link isAddable}).
+ */
 export function decimalIn(text: string): Decimal | undefined {
   const number = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i.test(text) ? numberOf(text) : undefined;
   return number !== undefined && isAddable(number) ? number : undefined;
 }
 
-/** `a + b`, or `a - b` with the sign -1. Both must be {@link isAddable}. */
+/** Returns exactly `a + b`, or `a - b` if `sign` is -1. Both numbers must pass {@link isAddable}. */
 export function addDecimals(a: Decimal, b: Decimal, sign: 1 | -1 = 1): Decimal {
   if (Number.isSafeInteger(a) && Number.isSafeInteger(b)) {
     const sum = (a as number) + sign * (b as number);

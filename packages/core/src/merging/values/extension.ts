@@ -1,9 +1,9 @@
-/** Tells whether a value is another one with further fields, as a schema's defaults make it. */
+/** Tells whether a value equals another apart from additional fields, such as those that a schema adds as defaults. */
 import { isJsonList, isJsonObject, memberOf, sameJson, type Json } from "./json.js";
 
 type Leaves = (value: Json | undefined, other: Json) => boolean;
 
-/** Whether `value` has all of `other`, and at any depth perhaps more fields. */
+/** Whether `value` equals `other`, except that its objects, at any depth, may have additional fields. */
 export function isExtensionOf(value: Json | undefined, other: Json, leaves: Leaves = sameJson): boolean {
   if (isJsonList(other))
     return (
@@ -18,7 +18,10 @@ export function isExtensionOf(value: Json | undefined, other: Json, leaves: Leav
   );
 }
 
-/** The same, whichever numbers and texts the fields hold. */
+/**
+ * Whether `value` has every field that `other` has, at any depth. Unlike {@link isExtensionOf}, this compares only the
+ * structure, and ignores the numbers, strings and other scalars in the fields.
+ */
 export function hasAllFields(value: Json | undefined, other: Json): boolean {
   return isExtensionOf(value, other, (leaf) => leaf !== undefined && !isJsonObject(leaf) && !isJsonList(leaf));
 }

@@ -9,31 +9,48 @@ export interface JsonObject {
   readonly [name: string]: Json;
 }
 
-/** `reason` continues a sentence that begins with the value's name. */
+/**
+ * The result of parsing JSON. On failure, `reason` is the rest of a sentence about the value, such as "is not JSON".
+ */
 export type ParsedJson = { readonly ok: true; readonly value: Json } | { readonly ok: false; readonly reason: string };
 
-/** Finds every number that `String(Number(text))` would change, and a few others. */
+/**
+ * Matches every number in a JSON text that `String(Number(text))` would change, such as `1.50`. It also matches a few
+ * harmless ones.
+ */
 const ODD_NUMBER = /(?:^|[:,[\s])(?:-0(?!\.)|-?\d(?:[\d.]{15}|[\d.]*[eE]|\d*\.(?:0{6}|\d*0(?!\d))))/;
-/** Such a number has one of these, which V8 finds several times as fast. */
+/**
+ * A quick test before `ODD_NUMBER`: a number that parsing would change matches one of these three patterns, which V8
+ * searches several times as fast.
+ */
 const MINUS_ZERO = /-0(?![\w"])/;
 const FRACTION = /\d[.eE]/;
 const MANY_DIGITS = /\d\d\d\d\d\d\d\d\d{8}/;
 
-/** Putting a string without these in quotes is faster than calling `JSON.stringify`. */
+/**
+ * Matches the characters that may need an escape in JSON. A string without any is simply put in quotes, which is faster
+ * than calling `JSON.stringify`.
+ */
 const ESCAPED = /["\\\p{Cc}\p{Cs}]/u;
 
-/** The members of an object in canonical order, and the text before each. */
+/**
+ * How to print an object that has the members `names`: `sorted` has the names in canonical order, and `heads` has the
+ * text before each value, such as `,"qty":`.
+ */
 interface Layout {
   readonly names: readonly string[];
   readonly sorted: readonly string[];
   readonly heads: readonly string[];
 }
 
-/** The elements of a list usually have the same members, so their layouts are cached, by the first name. */
+/**
+ * Limits for the cache of object layouts (sorted member names). The objects in a list usually have the same members, so
+ * `canonicalJson` need not sort the names of each.
+ */
 const LAYOUTS = { countMax: 256, charsMax: 512 };
 const layouts = /* @__PURE__ */ new Map<string | undefined, Layout>();
 
-/** Refuses what is not JSON, and what is nested too deeply. */
+/** Parses JSON without rounding its numbers. Fails if the text is not JSON, or is nested too deeply. */
 export function parseJson(text: string): ParsedJson {
   const json = text.startsWith("\ufeff") ? text.slice(1) : text;
   const tooDeep = nestingProblem(json);
@@ -138,8 +155,9 @@ function layoutOf(names: readonly string[]): Layout {
 }
 
 /**
- * As `JSON.stringify`, with the byte order mark, the indentation and the line ends of the text `like`. Indentation can
- * make a deep value thousands of times larger. Then it is left out.
+ * Prints a value as `JSON.stringify` does, but with the byte order mark, the indentation and the line endings of the
+ * JSON text `like`. If indentation would make the result far too large, as it can for a deeply nested value, the value
+ * is printed compactly instead.
  */
 export function printJson(value: Json, like = ""): string {
   if (typeof value !== "object" && like === "") return JSON.stringify(value);
@@ -147,7 +165,10 @@ export function printJson(value: Json, like = ""): string {
   return laidOut ?? (printJsonWithin(Infinity, value) as string);
 }
 
-/** Always with the layout of `like`. Gives up as soon as the text is longer than `charsMax`. */
+/**
+ * Prints a value with the indentation and line endings of the JSON text `like`. Stops and returns undefined as soon as
+ * the output is longer than `charsMax`.
+ */
 export function printJsonWithin(charsMax: number, value: Json, like = ""): string | undefined {
   const [, lineEnd = "", indent = ""] = /^\s*[{[](\r?\n)([ \t]+)/.exec(like) ?? [];
   const colon = indent === "" ? ":" : ": ";

@@ -1,4 +1,7 @@
-/** Finds the elements of a list by names such as `sku=pen`, while a patch changes them. It reads each identity once. */
+/**
+ * An index that finds the elements of a list by names such as `sku=pen`, while a patch is changing the elements. An
+ * element's ID is read only once, unless the patch changes it.
+ */
 import { isJsonObject, memberOf, type Json, type JsonObject } from "./json.js";
 import { nameOfStep } from "./paths.js";
 
@@ -7,7 +10,10 @@ interface Column {
   /** The positions of the elements whose member has not been indexed since its last change. */
   readonly unread: Set<number>;
   readonly names: Map<number, string>;
-  /** For each name, the positions at which it was seen, in descending order. Outdated ones are dropped by `find`. */
+  /**
+   * For each name, such as `sku=pen`, the positions in the list at which it was seen, in descending order. `find` drops
+   * the positions whose element has a different name by now.
+   */
   readonly places: Map<string, number[]>;
 }
 

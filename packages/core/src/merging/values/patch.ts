@@ -37,7 +37,7 @@ type Operation = { readonly path: string; readonly names: readonly string[] } & 
   | { readonly verb: "add" | "remove"; readonly elements: readonly Json[] }
 );
 
-/** A patch that was checked. */
+/** A patch that has been parsed and validated. */
 export type Patch =
   | { readonly type: typeof MERGE_PATCH_TYPE; readonly value: Json }
   | {
@@ -46,7 +46,7 @@ export type Patch =
       readonly initial?: Json | undefined;
     };
 
-/** `reason` is a sentence for the user. */
+/** The result for a patch that is invalid or cannot be applied. `reason` is a sentence for the user. */
 type Refused = { readonly ok: false; readonly reason: string };
 
 class Refusal extends Error {}
@@ -68,8 +68,9 @@ export function parsePatch(type: PatchType, text: string): { readonly ok: true; 
 }
 
 /**
- * For a patch that comes without a type: Kvorum's own if one of its verbs names an object, and else a merge patch. `set`
- * is also an ordinary name of a field, so alone it counts only if it names paths.
+ * Guesses the format of a patch that came without a content type. It is a Kvorum patch if one of the members `set`,
+ * `increment`, `add` and `remove` holds an object, and otherwise a JSON Merge Patch. `set` is also a common field name,
+ * so it counts only if its first key is a path that begins with "/".
  */
 export function patchTypeFor(text: string): PatchType {
   const parsed = parseJson(text);
@@ -88,8 +89,9 @@ export function replacesWhole(text: string): boolean {
 }
 
 /**
- * For a patch that came without a content type and {@link replacesWhole}: a sentence that says why this is probably a
- * mistake, or undefined if it may be intended. `old`: the value as JSON, if the key has one.
+ * Checks a patch that came without a content type, and that would replace the whole value (see {@link replacesWhole}).
+ * Returns a sentence that says why this is probably a mistake, or undefined if it may be intended. `old` is the key's
+ * present value as JSON, if it has one.
  */
 export function replacementProblem(text: string, old: string | undefined): string | undefined {
   const parsed = parseJson(text);
@@ -102,7 +104,10 @@ export function replacementProblem(text: string, old: string | undefined): strin
   return `the patch is ${kindOf(patch)}, and would replace the whole object: ${advice}, or use put`;
 }
 
-/** Which rule the patch needs and the bucket lacks, as a sentence; undefined if it has all. */
+/**
+ * Checks that the bucket has the merge rules that the patch needs: `sum` for an increment, and `set` for adding or
+ * removing elements. Returns an error message for the first missing rule, or undefined if none is missing.
+ */
 export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: string): string | undefined {
   for (const { verb, path, names } of patch.type === KVORUM_PATCH_TYPE ? patch.operations : []) {
     if (verb === "set") continue;
@@ -120,8 +125,9 @@ export function patchRulesProblem(patch: Patch, rules: MergeRules, bucket: strin
 }
 
 /**
- * The patched value. A missing value counts as the patch's `initial` or `{}`, a missing number as 0, and a missing set as empty. An element of a
- * list is named as in open paths: `/lines/sku=pen/qty`, or by its index. Refuses if the value has another type at a path.
+ * Returns the patched value, or fails if the value has the wrong type at one of the patch's paths. A missing value
+ * counts as the patch's `initial` or as `{}`, a missing number as 0, and a missing set as empty. A path names an
+ * element of a list by its ID, as in `/lines/sku=pen/qty`, or by its index.
  */
 export function applyPatch(
   value: Json | undefined,
@@ -136,7 +142,10 @@ export function applyPatch(
   });
 }
 
-/** Tells whether the patch assigns or removes what is at these steps of `value`, or something around it. */
+/**
+ * Returns a function that tells whether the patch overwrites or removes a given path of `value`, either directly or
+ * through an enclosing object or list.
+ */
 export function assignmentsOf(patch: Patch, value: Json): (steps: readonly PathStep[]) => boolean {
   if (patch.type === MERGE_PATCH_TYPE) {
     const assigns = (part: Json | undefined, [step, ...rest]: readonly PathStep[]): boolean =>
@@ -144,7 +153,7 @@ export function assignmentsOf(patch: Patch, value: Json): (steps: readonly PathS
     return (steps) => assigns(patch.value, steps);
   }
   const indexes = new Map<Json, ListIndex>();
-  /** For each object the names, and for each list the elements, that are assigned. */
+  /** What the patch's `set` operations overwrite: for each object its member names, and for each list its elements. */
   const assigned = new Map<Json | undefined, Set<Json | undefined>>();
   const partAt = (parent: Json | undefined, name: string): Json | undefined => {
     if (!isJsonList(parent)) return isJsonObject(parent) ? memberOf(parent, name) : undefined;
@@ -184,7 +193,10 @@ function mergePatched(target: Json | undefined, patch: Json): Json {
   return Object.fromEntries(members);
 }
 
-/** Removals come first, so that an element which a patch both removes and adds is in the set, as after a merge. */
+/**
+ * The order in which a patch's operations are applied. `remove` comes before `add`, so if a patch does both to one
+ * element, the element ends up in the set. That matches the merge, in which an addition wins.
+ */
 const VERBS = ["set", "increment", "remove", "add"] as const;
 
 function operationsOf(patch: Json): Operation[] {
@@ -227,8 +239,9 @@ function depthOf(value: Json): number {
 }
 
 /**
- * How often a patch may read one set or id as a whole. Only a patch that reaches the same place under many names
- * exceeds this, and its time would grow with the square of its size.
+ * How often one patch may process the same set, or the same ID that is a list or an object, in full. Only a patch that
+ * reaches one place through many different paths exceeds this limit. Without it, such a patch would take quadratic
+ * time.
  */
 const READS_MAX = 16;
 
@@ -237,7 +250,10 @@ class Draft {
   /** The copies that earlier operations made. They are changed in place, so that a long patch copies each part once. */
   readonly #owned = new Set<Json>();
   readonly #indexes = new Map<Json, ListIndex>();
-  /** How often each set, and each identity that is a list or an object, was read as a whole. */
+  /**
+   * How often the patch has processed each set, and each ID that is a list or an object, in full. `READS_MAX` limits
+   * this.
+   */
   readonly #reads = new Map<Json | undefined, number>();
 
   operated(value: Json | undefined, operation: Operation, depth: number): Json | undefined {
@@ -277,7 +293,10 @@ class Draft {
     return index;
   }
 
-  /** `next` takes the place of `part`. */
+  /**
+   * Counts that the patch has processed the list or object `part` in full, and rejects the patch if that happens too
+   * often. `next` is the value that replaces `part`, and it inherits the count.
+   */
   #noteRead(part: Json | undefined, next: Json | undefined): void {
     if (!isJsonList(next) && !isJsonObject(next)) return;
     const reads = (this.#reads.get(part) ?? 0) + 1;

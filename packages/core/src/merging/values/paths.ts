@@ -7,14 +7,15 @@ import { canonicalJson, type Json } from "./json.js";
  */
 export type PathStep = string | { readonly by?: string; readonly id: Json };
 
-/** Such as `/lines/sku=pen/qty`. The whole value is "". */
+/** Formats a path as text, such as `/lines/sku=pen/qty`. The empty path, for the whole value, is "". */
 export function pointerOf(steps: readonly PathStep[]): string {
   return steps.map((step) => `/${nameOfStep(step).replaceAll("~", "~0").replaceAll("/", "~1")}`).join("");
 }
 
 export function nameOfStep(step: PathStep): string {
   if (typeof step === "string") return step;
-  // A text that could be mistaken for another value keeps its quotes, so that no two elements have one name.
+  // A string ID that looks like another JSON value keeps its quotes. Otherwise the IDs "1" and 1 would get the same
+  // name.
   const isPlain = typeof step.id === "string" && !/^(?:["[{]|(?:-?\d[\d.e+-]*|true|false|null)$)/.test(step.id);
   const id = isPlain ? (step.id as string) : canonicalJson(step.id);
   return step.by === undefined ? id : `${step.by}=${id}`;

@@ -16,12 +16,13 @@ export const mergeRuleNames = [
 ] as const;
 
 /**
- * What happens where several versions changed a path. `{ by }` names the field that identifies the elements of a list.
- * `whole` makes an object or a list one value, in which no other rule applies; `{ whole: "newest" }` also decides it.
+ * Says how concurrent changes of one path are merged. `{ by }` names the field that identifies the elements of a list.
+ * `whole` treats an object or a list as one indivisible value, inside which no other rule applies. `{ whole: "newest"
+ * }` does the same, and resolves conflicts in favor of the newest value.
  */
 export type MergeRule = (typeof mergeRuleNames)[number] | { readonly by: string } | { readonly whole: "newest" };
 
-/** As the command line takes it: `sum`, `by:sku` or `whole:newest`. */
+/** Formats a rule in the syntax of the command line, such as `sum`, `by:sku` or `whole:newest`. */
 export function mergeRuleText(rule: PathRule): string {
   return typeof rule === "string" ? rule : Object.entries(rule).flat().join(":");
 }
@@ -56,7 +57,7 @@ export type MergeRules = Readonly<Record<string, MergeRule>>;
 export const changesSettings = ["digests", "values", "paths", "off"] as const;
 export type ChangesSetting = (typeof changesSettings)[number];
 
-/** What is wrong with these rules, as a sentence; undefined if they are {@link MergeRules}. */
+/** Validates merge rules from a user. Returns an error message, or undefined if they are valid {@link MergeRules}. */
 export function mergeRulesProblem(rules: unknown): string | undefined {
   if (typeof rules !== "object" || rules === null || Array.isArray(rules)) {
     return 'merge rules are an object that maps paths to rules, such as {"/stock":"sum"}';
@@ -81,8 +82,10 @@ function isRule(rule: unknown): boolean {
 }
 
 /**
- * The rule `attributes` is for a table's item in DynamoDB's JSON, and leads to two more below it:
- * - `typed`: an object whose one member names its type. It is taken apart only while that stays the same.
+ * The rule in effect at a path: a user's rule, or one of two internal rules. Those apply below the rule `attributes`,
+ * which is for an item in DynamoDB's JSON format, such as `{ "n": { "N": "5" } }`:
+ * - `typed`: an object such as `{ "N": "5" }`, whose one member names its type. Its contents are merged only if all
+ *   versions have the same type.
  * - `count`: a number as text. Concurrent increments are summed, and concurrent assignments are a conflict.
  */
 export type PathRule = MergeRule | "typed" | "count";
@@ -105,7 +108,7 @@ interface Pattern {
 export class RulesAt {
   static readonly #known = new WeakMap<MergeRules, RulesAt>();
 
-  /** Undefined if the path has none. */
+  /** The merge rule of this path, whether declared or inherited. Undefined if the path has none. */
   readonly rule: PathRule | undefined;
 
   private constructor(

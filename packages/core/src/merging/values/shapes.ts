@@ -12,7 +12,10 @@ import { canonicalJson, isJsonList, isJsonNumber, isJsonObject, memberOf, type J
 import type { PathStep } from "./paths.js";
 import { isKeyedRule, isWholeRule, RulesAt, type MergeRules, type PathRule } from "./rules.js";
 
-/** An object, a set, or a list whose elements are identified by the field after the equals sign. */
+/**
+ * How a value is split into parts for a merge. `{}` is an object, `[]` is a set, and a shape such as `=sku` is a list
+ * whose elements have their ID in that field.
+ */
 export type Shape = "{}" | "[]" | `=${string}`;
 
 /** The parts of a value in their order, by key: the name of a member, or the identity of an element as canonical JSON. */
@@ -20,7 +23,10 @@ export type Parts = ReadonlyMap<string, Json>;
 
 const USUAL_IDENTITIES: readonly Shape[] = ["=id", "=sku", "=key", "=_id", "=uuid"];
 
-/** The shape that all values have, with their parts. Undefined if they can only be compared as wholes. */
+/**
+ * Finds a shape (object, set, or list with IDs) that all the values have, and splits each value into its members or
+ * elements. Returns undefined if there is no such shape, so that the values cannot be merged part by part.
+ */
 export function takeApart(
   values: readonly (Json | undefined)[],
   rule: PathRule | undefined,
@@ -32,7 +38,10 @@ export function takeApart(
   return undefined;
 }
 
-/** The shapes to try, in this order. */
+/**
+ * The shapes (object, set, or list with some ID field) that these values may have under this rule, in the order in
+ * which to try them.
+ */
 export function possibleShapes(values: readonly (Json | undefined)[], rule: PathRule | undefined): readonly Shape[] {
   if (isWholeRule(rule)) return [];
   if (values.every(isJsonObject)) {
@@ -44,7 +53,10 @@ export function possibleShapes(values: readonly (Json | undefined)[], rule: Path
   return isKeyedRule(rule) ? [`=${rule.by}`] : USUAL_IDENTITIES;
 }
 
-/** Undefined if the value does not have this shape. */
+/**
+ * Splits a value into its members or elements, by key. Returns undefined if the value does not have this shape, for
+ * example because the IDs in a list are missing or not unique.
+ */
 export function partsIn(value: Json | undefined, shape: Shape): Parts | undefined {
   const parts = new Map<string, Json>();
   if (shape === "{}") {
@@ -70,7 +82,7 @@ export function isKeyed(shape: Shape): boolean {
   return shape.startsWith("=");
 }
 
-/** The step to the part `part`, which has the key `key`. */
+/** The path step that leads from a value of this shape to its member or element `part`, whose key is `key`. */
 export function stepTo(shape: Shape, key: string, part: Json): PathStep {
   if (shape === "{}") return key;
   return shape === "[]" ? { id: part } : { by: shape.slice(1), id: identityIn(part, shape) as Json };
@@ -100,7 +112,7 @@ function isStartOf(start: readonly string[], list: readonly string[]): boolean {
 function withNewKeys(known: readonly string[], list: readonly string[]): string[] {
   const isKnown = new Set(known);
   const isAnchor = new Set(unmoved(known, list));
-  /** The new keys behind each known one, and at the start. */
+  /** For each known key, the new keys to insert after it. Those under `undefined` go to the start of the list. */
   const followers = new Map<string | undefined, string[]>();
   let last: string | undefined;
   for (const key of list) {
@@ -122,7 +134,10 @@ function withNewKeys(known: readonly string[], list: readonly string[]): string[
   return all;
 }
 
-/** As many keys of `list` as possible that are in the order of `known`: a longest increasing subsequence. */
+/**
+ * The keys that have not moved between `known` and `list`: the longest subsequence of `list` whose keys are in the same
+ * order in `known`.
+ */
 export function unmoved(known: readonly string[], list: readonly string[]): readonly string[] {
   const places = new Map(known.map((key, at) => [key, at]));
   interface Run {
@@ -130,7 +145,10 @@ export function unmoved(known: readonly string[], list: readonly string[]): read
     readonly place: number;
     readonly before: Run | undefined;
   }
-  /** For each length, the run that ends earliest in `known`. */
+  /**
+   * `runs[i]` is an increasing subsequence of length `i + 1`: of those found so far, the one that ends earliest in
+   * `known`.
+   */
   const runs: Run[] = [];
   for (const key of list) {
     const place = places.get(key);
@@ -161,8 +179,9 @@ export function inSameOrder(a: readonly string[], b: readonly string[]): boolean
 }
 
 /**
- * The parts of the values that stand at `steps`, matched as the merge matches them; a value may be missing. Undefined if
- * the values can only be compared as wholes.
+ * Splits several values into their members or elements, and lines up the corresponding parts as the merge would. All
+ * values are from the path `steps`, which determines the merge rule, and some may be undefined. Returns undefined if
+ * the values cannot be merged part by part.
  */
 export function partsOf(
   values: readonly (Json | undefined)[],

@@ -18,21 +18,28 @@ interface Declared {
   readonly rule: MergeRule;
 }
 
-/** Why the merge does not look into a value, for a rule that has this path to it. */
+/**
+ * Explains why a merge does not descend into a value, so that the rules below it have no effect. `place` is the value's
+ * path, for the message.
+ */
 type Obstacle = (place: string) => string;
 
 interface Place {
   readonly depth: number;
   readonly rules: RulesAt;
-  /** The outermost obstacle above this place, and its depth. */
+  /**
+   * Set if a merge would stop at an enclosing value, and never reach this place. It has the reason for the outermost
+   * such value, and that value's depth.
+   */
   readonly blocked?: readonly [Obstacle, number] | undefined;
 }
 
 const ANY_ELEMENT = { id: null };
 
 /**
- * By the rule's path: the reason and the remedy, which quote nothing of the value. A rule whose path the value lacks, or has `null` at,
- * is not reported, because the field may be optional.
+ * Finds the merge rules that cannot apply to this value. Returns a message with the reason and the remedy for each, by
+ * the rule's path. The messages quote nothing from the value. A rule is not reported if its path is missing or `null`
+ * in the value, because the field may be optional.
  */
 export function unappliedRules(value: Json, rules: MergeRules): Map<string, string> {
   const found = new Map<string, string>();
@@ -74,7 +81,10 @@ function placeIn({ names }: Declared, depth: number): string {
   return pointerOf(names.slice(0, depth)) || "the top level";
 }
 
-/** Inside a value that merges as a whole, different changes are a conflict, which is all that these rules ask for. */
+/**
+ * Whether a rule is satisfied even inside a value that is merged as a whole. There, different changes are always a
+ * conflict, which is all that `ask` and `whole` demand.
+ */
 function holdsInsideOneValue(rule: MergeRule): boolean {
   return rule === "ask" || rule === "whole";
 }
@@ -92,20 +102,28 @@ function lacksIds(place: string, rule: PathRule | undefined): string {
   return `the elements of the array at ${place} have no unique ids; add ids, as a field ${field} with a different string or number in each element${other}`;
 }
 
-/** Elements move, so a rule can name neither their index nor their id. */
+/**
+ * Returns a message if the rule's path names a specific element of an array, by index or by ID. That has no effect:
+ * elements move, so only `*` matches them.
+ */
 function indexProblem(declared: Declared, value: Json, depth: number): string | false {
   const isNamed = isJsonList(value) && value.length > 0 && declared.names[depth] !== "*";
-  // Below a *, the path may be meant for the objects that stand beside this array.
+  // If the path has a * further up, it may be meant for other values that this * matches, which are objects.
   const isMeant = !declared.names.slice(0, depth).includes("*") || /^\d+$|=/.test(declared.names[depth] as string);
   return isNamed && isMeant && `${placeIn(declared, depth)} is an array, whose elements only * can name; use * there`;
 }
 
-/** `max` and `min` are left out: they hold for the parts of a value too, and where they cannot compare, the merge reports a conflict. */
+/**
+ * Returns a message if the value has the wrong type for its rule, such as a string under `sum`. `max` and `min` are not
+ * checked: they also apply to the parts of a value, and if they cannot compare two values, the merge reports a
+ * conflict.
+ */
 function valueProblem(declared: Declared, value: Json, all: readonly Declared[]): string | false {
   const { rule, names } = declared;
   const place = placeIn(declared, names.length);
   const needs = (kind: string): string | false =>
-    // A final * also matches the fields beside those that it is meant for, such as the title of a map of counters.
+    // A final * may also match fields that the rule is not meant for, such as the title in a map of counters. So such a
+    // rule is reported only if the value looks like a counter in the wrong form.
     (names.at(-1) !== "*" ||
       (rule === "sum" &&
         hidesNumber(
@@ -125,7 +143,10 @@ function valueProblem(declared: Declared, value: Json, all: readonly Declared[])
   );
 }
 
-/** Whether it is a number in quotes, or holds numbers that no further rule sees to. */
+/**
+ * Whether a value that is not a number was probably meant as a counter: it is a number in quotes, or an object with
+ * numbers for which there are no deeper rules.
+ */
 function hidesNumber(value: Json, hasRulesBelow: boolean): boolean {
   if (typeof value === "string") return /^-?\d+(?:\.\d+)?$/.test(value);
   return !hasRulesBelow && isJsonObject(value) && Object.values(value).some(isJsonNumber);

@@ -33,13 +33,22 @@ import { bytesOfText, contentOf } from "../record/contents.js";
 type Written = Pick<MergeVersion, "value" | "contentType" | "changes">;
 
 export interface BesideOptions extends RecordOptions, Meaning {
-  /** The bytes of the other versions. */
+  /**
+   * Encodes the values of the additional versions, which keep the other conflicting values. The default is compact
+   * JSON.
+   */
   readonly encode?: (value: Json) => Uint8Array;
-  /** The writer was shown the merge of this release, so its value is compared with that. */
+  /**
+   * Set if the client is from an older release, whose merge may have shown it a different value. The written value is
+   * then compared with what that release showed.
+   */
   readonly olderRelease?: OlderRelease | undefined;
 }
 
-/** The versions that replace `read`, with their records. The last is `written`; the others lack its changes. */
+/**
+ * Creates the new versions for a write that replaces the versions `read`, each with its change record. The last one is
+ * `written`. Any others only keep the values of unresolved conflicts, and lack this write's changes.
+ */
 export function besideConflicts(
   read: readonly MergeVersion[],
   written: Written,
@@ -71,11 +80,12 @@ export function besideConflicts(
     return { ...version, changes: root && isRecorded ? encodedRecord(root, versions, version, rules, how) : undefined };
   };
 
-  /** Each question that stays, with the candidates that it has after the write. */
+  /** Maps each conflict that the write leaves open to the same conflict with the values that it has after the write. */
   const waiting = new Map<CarriedConflict, CarriedConflict>();
   const unlessDecided: Carrying = (here, question, next, drafted) => {
     const newest = question.candidates.at(-1) as MarkedCandidate;
-    // The order that was shown also has the elements that only other versions have.
+    // The list that the writer was shown also has elements that only other versions have, so it is not equal to the
+    // newest conflicting order. If the writer has moved nothing, treat the order as unchanged.
     const value = question.order && inSameOrder(keysOf(drafted), keysOf(next)) ? newest.value : next;
     const intent = intentAt(question, options);
     const isMigrated = migratedDepth(options.start, after.value, question.steps) !== undefined;
@@ -93,7 +103,8 @@ export function besideConflicts(
 
   const losers = choicesFor(waiting).map((pick) => {
     const picks = [...waiting.keys()].map((question) => ({ ...question, ...(pick(question) as MarkedCandidate) }));
-    // Without records, every difference between versions is a question.
+    // With a record, this version leaves out the write's changes, and a merge adds them. Without records it must
+    // include them, because every difference between versions would be a conflict.
     const value = (isRecorded ? withCandidates(trail, draft, node, pick) : applyAnswers(after.value, picks)) as Json;
     const version = { value: encode(value), contentType: written.contentType };
     const [writer, ...more] = new Set(
@@ -111,7 +122,10 @@ export function besideConflicts(
   return [...losers, own];
 }
 
-/** For a bucket without records, where no merge brings the edit of the last candidate to those that lack it. */
+/**
+ * Applies the write's edit of the last conflicting value to the other conflicting values too. This is for a bucket
+ * without change records, in which a merge cannot do that later.
+ */
 function withEditInAll(trail: Trail, candidates: readonly MarkedCandidate[], { isCounted }: Intent): MarkedCandidate[] {
   const own = candidates.at(-1) as MarkedCandidate;
   return candidates.map((each) => {
@@ -120,14 +134,19 @@ function withEditInAll(trail: Trail, candidates: readonly MarkedCandidate[], { i
   });
 }
 
-/** For each version but the last, which candidates it carries. */
+/**
+ * Plans the additional versions that a write needs to keep its conflicts open. Returns one function for each such
+ * version, which picks the conflicting value that this version stores at each conflict.
+ */
 function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Choice[] {
   const questions = [...waiting.values()];
   const orders = questions.filter(({ order }) => order !== undefined);
   const lists = new Set(orders.map(({ path }) => path));
   const mayLeaveList = ({ path, candidates }: CarriedConflict): boolean =>
     lists.has(path.slice(0, path.lastIndexOf("/"))) && candidates.some(({ value }) => value === undefined);
-  // A version without an element cannot tell its place in an order. Then the orders get versions that have all elements.
+  // A version that lacks an element cannot store that element's position in a conflicting order. So if a list has
+  // conflicts both about its order and about the removal of an element, the orders get separate versions, which have
+  // all elements.
   const groups = questions.some(mayLeaveList) ? [questions.filter(({ order }) => !order), orders] : [questions];
   return groups.flatMap((group) => {
     const members = new Set(group);
@@ -136,7 +155,7 @@ function choicesFor(waiting: ReadonlyMap<CarriedConflict, CarriedConflict>): Cho
       const question = waiting.get(asked);
       if (question === undefined) return undefined;
       const { candidates } = question;
-      // Only the last version may have the write's edit.
+      // Only the write's last version may contain its edit, so the other versions use the value from before the edit.
       const before = candidates.at(-1)?.edited
         ? [asked.candidates.at(-1) as MarkedCandidate, ...candidates.slice(0, -1)]
         : candidates;

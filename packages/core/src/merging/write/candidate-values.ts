@@ -12,7 +12,10 @@ import { interleaved, partsIn, putTogether, stepTo, takeApart, type Shape } from
 
 export type Choice = (question: CarriedConflict) => MarkedCandidate | undefined;
 
-/** The draft of a merge with other candidates, in one pass however many they are. */
+/**
+ * Returns the merged value `draft` with different conflicting values in it: at each conflict, the one that `pick`
+ * chooses. `node` is the draft's record, which locates the conflicts, so one pass handles them all.
+ */
 export function withCandidates(
   trail: Trail,
   draft: Json | undefined,
@@ -30,15 +33,16 @@ export function withCandidates(
   const order = children?.get(ORDER)?.question;
   const picked = order && pick(order);
   if (picked === undefined) return putTogether(shape, parts);
-  // Elements that the candidate lacks stay behind their predecessors.
+  // An element that the chosen order does not mention stays after its predecessor.
   const byKey = new Map(parts);
   const keys = interleaved([keysOf(picked.value), [...byKey.keys()]]).filter((key) => byKey.has(key));
   return keys.map((key) => byKey.get(key) as Json);
 }
 
 /**
- * A conflict at `/lines/sku=pen/qty` has no path any more once the write adds a second pen. It must not end with that, so it
- * becomes a conflict about `/lines`. Changes the record of `draft`, and returns it.
+ * Keeps the conflicts inside a list open when a write makes the list's ids ambiguous. For example, the path
+ * `/lines/sku=pen/qty` no longer exists once the write adds a second pen. A conflict there must not silently disappear,
+ * so it becomes a conflict about `/lines`. Modifies the record of `draft`, and returns it.
  */
 export function withConflictsOfLists(trail: Trail, draft: Cursor, written: Json | undefined): ChangeNode | undefined {
   const { value, node, forParts } = draft;
@@ -59,8 +63,10 @@ export function withConflictsOfLists(trail: Trail, draft: Cursor, written: Json 
 }
 
 /**
- * Its newest candidate has the newest of each conflict in the list, the one before has the second newest, and so on. They all have the
- * order that is shown, because a list without ids has no conflicts about its order. Undefined if there was no other.
+ * Combines the conflicts inside the elements of a list into one conflict about the whole list. Its newest value has the
+ * newest value of each inner conflict, its second newest has the second newest of each, and so on. All have the order
+ * that readers are shown, because a list without ids has no conflicts about its order. Undefined if no element has a
+ * conflict.
  */
 function questionOfList(trail: Trail, draft: Cursor): CarriedConflict | undefined {
   const { shape, children } = draft.node as ChangeNode & { readonly shape: Shape };

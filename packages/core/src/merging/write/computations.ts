@@ -13,5 +13,8 @@ export const patchComputations: readonly Computation<unknown, unknown>[] = [
   FIND_DISCARDS,
 ];
 
-/** A write goes on if one of these fails, and then keeps less about its changes. So they are not refused for memory. */
+/**
+ * The computations that only record a write's history. They are never rejected for lack of memory: the write would go
+ * on without their result, and would keep less information about its changes.
+ */
 export const recordComputations: readonly Computation<unknown, unknown>[] = [RECORD_CHANGES, FIND_DISCARDS];

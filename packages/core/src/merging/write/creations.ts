@@ -20,12 +20,19 @@ import { stepTo, takeApart } from "../values/shapes.js";
 
 export type Counting = Pick<RecordOptions, "receipt" | "isIncremented" | "isBlind" | "hasNoContext" | "changes">;
 
-/** Each later write copies these entries. Further lists of one write get none, so their concurrent creation is a conflict. */
+/**
+ * At most this many new lists in one write get identities for their elements, because each later write has to copy
+ * those entries. If two writers concurrently create one of the further lists, that is a conflict.
+ */
 const LISTS_MAX = 32;
-/** A longer list with ids is not searched for lists in its elements. */
+/** The elements of a new list with ids are searched for nested lists only if there are at most this many. */
 const ELEMENTS_MAX = 8;
 
-/** `node`: the entry of the creation. Its counters need a place for their receipts. */
+/**
+ * Adds tallies for the counters in a newly created value to `node`, the record of its creation. After a put without a
+ * read, one tally says that all counters were overwritten. Otherwise each counter gets an entry with a receipt, so that
+ * a retried creation is counted once.
+ */
 export function withCounters(trail: Trail, node: ChangeNode, value: Json | undefined, counting: Counting): ChangeNode {
   const { receipt } = counting;
   const entry = node.entry as PathEntry;
@@ -46,7 +53,11 @@ export function withCounters(trail: Trail, node: ChangeNode, value: Json | undef
   return children.size === 0 ? node : { entry, shape: "{}", children };
 }
 
-/** Gives the new lists their provenance, so that those which several writers create at once are joined. `since`: the marks of their absence. */
+/**
+ * Gives identities to the elements of the lists in a newly created value, as if they had been appended to empty lists.
+ * If several writers create the same list concurrently, a merge then joins their elements. `since` names the writes
+ * after which the value was absent.
+ */
 export function withLists(
   root: Trail,
   created: ChangeNode,
@@ -81,19 +92,29 @@ export function withLists(
   return visit(root, created, whole) as ChangeNode;
 }
 
-/** A table's update says whether it appends. Any other new list counts as appended, unless it may be a tuple of numbers. */
+/**
+ * Whether a newly created list is recorded as an append to an empty list. A DynamoDB update says explicitly whether it
+ * appends. Any other list counts as appended, unless it contains numbers, and so may be a tuple.
+ */
 function isAppended(trail: Trail, list: readonly Json[], { isIncremented }: Counting): boolean {
   return (
     sequenceKind(list, trail.rules.rule) !== undefined && (isIncremented?.(trail.steps) ?? !list.some(isJsonNumber))
   );
 }
 
-/** Puts of one list count as attempts of one write. So two sites can store the same defaults, and then edit them. */
+/**
+ * The `Origin.name` for the elements of a new list, or 0 for none. For a put without a context, it is a hash of the
+ * list, so a merge treats puts of equal lists as attempts of one write. Two sites can then store the same defaults and
+ * edit them, without duplicating the elements.
+ */
 function nameOf(list: readonly Json[], { hasNoContext, changes }: Counting): number {
   return hasNoContext === true && changes !== "paths" ? hashOf(canonicalJson(list)) : 0;
 }
 
-/** The tally of a put that has read nothing, and so sets the counters at and below this path. */
+/**
+ * If the write is a put without a read, and there may be counters at or below this path: the tally which says that the
+ * put has overwritten them.
+ */
 export function assignedBy({ rules }: Trail, { isBlind }: Counting): Tally | undefined {
   return isBlind === true && rules.has("sum") ? assignedTally(OWN, OWN_STAMP) : undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * Records a write whose writer was shown more than is stored: a schema has added defaults, or has migrated the value. What the
- * schema has derived is no change of that writer, or two writers would each count it (I1190). With the rule `sum` for `/qty`:
+ * Records a write whose writer was shown more than is stored, because the client's schema has added defaults or has
+ * migrated the value. What the schema has *derived* must not count as that writer's change. Otherwise two writers would
+ * each seem to have made it, and a counter would get it twice (I1190). With the rule `sum` for `/qty`:
  *
  *     stored    { "count": 5, "title": "milk" }   written by A1
  *     shown     { "qty": 5,   "name": "milk" }
@@ -8,10 +9,11 @@
  *
  *     /count, /title   removed by this write
  *     /qty             changed by this write, which has added -1 to what A1 had set
- *     /name            born in this write, but unchanged since A1
+ *     /name            created by this write, but unchanged since A1
  *
- * The entry of `/name` has the write's own dot, as an upper bound. With the dot A1, a version that lacks `/name` and has seen A1
- * could pass for its removal, and the value would be lost under both names. docs/formats/changes.md, "Derived values", has all cases.
+ * The entry of `/name` has the write's own dot, as an upper bound. If it had the dot A1, a version that has seen A1 and
+ * lacks `/name` would seem to have removed it, and the value would be lost under both names. docs/formats/changes.md,
+ * "Derived values", has all cases.
  */
 import type { TextCodec } from "../../base/bytes.js";
 import type { VersionVector } from "../../versions/version-vector.js";
@@ -37,33 +39,48 @@ import type { PathStep } from "../values/paths.js";
 import type { MergeRules } from "../values/rules.js";
 import { isKeyed, putTogether, stepTo, takeApart, type Parts } from "../values/shapes.js";
 
-/** Among more concurrent versions, the search for a start would cost each write too much. */
+/**
+ * {@link startAmong} is skipped if the key has more concurrent versions than this, because it would make each write too
+ * slow.
+ */
 const VERSIONS_MAX = 32;
 
-/** What a derived value was made of. */
+/** Describes the stored data from which a schema has derived a value, such as a default or a migrated field. */
 interface Origin {
-  /** The changes from which it stems, and the time of the last. */
+  /** The writes from whose data the value was derived. `stamp` is the time of the path's last change. */
   readonly since: Marks;
   readonly stamp: number;
-  /** Only a `converted` value conflicts with a change of the stored one: the rest of the document may depend on its new form. */
+  /**
+   * Whether the schema has added the value, has added fields to the stored one, or has converted it. Only a `converted`
+   * value conflicts with a concurrent change of the stored one, because the rest of the document may depend on its new
+   * form.
+   */
   readonly kind: "new" | "extended" | "converted";
 }
 
-/** Undefined unless the bytes are the JSON of a {@link Start}. */
+/**
+ * Parses the pair that a client sends with a write: a value as it is stored, and as its schema has shown it (see
+ * {@link Start}). Undefined if the bytes are missing, or are not such a pair in JSON.
+ */
 export function startIn(bytes: Uint8Array | undefined, text: TextCodec): Start | undefined {
   const content = bytes && contentOf({ value: bytes, contentType: "application/json" }, text);
   const pair = content?.kind === "json" ? content.value : undefined;
   return isJsonList(pair) && pair.length === 2 ? (pair as Start) : undefined;
 }
 
-/** Calls `record` with the value as its writer was shown it, in place of `old`. */
+/**
+ * Records a write against the value that the writer was shown, with its schema's defaults and migrations, instead of
+ * the stored value `old`. It calls `record` with the shown value, and then marks the derived paths that the writer has
+ * left unchanged.
+ */
 export function recordedFromStart(
   trail: Trail,
   old: Cursor,
   [stored, shown]: Start,
   record: (start: Cursor) => ChangeNode | undefined,
 ): ChangeNode | undefined {
-  // The request does not say which old field became which new one. So each new field stems from all removed or converted ones.
+  // The request does not say which old field became which new one. So a first pass collects all removed or converted
+  // fields, and each derived field counts as made from all of them.
   const trial = new Derivation([]);
   trial.applied(trail, old, stored, shown);
   const derivation = new Derivation(unionOf(trial.sources));
@@ -72,16 +89,21 @@ export function recordedFromStart(
 }
 
 class Derivation {
-  /** The changes of the stored paths that the shown value lacks, or has in another form. */
+  /** Collects the last changes of the stored paths that the schema has removed or converted. */
   readonly sources: Marks[] = [];
-  /** For each entry of a derived value, the one to store if the write leaves that path alone. */
+  /**
+   * Maps the temporary entry of each derived value to the entry that is stored if the writer does not change that path.
+   */
   readonly #ifUnchanged = new Map<PathEntry, PathEntry>();
   /** The stored paths that the shown value lacks. */
   readonly #removed: Trail[] = [];
 
   constructor(private readonly since: Marks) {}
 
-  /** The record of the write, with the entries that tell the schema's work from the writer's. */
+  /**
+   * Finishes the record of the write: each path that only the schema has added, converted or removed gets an entry
+   * which says so.
+   */
   completed(recorded: ChangeNode): ChangeNode {
     const root = withEntries(recorded, (entry) => this.#ifUnchanged.get(entry) ?? entry);
     const nodeAt = ({ parent, token }: Trail): ChangeNode | undefined =>
@@ -92,12 +114,16 @@ class Derivation {
     return root;
   }
 
-  /** A path that no longer holds `stored` was written after the writer's read, and stays as it is. */
+  /**
+   * Applies the schema's changes, from `stored` to `shown`, to the value and the record at the cursor `at`. A path
+   * whose value is no longer `stored` was changed after the writer's read, and stays as it is.
+   */
   applied(trail: Trail, at: Cursor, stored: Json | undefined, shown: Json | undefined): Cursor {
     if (sameJson(stored, shown) || at.node?.open === "here") return at;
     const { rule } = trail.rules;
     const apart = at.isWhole ? undefined : takeApart([at.value, stored, shown], rule);
-    // A list whose elements get an `id` beside their `sku` is merged by the new field from now on.
+    // If a schema gives the elements of a list an `id` in addition to their `sku`, the list is merged by the new field
+    // from now on.
     const hasNewIds = isJsonList(shown) && shown.length > 0 && apart?.shape !== takeApart([shown], rule)?.shape;
     if (apart === undefined || (hasNewIds && at.node?.open === undefined)) {
       if (!sameJson(at.value, stored)) return at;
@@ -134,14 +160,16 @@ class Derivation {
     const isNew = stored === undefined && at.node === undefined;
     const kind = isNew ? "new" : stored !== undefined && isExtensionOf(shown, stored) ? "extended" : "converted";
     const node = this.#derived(trail, shown, { since: unionOf([this.since, at.marks]), stamp, kind });
-    // The merge must know of new ids, also where it may not take the list for unchanged.
+    // If the schema has given ids to a list's elements, the entry must show that even if it has converted the list too.
+    // A merge needs it to notice that two writers have assigned different ids.
     if (hasNewIds && kind === "converted") this.#ifUnchanged.set(node.entry as PathEntry, derivationEntry(OWN));
     return new Cursor(shown, node, at.above, at.isWhole);
   }
 
   /**
-   * The elements of a list without ids keep their identities and their last changes. If a schema has only converted one, as from
-   * liters to milliliters, the list counts as this writer's change: a merge could not tell which of its elements are converted.
+   * Applies a schema's changes to the elements of a list without ids. The elements keep their identities and their last
+   * changes. But if the schema has converted a value without adding a field, as from liters to milliliters, the list
+   * counts as this writer's change: a merge could not tell which elements are converted already.
    */
   #withDerivedItems(trail: Trail, at: Cursor, stored: readonly Json[], shown: readonly Json[]): Cursor {
     const isConverted = (was: Json, place: number): boolean =>
@@ -158,7 +186,10 @@ class Derivation {
     return new Cursor(shown, leafOf(entry), at.above);
   }
 
-  /** Counters and sequences need entries of their own, which let them merge with another writer's copy. */
+  /**
+   * Creates the record node for a value that a schema has derived. The counters, lists and texts inside it get entries
+   * of their own, so that they can be merged with another writer's edits of the same derived value.
+   */
   #derived(trail: Trail, value: Json, of: Origin): ChangeNode {
     const { since, stamp, kind } = of;
     const { rule } = trail.rules;
@@ -166,7 +197,7 @@ class Derivation {
     const isSequence = apart === undefined && sequenceKind(value, rule) !== undefined;
     const entry = {
       ...boundOf(since, since, stamp),
-      // A tally without totals says that nothing has changed the value since its base.
+      // A tally without totals says that the value has not changed since the writes in `base`.
       tally: kind === "new" || (rule === "sum" && isCountable(value)) ? { base: since, totals: [] } : undefined,
       provenance: isSequence ? provenanceOf(firstSequence(contentsOf(value), since, false)) : undefined,
     };
@@ -184,7 +215,7 @@ class Derivation {
       const isNeeded = child.children ?? child.entry?.provenance ?? below.rules.rule === "sum";
       if (isNeeded !== false) children.set(below.token, child);
     }
-    // Giving ids moves no element, so the moves of concurrent writers merge.
+    // Record that adding ids has moved no element, so that the moves of concurrent writers can still be merged.
     if (kind !== "new" && apart !== undefined && isKeyed(apart.shape))
       children.set(ORDER, leafOf({ ...boundOf(since, NO_MARKS, stamp), provenance: movesFrom(since, []) }));
     return children.size === 0
@@ -193,7 +224,11 @@ class Derivation {
   }
 }
 
-/** How many of these steps lead to a value that the schema has removed or converted, as has `next`. Undefined if none does. */
+/**
+ * Whether the path `steps` is at or inside a value that the schema has migrated (removed or converted), and that also
+ * differs from the stored one in the written value `next`. Returns the number of steps to that value, or undefined if
+ * there is none.
+ */
 export function migratedDepth(
   start: RecordOptions["start"],
   next: Json,
@@ -209,8 +244,10 @@ export function migratedDepth(
 }
 
 /**
- * The start of a writer that no longer knows it, such as a form that has come back to another server. If it adds a field which a
- * concurrent version has derived from the same read, it was shown that field too. `standing`: the key's versions now.
+ * Returns a function that guesses which defaults a writer was shown, if its request does not say, as when a form is
+ * submitted to another server than the one that rendered it. If the write adds a field that a concurrent version has
+ * derived from the same read, this writer was shown that field too. `standing` has the key's present versions, and
+ * `seen` is the clock of the read.
  */
 export function startAmong(
   standing: readonly MergeVersion[],

@@ -1,17 +1,26 @@
-/** The candidates that one write has discarded, as bytes (docs/formats/data-folder.md). */
+/**
+ * Encodes and decodes the conflicting values that one write has discarded, which the key's history keeps
+ * (docs/formats/data-folder.md).
+ */
 import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import type { Stamp } from "../../base/hlc.js";
 
 export interface Discard {
   /** The path of the conflict. */
   readonly path: string;
-  /** JSON: the question's `steps` and `order`, and the `depth` of `around`. */
+  /**
+   * The conflict's location, as JSON: its `steps` and `order` (see `Place`), and as `depth` the number of steps that
+   * lead to `around`.
+   */
   readonly place: string;
-  /** The value as JSON; undefined if the candidate was a removal. */
+  /** The discarded value as JSON. Undefined if that side of the conflict was a removal of the path. */
   readonly value: Uint8Array | undefined;
-  /** JSON: the object or list around the path, if the write has removed it. Candidates may share it. */
+  /**
+   * If the write has also removed the object or list that contained the path: that object or list as JSON, so that it
+   * can be restored too. Several discarded values may share these bytes.
+   */
   readonly around: Uint8Array | undefined;
-  /** When the candidate was set, and by which client. */
+  /** When the discarded value was set. `writer` names the client that set it. */
   readonly stamp: Stamp;
   readonly writer: string | undefined;
 }

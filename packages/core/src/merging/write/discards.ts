@@ -22,15 +22,15 @@ import { takeApart } from "../values/shapes.js";
 import type { Candidate, MergeVersion, OpenPath, Place } from "../types.js";
 import { bytesOfText } from "../record/contents.js";
 
-/** The versions of a key around one write. */
+/** The versions of a key before and after one write. */
 export interface Replacing {
   readonly before: readonly MergeVersion[];
   readonly after: readonly MergeVersion[];
-  /** What the writer had read, as far as that is known. */
+  /** The versions that the writer had read, as far as they are known. */
   readonly read: readonly MergeVersion[];
   /**
-   * Set if the value was in conflict with a delete, and this write lets the delete win. The whole value is then a
-   * discarded candidate.
+   * Set if the value was in conflict with a delete, and this write lets the delete win. The whole value then counts as
+   * a discarded conflicting value.
    */
   readonly losesWhole: boolean;
   readonly rules: MergeRules;
@@ -67,7 +67,8 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
     const finder = new Finder();
     const arounds = new Map<Json, Uint8Array>();
     const discards: Discard[] = [];
-    // Each candidate repeats its path, so the list could be far larger than the versions.
+    // Limit the total size. Each discarded value is stored with its path, so the list could otherwise be far larger
+    // than the versions.
     let room = input.before.reduce((bytes, { value }) => bytes + value.length, limits.overwrittenKeyBytesMax);
     for (const question of shrunk) {
       const { path, steps, order } = question;
@@ -88,7 +89,8 @@ export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
       for (const { value, stamp, versions, writer } of lost.toReversed()) {
         const bytes = value === undefined ? undefined : bytesOf(value);
         room -= (bytes?.length ?? 0) + path.length + place.length;
-        // A version that is newer than its candidate may have been written by another client.
+        // Fall back on a version's writer only if that version was written when the value was set. A later one may come
+        // from another client, which has only stored the value again.
         const holder = versions.map((at) => input.before[at]).find((version) => version?.stamp === stamp);
         discards.push({ path, place, value: bytes, around, stamp, writer: writer ?? holder?.origin?.writer });
       }
@@ -102,7 +104,10 @@ function isOfWhole({ path, order }: Place): boolean {
   return path === "" && order === undefined;
 }
 
-/** The conflicts without the candidate that stands for a delete of the document, which has no value to lose. */
+/**
+ * Removes the side of a conflict that is a delete of the whole document, because a delete has no value that could be
+ * lost. That conflict is left out entirely if only one value remains.
+ */
 function withoutDeletes(questions: readonly OpenPath[]): OpenPath[] {
   return questions.flatMap((question) => {
     if (!isOfWhole(question)) return [question];
@@ -169,8 +174,8 @@ class Finder {
   }
 
   /**
-   * The number of steps to the first object or list on the way to this place that the document lacks; undefined if it
-   * has all.
+   * Finds the outermost object or list on the way to this place that the document lacks, and returns the number of
+   * steps to it. Undefined if the document has all of them.
    */
   depthLacking(document: Json | undefined, { steps, order }: Place): number | undefined {
     const way = order === undefined ? steps : [...steps, { id: null }];
@@ -190,13 +195,13 @@ export interface Restoring {
 }
 
 export interface Restored extends Pick<ShownDocument, "bytes" | "contentType"> {
-  /** The paths of the document's questions, apart from those at the candidate's place. */
+  /** The paths of the document's unresolved conflicts, except for one at the path that is being restored. */
   readonly otherQuestions: readonly string[];
 }
 
 /**
- * The current document with a discarded candidate put back. If the write had also removed the object or list around it,
- * that is restored too, unless the document has a new one there.
+ * Computes the current document with a discarded conflicting value put back. If the discarding write had also removed
+ * the enclosing object or list, that is restored too, unless the document has a new one there.
  */
 export const RESTORE_DISCARD: Computation<Restoring, Restored> = {
   name: "return of a candidate",

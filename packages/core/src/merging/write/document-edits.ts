@@ -1,6 +1,8 @@
 /**
- * The writes of a document, as one function from its versions to new versions (decision 84). If the document is `{
- * "price": 4, "name": "pen" }`, with a conflict at `/price` between 3 and 4:
+ * Implements the writes of a document (put, update, patch, touch and decide) as one function from the key's versions to
+ * new versions (decision 84). For example, take this document, which has a conflict at `/price` between 3 and 4:
+ *
+ *     { "price": 4, "name": "pen" }
  *
  *     put of "name": "nib", after a read   two versions, and the conflict stays open (beside-conflicts.ts)
  *     put of "price": 5, after a read      one version, and the history keeps the discarded 3 (discards.ts)
@@ -45,12 +47,17 @@ export interface DocumentEdit extends Pick<NewVersion, "ttlSeconds" | "expiresAt
   readonly contentType: string;
   readonly ifAbsent: boolean;
   readonly ifExists?: boolean | undefined;
-  /** See `DocumentWrite` for these four. */
+  /**
+   * The fields `only`, `initial`, `start` and `olderRelease` come from the client's request, and are explained in
+   * `DocumentWrite`.
+   */
   readonly only?: string | undefined;
   readonly initial?: Uint8Array | undefined;
   readonly start?: Uint8Array | undefined;
   readonly olderRelease?: OlderRelease | undefined;
-  /** See `HttpEdit`. */
+  /**
+   * The document as the writer had read it, if an HTTP client has sent it along with the edited one (see `HttpEdit`).
+   */
   readonly base?: Uint8Array | undefined;
   readonly operation: Operation | undefined;
 }
@@ -59,20 +66,29 @@ type Input = FunctionInput<DocumentEdit>;
 type Versions = Outcome<NewVersion[]>;
 type Written = Pick<Sibling, "value" | "contentType">;
 
-/** The versions on which a write builds, and what it replaces: by default all that is known. */
+/**
+ * The versions on which a write builds. `replaces` is the causal context for the write, which by default covers all
+ * known versions of the key.
+ */
 interface Base {
   readonly versions: readonly Sibling[];
   readonly replaces?: CausalContext | undefined;
-  /** Otherwise a delete that has raced these versions stays beside the write, and with it its question (I920). */
+  /**
+   * Whether the write also replaces the tombstone of a delete that was concurrent with these versions. Otherwise the
+   * tombstone remains as a sibling, and so does the conflict between the delete and the value (I920).
+   */
   readonly endsDeletes?: boolean;
 }
 
 const JSON_TYPE = "application/json";
 
-/** A write that adds siblings merges the others first, if they are so many or so large. */
+/**
+ * If a key has this many versions, or they take this many bytes, a write that would add another sibling merges the
+ * existing ones first.
+ */
 const CROWDED = { count: 16, bytes: 2 * 1024 * 1024 };
 
-/** A put without a context sets its counters, and resolves every conflict. */
+/** The options for a put without a context, which overwrites the document's counters and resolves all its conflicts. */
 const REPLACING = { isBlind: true, hasNoContext: true, decides: (): boolean => true };
 
 export const UPDATE_LOST = fail("condition-failed", "the document was written after this update had read it");
@@ -105,8 +121,9 @@ export const EDIT_DOCUMENT: Computation<Input, Made> = {
 };
 
 /**
- * Its client will run the change again. So a retry never loses, even if no owner knows an earlier attempt: that may still
- * wait at a slow owner, or be at a fallback (I621).
+ * Whether an update must be rejected because the key has a version that its writer has not read. The client then reads
+ * again and repeats its change. For that reason only a first attempt is ever rejected. For a retry, an earlier attempt
+ * may still take effect, on a slow replica or a fallback, and the change would then be applied twice (I621).
  */
 function hasLost({ argument, versions, seen, attempt }: Input): boolean {
   return (
@@ -114,7 +131,10 @@ function hasLost({ argument, versions, seen, attempt }: Input): boolean {
   );
 }
 
-/** For a repeated save with a base: whether its first attempt may have stored a merge instead of its value. */
+/**
+ * For the retry of a put that was already applied, and that came with the document it had edited (`base`): whether the
+ * first attempt may have stored a merge with other changes, instead of the value that was sent.
+ */
 function wasMergedIntoAnother({ argument, versions, seen }: Input): boolean {
   const { action, base, value } = argument;
   const isCreation = seen?.versions?.every(({ deleted }) => deleted) === true;
@@ -124,7 +144,10 @@ function wasMergedIntoAnother({ argument, versions, seen }: Input): boolean {
 }
 
 class Editor {
-  /** See `Made`. */
+  /**
+   * Set if the write has stored changes that its caller has not seen, so that the caller's next write must use the same
+   * context again (see `Made.keepsContext`).
+   */
   keepsContext = false;
   readonly #options: BesideOptions;
 
@@ -151,7 +174,8 @@ class Editor {
     if (tooLarge !== undefined) return tooLarge;
 
     const written = { value, contentType };
-    // A put sets its counters and its expiry, unless it edits what was read, or an initial value. The base `null` names none.
+    // A put that is not based on a value overwrites the counters and the expiry. It is based on a value if its read
+    // found one, or if it names an initial one as `base`. A `base` of `null` does not count as a value.
     const first = edited?.value ?? undefined;
     const isBlind =
       seen === undefined || (argument.action === "put" && hasFoundNothing(seen.context) && first === undefined);
@@ -175,7 +199,8 @@ class Editor {
     const made = base
       ? this.#write(base, written, expiry, { initial: initial.value?.value, start, isBlind, olderRelease, parsed })
       : [{ ...this.#afterForgottenRead(written, seen.context), ...expiry }];
-    // Two attempts become one version, as those of any put do. Counters need both, for their receipts.
+    // Tag the version with the write's operation ID, so that two attempts become one version, as for any put. Not if
+    // the value may have counters: a merge then needs both versions, whose receipts make each increment count once.
     const operation = made.length === 1 && !(base && RulesAt.root(rules).maySum) ? argument.operation : undefined;
     return ok([...this.#mergedBefore(base), ...made.map((each) => ({ ...each, operation }))]);
   }
@@ -208,7 +233,10 @@ class Editor {
     return made.length === 0 && values.length > 0 ? NO_DOCUMENT : ok(made.map((each) => ({ ...each, isTouch: true })));
   }
 
-  /** A decision closes only the candidates that its writer has seen. Beside others, it becomes one more. */
+  /**
+   * Resolves conflicts with the values that the caller has chosen. A resolution replaces only the conflicting values
+   * that its writer has seen. If others have arrived since, the chosen value is in conflict with those.
+   */
   decide(): Versions {
     const { text } = this.#options;
     const asked = answersIn(this.input.argument, text);
@@ -218,7 +246,8 @@ class Editor {
         'a resolution must be JSON such as {"/title":"Milk"}, or [["/note"]] to remove a path',
       );
     const current = this.#baseOf(this.input.versions);
-    // An answer about the whole value must not undo what was written after its read.
+    // A resolution of the conflict with a delete sets the whole value. It is applied to the versions that its writer
+    // read, so that it cannot undo later writes.
     const isOfRead = this.input.seen !== undefined && asked.has("") && racedAmong(current.versions).length > 0;
     const base = !isOfRead && this.#hasSeenCandidates(current, [...asked.keys()]) ? current : this.#seenBase();
     if (base === undefined) return fail("condition-failed", "the conflicts have changed since that read; read again");
@@ -245,7 +274,8 @@ class Editor {
         );
       answers.push({ ...question, value });
     }
-    // The draft still has the elements that are shown as removed, so one that is kept stays in its place.
+    // Readers are not shown an element whose newest conflicting value is its removal. The merge's draft still has it,
+    // so start from the draft: if the resolution keeps the element, it stays in its position.
     const removed = isRewritten
       ? []
       : shown.questions.filter(({ candidates }) => candidates.at(-1)?.value === undefined);
@@ -259,7 +289,10 @@ class Editor {
     return ok(this.#rewrite({ ...base, endsDeletes }, { ...shown, bytes }, { decides, olderRelease }));
   }
 
-  /** A resolution names the conflicts of its writer's merge. */
+  /**
+   * The versions as the writer's release merges them. A client of an older release may see different conflicts, and its
+   * resolution names the paths of those.
+   */
   #asWriterReads(versions: readonly Sibling[]): readonly Sibling[] {
     const { olderRelease } = this.input.argument;
     return olderRelease === undefined ? versions : asReadBy(olderRelease, versions, this.#options);
@@ -275,8 +308,11 @@ class Editor {
   }
 
   /**
-   * For a save whose base is not what its context is known to show (I1592). Undefined if the key has no document, or if this
-   * node has missed a write that the writer has read: the merge would take that write for undone.
+   * Applies a save by a three-way merge of `base` (the document that the writer edited), `saved`, and the present
+   * document. This is used if the versions of the writer's read are no longer known, or do not equal `base` (I1592).
+   *
+   * Returns undefined if the key has no document, or if this node has missed a write that the writer has read. The
+   * merge would then conclude that this write had been undone.
    */
   #appliedToPresent(base: Json, saved: Json, { vector }: CausalContext, expiry: Expiry): Versions | undefined {
     const { versions, rules } = this.input;
@@ -297,7 +333,8 @@ class Editor {
       contentType: shown.contentType,
     });
     const written = writtenOf(merged);
-    // Two values that fit may merge to one that does not (I922), but further saves must not make that one grow without end.
+    // Two values within the size limit may merge to one above it, and that is accepted (I922). But once the document is
+    // above the limit, further saves must not make it grow without bound.
     const tooLarge = shown.bytes.length > this.input.valueBytesMax ? this.#sizeRefusal(written.value) : undefined;
     if (tooLarge !== undefined) return tooLarge;
     this.keepsContext = true;
@@ -314,7 +351,10 @@ class Editor {
     return { ...written, changes, writer, replaces: withoutRaced(context, versions) };
   }
 
-  /** A conflict can stay open at a field that is migrated, but not inside one: no version would have its place any more. */
+  /**
+   * Returns an error if the writer's schema migrates a field that has a conflict somewhere inside it. The conflict's
+   * path would no longer exist, so it could not be kept open. A conflict at the migrated field itself can stay open.
+   */
   #buriedBy(start: Start, { versions }: Base, next: Json): Outcome<never> | undefined {
     const questions = versions.length > 1 ? this.#show(versions)?.questions : undefined;
     const inside = questions?.find(({ steps }) => (migratedDepth(start, next, steps) ?? Infinity) < steps.length);
@@ -324,7 +364,10 @@ class Editor {
       : fail("siblings", `the schema migrates a field that has a conflict inside, at ${path}: resolve that first`);
   }
 
-  /** A document that has merged to more than the limit may keep its size (I922). */
+  /**
+   * Returns an error if the written value is too large. A document that has exceeded the size limit through a merge can
+   * still be edited, so the limit is raised to fit its present size (I922).
+   */
   #sizeRefusal({ length }: Uint8Array): Outcome<never> | undefined {
     const { versions, seen, valueBytesMax } = this.input;
     if (length <= valueBytesMax) return undefined;
@@ -345,8 +388,11 @@ class Editor {
   }
 
   /**
-   * The merge of the standing versions, for a write that has not seen them all. If its read is not known, it cannot
-   * carry the candidates that it replaces, so they move out of its way (I622).
+   * New versions that merge the key's present ones, to be stored together with a write that has not seen them all.
+   * Usually there are none. They are made in two cases:
+   * - The key has too many siblings, or too large ones, and a merge would reduce them.
+   * - The write's `read` is no longer known, and the document has conflicts. The write then cannot keep the conflicting
+   *   values that it replaces, so they are stored again under new dots, which its context does not cover (I622).
    */
   #mergedBefore(read: Base | undefined): NewVersion[] {
     const { versions, seen, argument } = this.input;
@@ -358,14 +404,17 @@ class Editor {
     const isInTheWay = read === undefined && replaced > 0;
     const shown = values.length > 1 && (isCrowded || isInTheWay) ? this.#show(versions) : undefined;
     if (shown === undefined) return [];
-    // Each candidate keeps a version, so a merge may save nothing.
+    // Each conflicting value needs a version of its own, so a merge may not reduce the number of versions.
     const saves = shown.questions.every(({ candidates }) => candidates.length < 0.75 * values.length);
     if (!(isCrowded && saves) && !(isInTheWay && shown.questions.length > 0)) return [];
     const written = { value: shown.bytes, contentType: shown.contentType };
     return this.#write(this.#baseOf(versions), written, keptExpiry(this.input), { isSettled: undefined });
   }
 
-  /** What stands in for the value that `base` lacks (I926). */
+  /**
+   * The writer's default value (`initial`), parsed, if `base` has no value. The write is then recorded as an edit of
+   * that default (I926).
+   */
   #initialFor(base: Base | undefined): Outcome<Pick<ShownDocument, "value" | "bytes" | "contentType"> | undefined> {
     const { initial: bytes } = this.input.argument;
     if (bytes === undefined || base === undefined || valuesOf(base.versions).length > 0) return ok(undefined);
@@ -379,7 +428,8 @@ class Editor {
   #seenBase(): Base | undefined {
     const { seen, versions } = this.input;
     const { text } = this.#options;
-    // The context of a repeated write covers only its own candidate. An edit of that alone would pass for a decision.
+    // The response to a retried write may have a context that covers only one version, and so only one value of an open
+    // conflict. An edit that is based on that version alone would look like a resolution, so it is not used as a base.
     const read = valuesOf(seen?.versions ?? []);
     const others = read.length === 1 ? versions.filter(({ dot }) => !seen?.context.vector.covers(dot)) : [];
     if (areCarried(others, text) && areCarried(read, text)) return undefined;
@@ -387,8 +437,10 @@ class Editor {
   }
 
   /**
-   * For the context of a repeated write: its own version, and those that carry its rivals. They count as read only if they show
-   * exactly the value that the writer has, so that nothing passes for removed which the writer has not seen.
+   * Finds the base for a write whose context covers only one of the versions of an open conflict, as that from a
+   * retried write may. It adds the versions that hold the other conflicting values. They count as read only if all
+   * together merge to exactly the value that the writer has. Otherwise something that the writer never saw could be
+   * recorded as removed.
    */
   #baseWithRivals(): Base | undefined {
     const { seen, versions } = this.input;
@@ -396,7 +448,8 @@ class Editor {
     if (seen?.versions === undefined || own === undefined) return undefined;
     const isOfSameRead = ({ dot, clock }: Sibling): boolean =>
       !seen.context.vector.covers(dot) && own.clock.with(dot).dominates(clock);
-    // Other writes may have replaced the rivals since that response.
+    // Also search the versions that the client has sent along, because later writes may have replaced them on this
+    // node.
     const known = new Map([...(seen.sent ?? []), ...versions].map((each) => [formatDot(each.dot), each]));
     const rivals = valuesOf([...known.values()]).filter(
       (each) => isOfSameRead(each) && areCarried([each], this.#options.text),
@@ -407,7 +460,11 @@ class Editor {
     return { versions: all, replaces: { vector, stamp: seen.context.stamp } };
   }
 
-  /** Siblings that are not JSON, or do not stem from `only`, were not shown. So they are not replaced. */
+  /**
+   * Selects the versions that make up the document, on which a write builds. It leaves out siblings that are not JSON,
+   * and with the option `only` those that do not descend from that version. The writer was not shown these, so the
+   * write does not replace them.
+   */
   #baseOf(all: readonly Sibling[], replaces?: CausalContext): Base {
     const isJson = (each: Sibling): boolean => each.deleted || contentOf(each, this.#options.text).kind === "json";
     const only = parseDot(this.input.argument.only ?? "");
@@ -420,7 +477,7 @@ class Editor {
     return showValues(versions, this.input.rules, this.#options);
   }
 
-  /** Unless the call says otherwise, the document keeps its expiry. */
+  /** Creates the versions for a new value of the document. The document keeps its expiry, unless the call sets one. */
   #rewrite(
     base: Base,
     { bytes: value, contentType }: Pick<ShownDocument, "bytes" | "contentType">,
@@ -440,9 +497,11 @@ class Editor {
     const { versions } = base;
     const isRaced = base.endsDeletes !== true && racedAmong(versions).length > 0;
     const { replaces } = isRaced ? exactly(valuesOf(versions)) : base;
-    // A receipt may go only after a merge with every second attempt, which an earlier read lacks.
+    // An increment's receipt may be dropped only by a write that has merged all attempts of that increment. A write
+    // that is based on an earlier read may lack some.
     const isLatest = seen === undefined || versions === standing;
-    // Field by field: a spread that adds fields gives each object a layout of its own, for which V8 has no fast code.
+    // Copy the options field by field. A spread that adds fields gives each object a different hidden class, which
+    // makes V8 slow.
     const { text, keyedHash, mergeText, changes } = this.#options;
     const how = {
       text,

@@ -1,7 +1,7 @@
 /**
- * Applies a save to the present document, if its writer has sent the value that it had edited, and the versions of that read
- * are forgotten or show another value (decision 106). The three values get a history of their own, so the usual merge can
- * combine them, with all its rules:
+ * Applies a save to the present document by a three-way merge. This is for a writer that has also sent the value which
+ * it edited (`base`), if the node no longer has the versions of that read, or if they show another value (decision
+ * 106). The three values are given a made-up history, so that the usual merge can combine them, with all its rules:
  *
  *     base       { "items": ["book"],                "note": "a" }
  *     present    { "items": ["book", "pen"],         "note": "b" }
@@ -22,9 +22,12 @@ import { RulesAt, type MergeRules } from "../values/rules.js";
 import { recordChanges } from "./recording.js";
 
 export interface EditOfBase {
-  /** The present document with all changes of the save that conflict with none of others. */
+  /** The present document, plus those changes of the save that do not conflict with changes by other writers. */
   readonly merged: Json;
-  /** Set if some do conflict. `value` has the save's side of those, and `ancestor` what it had replaced there. */
+  /**
+   * Set if some changes of the save conflict with those of other writers. `value` is the merged document with the
+   * save's values at those paths, and `ancestor` is the same with the values from before the conflict.
+   */
   readonly disputed: { readonly value: Json; readonly ancestor: Json } | undefined;
 }
 
@@ -46,7 +49,8 @@ export function editOfBase(values: ThreeValues, rules: MergeRules, options: Reco
     ...question,
     value: question.candidates.find(({ versions }) => versions.includes(side))?.value,
   });
-  // An assignment would resolve such a conflict, and discard values that its writer has never seen.
+  // Find the conflicts that the writer has not seen, and whose paths the save overwrites. Storing that as an ordinary
+  // write would resolve them, and discard values that the writer never saw.
   const assigned = unseen.filter(
     (each) =>
       !isEditedInPlace(each, present, rules) && !sameJson(valueAt(draft, each.steps), valueAt(present, each.steps)),
@@ -63,7 +67,10 @@ export function editOfBase(values: ThreeValues, rules: MergeRules, options: Reco
   return { merged, disputed: { value, ancestor: withAnswers([...ancestors, ...valuesIn(base)]) } };
 }
 
-/** Whether a write changes all conflicting values at this path, and leaves the conflict open. */
+/**
+ * Whether a write to this conflict's path would count as an edit of all its conflicting values, which leaves the
+ * conflict open. That is so for a counter, a text, an object and a list. Any other write resolves the conflict.
+ */
 function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules): boolean {
   const { rule } = steps.reduce((at, step) => at.below(step), RulesAt.root(rules));
   const shown = valueAt(present, steps);
@@ -72,7 +79,8 @@ function isEditedInPlace({ steps }: OpenPath, present: Json, rules: MergeRules):
 
 function mergedAlone({ base, present, saved }: ThreeValues, rules: MergeRules, options: RecordOptions): ShownDocument {
   const { text, keyedHash, mergeText } = options;
-  // These records are never stored, so they may have all values, whatever the bucket's setting says.
+  // These change records are never stored, so they can keep all earlier values readable, whatever the bucket's setting
+  // says.
   const recording = { text, keyedHash, mergeText, changes: "values" } as const;
   const versionOf = (json: Json, n: number, read?: MergeVersion): MergeVersion => {
     const written = { value: bytesOfText(printJson(json), text), contentType: "application/json" };

@@ -1,14 +1,15 @@
 /**
- * The record of a save whose read nobody remembers. It cannot say what the save has changed. The records of the other versions
- * tell that for most paths, but not for one that they have changed three times:
+ * Makes the change record for a save when the node no longer has the versions that the writer had read. That record
+ * cannot say what the save has changed. For most paths a merge can tell from the other versions' records, but not for a
+ * path that they have changed three times:
  *
  *     read, and forgotten   { "phone": 1, "city": "Rome" }
  *     since then            { "phone": 1, "city": "Oslo" }     after Paris and Bern
  *     saved                 { "phone": 2, "city": "Rome" }
  *
- * `/city` is a conflict. Its newest candidate is shown, and that would be Rome, which the writer has probably not touched. So this
- * record dates Rome back to the read. A list without ids also gets identities (sequences/forgotten-lists.ts).
- * The record says nothing else.
+ * `/city` is a conflict. Readers are shown its newest value, which would be Rome, although the writer has probably not
+ * touched that field. So this record gives Rome the time of the read, and Oslo is shown. The record also gives
+ * identities to the elements of a list without ids (sequences/forgotten-lists.ts). It says nothing else.
  */
 import type { Stamp } from "../../base/hlc.js";
 import type { CausalContext } from "../../versions/context.js";
@@ -32,12 +33,18 @@ export interface ForgottenSave extends Pick<MergeVersion, "value" | "contentType
   readonly writer: string | undefined;
 }
 
-/** Among more versions, the merge would cost each such save too much. */
+/**
+ * No record is made if the key has more concurrent versions than this. Making one needs a merge of them all, which
+ * would be too slow.
+ */
 const VERSIONS_MAX = 32;
-/** No member has this instance. */
+/** A placeholder for the save's dot in the trial merge. No real node has the instance ID 0. */
 const DOT = { actor: { instance: 0, boot: 0, birth: 0, chain: 0 }, n: 1 };
 
-/** `standing`: the key's versions before the save. Undefined if no path needs it. */
+/**
+ * The change record for a save whose read is no longer known. `standing` has the key's versions before the save.
+ * Returns undefined if no path would benefit from a record.
+ */
 export function recordOfForgottenRead(
   standing: readonly MergeVersion[],
   { value, contentType, context, writer }: ForgottenSave,
@@ -66,7 +73,8 @@ export function recordOfForgottenRead(
     nodeAt(root, trail, place).entry = { ...boundOf(OWN, OWN, stamp), isAbsent: own.value === undefined };
     latest = Math.max(latest ?? 0, stamp);
   }
-  // The versions that the save replaces may be in conflict with each other, which the others would not show.
+  // Reconstruct the identities in lists only if the save replaces no present version. Versions that it replaces may be
+  // in conflict with each other, which the remaining versions would not show.
   const mayIdentify = others.length === standing.filter(({ deleted }) => deleted !== true).length;
   let hasList = false;
   for (const { steps, order, candidates } of mayIdentify ? merge.open : []) {
@@ -85,7 +93,10 @@ export function recordOfForgottenRead(
   return withFront(root, fitted(root, { ...encoding, read: NO_MARKS }), writers, encoding);
 }
 
-/** The version's list at these steps, if its record has identities for it. */
+/**
+ * The version's list at this path, with the identities of its elements. Undefined if there is no list, or if the
+ * version's record has no identities for it.
+ */
 function sequenceAt(version: MergeVersion, from: Trail, steps: Place["steps"]): Sequence | undefined {
   const { text } = from.hashing;
   let node: ChangeNode | undefined = recordOf(version, text);
@@ -97,7 +108,7 @@ function sequenceAt(version: MergeVersion, from: Trail, steps: Place["steps"]): 
   return isJsonList(list) ? sequenceOf(contentsOf(list), provenance) : undefined;
 }
 
-/** Adds the nodes that are missing on the way. */
+/** Returns the record's node for this path, and creates it and its ancestors if they are missing. */
 function nodeAt(root: ChangeNode, from: Trail, { steps, order }: Omit<Place, "path">): ChangeNode {
   let node = root;
   let trail = from;

@@ -14,7 +14,10 @@ import type { FunctionInput, NewVersion } from "./versions-function.js";
 
 export type Expiry = Pick<NewVersion, "ttlSeconds" | "expiresAtMs">;
 
-/** If there is no value to edit, the result is empty, so that the bucket's TTL applies. */
+/**
+ * The expiry for a write that edits a value: the one that the call sets, or else the latest of the edited versions. If
+ * there is no value to edit, the result is normally empty, so that the bucket's TTL applies.
+ */
 export function keptExpiry(input: FunctionInput<unknown>, { ttlSeconds, expiresAtMs }: Expiry = {}): Expiry {
   if (ttlSeconds !== undefined || expiresAtMs !== undefined) return { ttlSeconds, expiresAtMs };
   const lastMs = editedValues(input).reduce((ms, each) => Math.max(ms, each.expiresAtMs ?? Infinity), 0);

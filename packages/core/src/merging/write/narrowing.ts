@@ -13,7 +13,7 @@ import type { ChangeNode } from "../record/record.js";
 import type { Trail } from "../record/trail.js";
 import { isKeyed, takeApart, type Parts } from "../values/shapes.js";
 
-/** The old value and the new one. */
+/** The old value and the new value at one path. */
 type Pair = readonly [Json, Json];
 
 const QUOTE = 0x22;
@@ -25,12 +25,16 @@ const OPEN_LIST = 0x5b;
 const CLOSE_LIST = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
-/** Deeper values are parsed as wholes, and so are elements, whose identities are needed. */
+/**
+ * The scan descends only this many levels. A deeper value is parsed in full, and so is each list element that differs,
+ * because its id is needed.
+ */
 const DEPTH_MAX = 8;
 
 /**
- * Parses two JSON objects, leaving out the members and elements that are equal in both. Undefined if the fast path does
- * not apply, for example because a top-level member was added, removed or moved. `record` is the record of `old`, and `parsed` the value of `next`, if the caller has it.
+ * Parses the old and the new JSON object of a write, leaving out the members and elements that are equal in both.
+ * Returns undefined if this fast path does not apply, for example because a top-level member was added, removed or
+ * moved. `record` is the change record of `old`. `parsed` is the value of `next`, if the caller has parsed it already.
  */
 export function narrowed(
   old: Uint8Array,
@@ -49,11 +53,13 @@ class Scan {
   /** The offset in the old bytes. The corresponding offset in the new bytes is `#at + #shift`. */
   #at = 0;
   #shift = 0;
-  /** The offset in the old bytes at which the two next differ, with the present shift. */
+  /**
+   * The offset in the old bytes of the next byte that differs from the new bytes, when those are offset by `#shift`.
+   */
   #sameEnd = 0;
   /**
-   * Where the last child begins that `#endOfPart` has passed inside a member or an element. The children before it are
-   * equal, so a descent into that value can start there.
+   * While `#endOfPart` scans a nested object or list, it notes here the offset of the last child that it has reached.
+   * The children before that one are equal in both values, so a descent into the nested value can start there.
    */
   #innerPart = 0;
   /** The lists from which equal elements were left out. */
@@ -76,8 +82,10 @@ class Scan {
   }
 
   /**
-   * Moves past the object or the list that begins here in both, or past the last difference. Returns the parts that
-   * differ. The parts before `equalUpTo` are known to be equal. `known`: the new value here, if it is parsed already.
+   * Scans the object or the list that begins at the current offset in both values, up to its end or to the last
+   * difference. Returns its old and its new form, with only the parts that differ, or undefined if the fast path does
+   * not apply. The bytes before the offset `equalUpTo` are known to be equal. `known` is the new value at this path, if
+   * it is parsed already.
    */
   parts(rules: RulesAt, depth: number, known: Json | undefined, equalUpTo = 0): Pair | undefined {
     const { old } = this;
@@ -108,7 +116,10 @@ class Scan {
     return [olds, nexts];
   }
 
-  /** Parses the two differing values that begin here, narrowed if possible, and moves past them. */
+  /**
+   * Parses the old and the new value that begin at the current offset, which differ, and moves past them. Their equal
+   * parts are left out where possible.
+   */
   #differing(rules: RulesAt, depth: number, known?: Json): Pair | undefined {
     const { old, next } = this;
     while (isSpace(old[this.#at]) && this.#at < this.#sameEnd) this.#at++;
@@ -133,8 +144,9 @@ class Scan {
   }
 
   /**
-   * Parses the two whole lists that begin at `from`, and moves past them. The old one takes its equal first and last elements from the
-   * new one, so that those are parsed once, and compared at no cost. The elements before the offset `rest` are known to be equal.
+   * Parses the old and the new list that begin at the offset `from` in full, and moves past them. Their equal leading
+   * and trailing elements are parsed only once and shared, so that a later comparison sees the same objects. The
+   * elements before the offset `rest` are known to be equal.
    */
   #lists(from: number, rest: number, shift: number, known: Json | undefined): Pair | undefined {
     const { old, next } = this;
@@ -160,7 +172,10 @@ class Scan {
     return [first.concat(middle.value as Json[], is.slice(is.length - last)), is];
   }
 
-  /** The offsets of a list's elements from `start` on, and then the offset behind the list. */
+  /**
+   * The byte offsets of a list's elements from `start` on, followed by the offset just after the list's closing
+   * bracket.
+   */
   #elementStarts(bytes: Uint8Array, start: number): number[] {
     const starts = [start];
     for (let at = start; bytes[at - 1] === COMMA || at === start;)
@@ -169,9 +184,9 @@ class Scan {
   }
 
   /**
-   * Whether it was safe to leave elements out: each such list must be merged by id, and have the same ids on both
-   * sides. An id could be repeated among the elements that were not parsed, so the record must also show that an
-   * earlier write has split the whole list by this field.
+   * Whether it was safe for the scan to leave equal elements out of lists. Each such list must be merged by id, and
+   * have the same ids in the old and the new value. An id could be repeated among the elements that were not parsed, so
+   * the record must also show that an earlier write has split the whole list by this field.
    */
   hasReliableIds([old, next]: Pair, trail: Trail, node: ChangeNode | undefined): boolean {
     if (this.#partialLists.length === 0) return true;
@@ -205,7 +220,10 @@ class Scan {
     return length;
   }
 
-  /** Continues at this offset with a new shift, and finds the next difference, four bytes at a time. */
+  /**
+   * Continues the scan at the offset `from` in the old bytes, which corresponds to `from + shift` in the new bytes.
+   * Finds the next difference, comparing four bytes at a time.
+   */
   #resumeAt(from: number, shift: number): void {
     const { old, next } = this;
     const end = Math.min(old.length, next.length - shift);
@@ -226,7 +244,10 @@ class Scan {
   }
 }
 
-/** Reads a small whole number, or ASCII without escapes, which most names and changed values are. That saves calling the parser. */
+/**
+ * Reads a small non-negative integer, or an ASCII string without escapes, without calling the JSON parser. Most names
+ * and changed values are of that kind. Returns undefined for anything else.
+ */
 function plainIn(bytes: Uint8Array, from: number, end: number, text: TextCodec): string | number | undefined {
   const isText = bytes[from] === QUOTE && bytes[end - 1] === QUOTE && end - from > 1;
   let number = 0;

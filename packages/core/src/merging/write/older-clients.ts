@@ -1,14 +1,15 @@
 /**
- * A client merges for itself, so one of an earlier release may have shown less than the owner's merge has (I907). What its write
- * lacks of the rest was not removed. For example, release 0.3 takes two appends for a conflict:
+ * Translates the write of a client from an earlier release. Clients merge siblings themselves, and an older merge may
+ * have shown less than the node's merge has. What the writer never saw must not count as removed by its write (I907).
+ * For example, release 0.3 takes two appends for a conflict:
  *
  *     the owner's merge     ["book", "pen", "ink"]
  *     shown by the client   ["book", "ink"]
  *     sent by the client    ["book", "ink", "lamp"]
  *     written               ["book", "pen", "ink", "lamp"]
  *
- * To learn what the client has shown, the merge gets the records without what that release skips, and leaves out the steps
- * that release 0.6 has added.
+ * To learn what the client has shown, the node merges the records without the parts that the client's release ignores,
+ * and skips the steps that release 0.6 has added.
  */
 import type { OlderRelease } from "../../base/document-action.js";
 import { asRevision1 } from "../record/provenance.js";
@@ -25,7 +26,11 @@ import { RulesAt, type MergeRules } from "../values/rules.js";
 import { afterWrite, intentAt, type Meaning } from "./question-writes.js";
 import { rebased } from "./rebasing.js";
 
-/** Versions that this release merges as that one merges those given, except that all insertions stay which merely look alike. */
+/**
+ * Rewrites the versions so that the present merge gives the result that a client of the older `release` gets from the
+ * originals. There is one difference: separate insertions with equal content all stay, whereas the older client shows
+ * them once.
+ */
 export function asReadBy<V extends MergeVersion>(
   release: OlderRelease,
   versions: readonly V[],
@@ -52,9 +57,9 @@ function withoutEditsBesideConflict(entry: PathEntry): PathEntry {
   return { ...entry, tally: undefined, earlier: [first, { ...second, since: first.since }] };
 }
 
-/** The write that a client of this release would have made. */
+/** The write of an older client, translated into the write that a current client would have made. */
 export interface Translated {
-  /** The versions on which it builds. */
+  /** The versions against which the write is to be recorded. */
   readonly versions: readonly MergeVersion[];
   readonly value: Json;
   /** The paths at which the writer has resolved a conflict that it was shown. */
@@ -73,7 +78,8 @@ export function translated(
   const now = shownFor(versions, rules, options);
   const root = Trail.root(RulesAt.root(rules), options);
   const moved = sameJson(then.value, now.value) ? written : rebased(root, [then.value, written], now.value, () => true);
-  // If undoing the edit leaves more than the merge has, it has doubled an item that the two merges show differently.
+  // Check that moving the edit onto the present merge has not duplicated an item which the two merges show differently.
+  // If it has, undoing the edit leaves a larger value than the present merge.
   const sizeOf = (value: Json | undefined): number => printJson(value ?? null).length;
   const isDoubling = (): boolean => sizeOf(rebased(root, [written, then.value], moved, () => true)) > sizeOf(now.value);
   if (release !== "0.3" && moved !== written && isDoubling())

@@ -43,7 +43,7 @@ import { countingOf, type FunctionInput, type Made, type NewVersion } from "./ve
 export interface SentPatch {
   readonly type: PatchType;
   readonly bytes: Uint8Array;
-  /** See the field of `PutCommand`. Only the coordinator has it. */
+  /** The value of `PutCommand.resultBytesMax`. It is set only on the node that coordinates the request. */
   readonly resultBytesMax?: number | undefined;
 }
 
@@ -55,7 +55,10 @@ interface Typed {
 const PATHS_NAMED_MAX = 5;
 const REASON_CHARS_MAX = 1_000;
 
-/** A patch weighs more than its size, because a few bytes can create many levels, or a number of a thousand digits. */
+/**
+ * Estimates the cost of applying a patch, in bytes of JSON. It is more than the patch's size, because a few bytes can
+ * create many nested levels, or a number with a thousand digits.
+ */
 function weightOfPatch({ bytes }: SentPatch): number {
   return 4 * bytes.length;
 }
@@ -93,7 +96,10 @@ export const PATCH_VALUE: Computation<ValuePatching, Typed> = {
   },
 };
 
-/** Without a TTL or an expiry, the patched value expires when the last of its versions would have. */
+/**
+ * The argument for patching an eventually consistent key. Without a TTL or an expiry time, the patched value expires
+ * when the last of the key's versions would have.
+ */
 export interface PatchArgument extends Pick<NewVersion, "ttlSeconds" | "expiresAtMs" | "writer"> {
   readonly patch: SentPatch;
   readonly ifExists?: boolean | undefined;
@@ -142,13 +148,19 @@ export interface Recording extends Pick<FunctionInput<unknown>, "versions" | "ru
   readonly written: Pick<Sibling, "value" | "contentType">;
   /** Set if the versions of the writer's read are not known any more. `versions` are then those that the key has now. */
   readonly forgotten?: { readonly context: CausalContext; readonly writer: string | undefined } | undefined;
-  /** The versions that the writer has not seen, and its context: see `startAmong`. */
+  /**
+   * The versions that are concurrent with this write, and the clock of the writer's read. `startAmong` infers from them
+   * which of a schema's defaults the writer was shown.
+   */
   readonly beside?: { readonly versions: readonly Sibling[]; readonly seen: VersionVector } | undefined;
-  /** The writer has found nothing, and puts its value: see `isBlind` and `expiresAlone`. */
+  /**
+   * Set for a put whose read found no trace of the key. Like a put without a context, it overwrites the counters, and
+   * has its own expiry (`isBlind` and `expiresAlone` in `RecordOptions`).
+   */
   readonly isPut?: boolean | undefined;
 }
 
-/** Only makes the change record, for a write that brings its whole value. */
+/** Computes only the change record, for a write that already has its complete new value. */
 export const RECORD_CHANGES: Computation<Recording, Uint8Array | undefined> = {
   name: "change record",
   weightOf: ({ versions, written }) => weightOfVersions(versions) + written.value.length,
@@ -166,7 +178,7 @@ function parsed({ type, bytes }: SentPatch, text: TextCodec): Outcome<Patch> {
   return read.ok ? ok(read.patch) : fail("bad-parameter", abridged(read.reason, REASON_CHARS_MAX));
 }
 
-/** The value from which the patch of a missing key starts, if it names one. */
+/** The patch's `initial` value, to which it is applied if the key does not exist. Undefined if the patch has none. */
 export function initialOfPatch(sent: SentPatch, text: TextCodec): Json | undefined {
   const read = parsed(sent, text);
   return read.ok && read.value.type !== MERGE_PATCH_TYPE ? read.value.initial : undefined;
@@ -207,7 +219,8 @@ export function patched(
       "too-large",
       `the patched value, indented like the old one, would be above the limit of ${valueBytesMax} bytes`,
     );
-  // JSON that was stored as text or bytes gets the type of JSON: a patch can leave a number, which would not be taken for JSON.
+  // The result always gets a JSON content type, even if the old value was stored as text or bytes. A patch can produce
+  // a bare number, which would otherwise not be recognized as JSON.
   return ok({
     bytes,
     contentType: old !== undefined && /json/i.test(old.contentType) ? old.contentType : "application/json",

@@ -1,6 +1,7 @@
 /**
- * What a write does to a conflict. It closes one only if it says so, or if nothing is lost by it. Any other edit is applied to each
- * candidate that it fits (I622, I906, decision 84). With the rule `sum`, and the ancestor 100:
+ * Decides what a write does to an open conflict. It resolves the conflict only if it says so, or if no conflicting
+ * value is lost by that. Any other edit is applied to each conflicting value that it fits (I622, I906, decision 84).
+ * With the rule `sum`, and the ancestor 100:
  *
  *     candidates   500 and 99, which is shown
  *     written 98   stays, between 499 and 98: the writer has sold one
@@ -27,28 +28,43 @@ import { hasDisputedMove, movesAfter, withDisputesSettled } from "../sequences/m
 import { inSameOrder, takeApart } from "../values/shapes.js";
 import type { OpenPath, RecordOptions } from "../types.js";
 
-/** What a write means, beyond the difference between its value and the one that was shown. */
+/**
+ * What a request says about its writer's intention, beyond the difference between the written value and the one that
+ * was read.
+ */
 export interface Meaning extends Pick<RecordOptions, "isIncremented"> {
-  /** The conflicts that the write says it resolves. */
+  /** Whether the write explicitly resolves this conflict. */
   readonly decides?: ((question: OpenPath) => boolean) | undefined;
-  /** Only for a patch or a table's update: whether it has only said what to add or remove at these steps. Elsewhere it assigns. */
+  /**
+   * Set only for a patch or a DynamoDB update. It tells whether the write's change at this path is relative, such as an
+   * increment or the addition of an element. Its other changes are assignments.
+   */
   readonly isRelative?: ((steps: readonly PathStep[]) => boolean) | undefined;
 }
 
-/** The same for one question. */
+/** What the writer intends for one conflict, as far as its request shows. */
 export interface Intent {
-  /** The write has named the question. */
+  /** Whether the write explicitly resolves the conflict. */
   readonly decides: boolean;
-  /** It has not seen the value, but has said what to add or remove. So it is no choice if the result equals a candidate. */
+  /**
+   * Whether the write is a relative change, such as an increment, whose writer has not seen the value. If its result
+   * happens to equal one of the conflicting values, that is not a choice of that value.
+   */
   readonly isRelative: boolean;
-  /** Whether it has added to a number at or below the question, instead of assigning it. */
+  /**
+   * Whether the write has incremented the number at this path, which is at or below the conflict. False means that it
+   * has assigned the number.
+   */
   readonly isCounted: (trail: Trail) => boolean;
 }
 
 export interface AfterWrite {
-  /** What the write's versions carry, its own value last. None if it has decided. */
+  /**
+   * The conflicting values that remain after the write, with the written one last. Empty if the write has resolved the
+   * conflict.
+   */
   readonly carried: readonly MarkedCandidate[];
-  /** Of a decided value. */
+  /** If the write has resolved a conflict about a list or a text: the identities of the items in the written value. */
   readonly provenance?: Provenance | undefined;
 }
 
@@ -64,7 +80,11 @@ export function intentAt(question: OpenPath, { decides, isRelative, isIncremente
   };
 }
 
-/** A migration has moved or converted only the candidate that was shown. Its writer has not decided against the others. */
+/**
+ * What remains of a conflict whose field the writer's schema has moved or converted. The migration has only seen the
+ * conflicting value that was shown, and the writer has not rejected the others. So they all stay, and `next` takes the
+ * place of the shown one.
+ */
 export function afterMigration({ candidates }: CarriedConflict, next: Json | undefined): AfterWrite {
   const shown = candidates.at(-1) as MarkedCandidate;
   const all = [...candidates.slice(0, -1), { ...shown, value: next, parts: undefined, edited: { from: next } }];
@@ -74,7 +94,10 @@ export function afterMigration({ candidates }: CarriedConflict, next: Json | und
   };
 }
 
-/** `rule`: that of the question's path. `next`: what the write has there. */
+/**
+ * Decides whether a write resolves a conflict, and otherwise returns the conflicting values that remain. `next` is the
+ * written value at the conflict's path, and `rule` is that path's merge rule.
+ */
 export function afterWrite(
   trail: Trail,
   rule: PathRule | undefined,
@@ -88,7 +111,8 @@ export function afterWrite(
   const isEdited = !sameJson(shown.value, next);
   const decides = intent.decides || (isEdited && (next === undefined || replaces(trail, rule, question, next, intent)));
   const own = isEdited ? { ...shown, value: next, provenance: undefined, edited: { from: shown.value } } : shown;
-  // Equal numbers that may hide a change are one candidate, and a second version must keep that doubt.
+  // Equal counters that may hide an increment form a conflict with only one value. To keep that conflict open, the
+  // value must be stored in two versions.
   const isDoubt = candidates.length === 1 && amountIn(shown.value, rule) !== undefined;
   const rivals = isDoubt ? [shown] : candidates.slice(0, -1);
 
@@ -102,11 +126,15 @@ export function afterWrite(
     const isTuple = isJsonList(next) && isNewTuple(shown, next);
     return { carried: [], provenance: isTuple ? undefined : left.at(-1)?.provenance };
   }
-  // Otherwise release 0.3 would take the edited candidate for one that has replaced the others.
+  // If one conflicting value was edited, mark all as edited. Otherwise release 0.3 would think that the edited value
+  // has replaced the others.
   return { carried: isEdited ? left.map((each) => ({ edited: { from: each.value }, ...each })) : left };
 }
 
-/** A conflict about the places of some elements stays open while a write moves only others (I1472). */
+/**
+ * Applies a write to a conflict about the order of a list. The conflict stays open if the write only moves elements
+ * whose positions are not disputed (I1472).
+ */
 function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Json[], intent: Intent): AfterWrite {
   const shown = candidates.at(-1) as MarkedCandidate;
   const rivals = candidates.slice(0, -1);
@@ -126,8 +154,11 @@ function afterReordering(trail: Trail, { candidates }: CarriedConflict, next: Js
 }
 
 /**
- * The candidates that stay, with the identities of their items. The write's own is the last. Undefined unless it is a list without ids
- * or a text, or the write leaves such rivals as they are.
+ * Applies a write to a conflict between lists without ids, or between texts. Returns the conflicting values that
+ * remain, with the identities of their items, and with the written value last.
+ *
+ * The written value must be such a list or text too, or else the write must leave the conflict untouched. In any other
+ * case the result is undefined.
  */
 function afterSequences(
   { rules }: Trail,
@@ -145,14 +176,18 @@ function afterSequences(
   const start = last !== own ? last : sequenceKind(shown.value, rule) ? shown : { ...shown, value: undefined };
   const write = { next: last.value, kind, rules, ancestor: question.ancestor?.value, decides, mayClose: !isRelative };
   const after = afterDispute(start, sequences.slice(0, -1), write);
-  // A candidate is known by its list of versions, which its copies share.
+  // Look the values up by their `versions` array. The copies that `afterDispute` makes of a value share that array, so
+  // it identifies the value.
   const stayed = new Map(
     [...after.rivals, { ...last, provenance: after.provenance }].map((each) => [each.versions, each]),
   );
   return candidates.flatMap((each) => (sequences.includes(each) ? (stayed.get(each.versions) ?? []) : each));
 }
 
-/** Whether `next`, which differs from the shown candidate, is an answer to the question. */
+/**
+ * Whether writing `next` resolves the conflict, instead of editing the value that was shown. For example, it does if it
+ * equals another conflicting value, or assigns a scalar. `next` must differ from the shown value.
+ */
 function replaces(
   trail: Trail,
   rule: PathRule | undefined,
@@ -179,7 +214,11 @@ function replaces(
     : rule !== "set" && assignsTuple(candidates, next);
 }
 
-/** Not in case of doubt: a candidate with further numbers, or a possible shift, suggests a series. */
+/**
+ * Whether `next` replaces a tuple of numbers, such as a point, and so resolves the conflict. In case of doubt it does
+ * not: conflicting values of another length, or a change that may be a sliding window, suggest a series and not a
+ * tuple.
+ */
 function assignsTuple(candidates: readonly MarkedCandidate[], next: Json): boolean {
   const shown = candidates.at(-1) as MarkedCandidate;
   const contents = contentsOf(next);
@@ -192,7 +231,10 @@ function isNewTuple({ value, provenance }: MarkedCandidate, next: Json): boolean
   return isTupleChange(sequenceOf(contents, provenance)?.items ?? contents, contentsOf(next));
 }
 
-/** Such an edit often leaves what an older candidate has, and says nothing about a third. */
+/**
+ * Whether `next` is the shown list or text with only some items removed. Such an edit often happens to equal an older
+ * conflicting value. That is not a choice of that value, and says nothing about any third one.
+ */
 function onlyRemoves(shown: Json | undefined, next: Json): boolean {
   const keys = keysOfItems(contentsOf(next));
   return matched(keysOfItems(contentsOf(shown)), keys).every((place, at) => place >= 0 || keys[at] === "");
@@ -205,7 +247,10 @@ function withAllChanges({ ancestor, candidates }: CarriedConflict, rule: PathRul
   return (amounts as Decimal[]).reduce((sum, amount) => addDecimals(sum, addDecimals(amount, start, -1)), start);
 }
 
-/** The texts, or the lists unless all of them have ids. Those that were merged as sequences stay so while they are in conflict. */
+/**
+ * Selects the conflicting values that are edited item by item: the texts, and the lists unless all of them have ids.
+ * Lists that the merge has treated as having no ids are selected in any case, as long as they are in conflict.
+ */
 function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule | undefined): MarkedCandidate[] {
   const sequences = candidates.filter(({ value }) => sequenceKind(value, rule) !== undefined);
   const values = sequences.flatMap(({ value, edited: was }) => (isJsonList(was?.from) ? [value, was.from] : [value]));
@@ -214,7 +259,10 @@ function sequencesAmong(candidates: readonly MarkedCandidate[], rule: PathRule |
   return haveIds && !sequences.some(({ group, provenance }) => group && provenance) ? [] : sequences;
 }
 
-/** The rival with the write's edit; none if the written value has all its changes. */
+/**
+ * Applies the write's edit, from the shown value to `next`, to another conflicting value (`rival`). Returns the edited
+ * rival, or an empty list if the written value has all the rival's changes, so that it can be dropped.
+ */
 function edited(
   trail: Trail,
   { ancestor, candidates }: CarriedConflict,

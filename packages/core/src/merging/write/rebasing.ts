@@ -15,7 +15,10 @@ import { isWholeRule } from "../values/rules.js";
 
 export type Edit = readonly [before: Json | undefined, after: Json | undefined];
 
-/** `isCounted`: whether the edit has added to a number, instead of assigning it. */
+/**
+ * Applies the edit from `before` to `after` to a different value, `onto`, as far as it fits. `isCounted` tells whether
+ * the edit has incremented the number at a path, instead of assigning it.
+ */
 export function rebased(
   trail: Trail,
   [before, after]: Edit,
@@ -36,7 +39,8 @@ export function rebased(
   if (!(isText ? typeof onto === "string" : isOfKind(onto, after))) return onto;
   const apart = takeApart([old, after, onto], rule);
   if (apart === undefined && !isJsonObject(after)) return rebasedSequence(old, after, onto as Json);
-  // An addition to an attribute of an item does not fit one of another type.
+  // The values are attributes of a DynamoDB item, with different types. An increment or an addition does not apply to
+  // another type, so it leaves `onto` unchanged.
   if (apart === undefined) return isCounted(trail) && takeApart([old, after], rule) !== undefined ? onto : after;
 
   const { shape } = apart;
@@ -55,7 +59,10 @@ export function rebased(
   return putTogether(shape, parts);
 }
 
-/** What an edit starts from if it creates this value; undefined if it can only have assigned it. */
+/**
+ * The empty list or object from which a newly created `value` counts as edited. Undefined for a scalar, which can only
+ * have been assigned.
+ */
 export function emptyLike(value: Json): Json | undefined {
   return isJsonList(value) ? [] : isJsonObject(value) ? {} : undefined;
 }
@@ -64,7 +71,11 @@ export function isOfKind(value: Json | undefined, like: Json): boolean {
   return isJsonList(like) ? isJsonList(value) : isJsonObject(like) && isJsonObject(value);
 }
 
-/** What either has removed goes, and what either has inserted stays. Two equal runs at one place count once, as in the merge. */
+/**
+ * A three-way merge of the lists or texts `after` and `onto`, which both come from `before`. An item that either has
+ * removed is dropped, and items that either has inserted are kept. If both have inserted the same items at one
+ * position, they are kept once, as in the usual merge.
+ */
 function rebasedSequence(before: Json, after: Json, onto: Json): Json {
   const old = keysOfItems(contentsOf(before));
   const [theirs, mine] = [onto, after].map((value) => editOf(old, contentsOf(value))) as [ListEdit, ListEdit];
@@ -78,7 +89,10 @@ function rebasedSequence(before: Json, after: Json, onto: Json): Json {
   return typeof after === "string" ? valueOf(items, "text", lineEndOf(contentsOf(after))) : valueOf(items, "list");
 }
 
-/** By the places of the old items: those that stay, and the runs that were inserted behind their predecessors. */
+/**
+ * A diff of a list or a text. `kept` has the old items that remain, by their old index. `runs` has the inserted items,
+ * by the old index before which they were inserted.
+ */
 interface ListEdit {
   readonly kept: ReadonlyMap<number, Content>;
   readonly runs: ReadonlyMap<number, Content[]>;

@@ -47,8 +47,12 @@ type Written = Pick<MergeVersion, "value" | "contentType">;
 type Decided = Pick<AfterWrite, "provenance"> & { readonly marks?: undefined };
 
 /**
- * What a version does at a question: it carries a candidate, has decided, or has `left` the decision to another version of its write.
- * `draft`: the value with the newest candidates.
+ * Tells the recorder what the version that it records does with a conflict. The result is one of these:
+ * - the conflicting value that this version stores again, to keep the conflict open;
+ * - a `Decided`, if this version resolves the conflict;
+ * - `left`, if another version of the same write resolves it.
+ *
+ * `next` is this version's value at the conflict, and `draft` the merged value from before the write.
  */
 export type Carrying = (
   trail: Trail,
@@ -68,7 +72,10 @@ export class Recorder {
     private readonly carrying?: Carrying,
   ) {}
 
-  /** The node for a path at which `next` follows `old`. `index`: the place that `old` has among the parts of its parent. */
+  /**
+   * Returns the record node for a path whose value changes from `old` to `next`. `index` is the position of the old
+   * value in its parent, which is recorded if the write removes it.
+   */
   changed(trail: Trail, old: Cursor, next: Json | undefined, index?: number): ChangeNode | undefined {
     const open = old.node?.open;
     const apart = open === "here" || old.isWhole ? undefined : takeApart([old.value, next], trail.rules.rule);
@@ -117,23 +124,27 @@ export class Recorder {
     const isAbsent = next === undefined;
     const isOpen = old.node?.open !== undefined;
     const own = old.node?.entry;
-    // The order of a list gains and loses ids without a new entry, so a delta from it would not last.
+    // The order of a list is never stored as a delta from its new value. That value, the list of ids, also changes when
+    // elements are added or removed, and the delta would not be updated then.
     const deltas = old.isWhole ? undefined : DeltaSealer.for(trail, old.value, next);
     const kept = isOpen ? keptOfOpen(trail, old) : this.#kept(trail, old, next, deltas);
     const earlier: Earlier[] = kept === undefined ? [] : [{ since: old.marks, kept, at: isAbsent ? index : undefined }];
-    // The value before that is known only if nothing changed below the path in between.
+    // Keep a second earlier value only if no child of the path has changed since the old entry was made. Otherwise that
+    // value did not directly precede the first.
     const [older] = own?.earlier ?? NO_EARLIER;
     if (!isOpen && kept !== undefined && older !== undefined && old.node?.children === undefined)
       earlier.push(deltas?.bridged(older) ?? older);
 
     const hadParts = typeof old.value === "object" && !old.isWhole;
-    // A decision that keeps all that the candidates had removes nothing, so it is in no conflict with later additions.
+    // A resolution that keeps every field of every conflicting value has removed nothing. Recording no removal keeps it
+    // from conflicting with concurrent additions.
     const isKeptWhole = question?.candidates.every(({ value }) => hasAllPaths(next, value)) === true;
     const removals = isAbsent || (hadParts && !isKeptWhole) ? OWN : (own?.removals ?? NO_MARKS);
     const tally =
       (isAbsent ? undefined : assignedBy(trail, this.options)) ??
       (!isOpen && isCounted(trail, this.options) ? counted(trail, old, next, this.options) : undefined) ??
-      // A decision says which increments it has seen, so that a merge can add the others.
+      // The resolution of a counter's conflict records which increments it has seen, so that a merge can add the
+      // others.
       (question?.totals.length && amountIn(next, rule) !== undefined
         ? { base: OWN, totals: question.totals }
         : undefined);
@@ -157,12 +168,17 @@ export class Recorder {
       provenance: withName(provenance, this.options.receipt),
     });
     const counting = kept === ABSENT && tally === undefined ? withCounters(trail, node, next, this.options) : node;
-    // Programs write `list ??= []` also where `null` stands for a list that does not exist yet.
+    // A list that replaces `null` also counts as newly created, because programs write `list ??= []` where `null` means
+    // that there is no list yet.
     const isCreation = !isOpen && !old.isWhole && (old.value ?? null) === null;
     return isCreation ? withLists(trail, counting, next, old.marks, this.options) : counting;
   }
 
-  /** With the edits of the candidate since it was first carried: in a tally, or in the entries of its parts. */
+  /**
+   * The record node for a conflicting value that this write stores again, to keep the conflict open. It includes the
+   * edits made to that value while the conflict was open: as a tally for a counter, or as child entries for an object
+   * or a list.
+   */
   #carried(trail: Trail, question: CarriedConflict, candidate: MarkedCandidate, next: Json | undefined): ChangeNode {
     const { kind, ancestor, totals } = question;
     const { origin, edited, parts, stamp } = candidate;
@@ -217,14 +233,18 @@ export class Recorder {
     const keep = (part: Json): KeptValue => {
       const delta = deltas?.seal(part, marks, point, charsMax);
       if (!isReadable) return delta ?? seal(part, salt, trail.hashing, point, charsMax);
-      // All releases can read the JSON, so it stays unless a delta is much smaller.
+      // Prefer plain JSON, which all releases can read, unless the delta is much smaller.
       const json = printJson(part);
       return delta?.share && delta.share.length < json.length / 2 ? delta : { kind: "plain", json };
     };
     return isByLines ? { kind: "lines", lines: keptLines(value, next, keep) } : keep(value);
   }
 
-  /** Differs between writers that write different values. Those that write the same one need no ancestor. */
+  /**
+   * The x coordinate for this writer's secret shares of earlier values. Two shares reveal a value only if their
+   * coordinates differ, so it is a hash of the written value. Writers that write the same value get the same
+   * coordinate, but they do not conflict, and so need no ancestor.
+   */
   #sharePoint(): number {
     const { value } = this.written;
     return (this.#point ??= checksumOf(value, value.length, 0) || 1);
@@ -232,9 +252,13 @@ export class Recorder {
 }
 
 /**
- * Every writer that reads a conflict must decide it. So a later merge concludes from `open` that a version without a
- * record has changed the path. For an unknown path that would be wrong: another writer may have read more versions, and
- * merged them without a question. A counter keeps `open` anyway, because `summed` needs it to recognise equal decisions.
+ * The earlier value to record when a write resolves a conflict: normally `open`, which says that the path was in
+ * conflict.
+ *
+ * Every writer that reads a conflict must resolve it, so a later merge concludes from `open` that a concurrent version
+ * without a record has changed the path. For a conflict of the kind `unknown` that would be wrong: the other writer may
+ * have read more versions, and merged them without a conflict. So nothing is recorded then. A counter keeps `open`
+ * anyway, because `summed` needs it to recognize equal resolutions.
  */
 function keptOfOpen({ rules: { rule } }: Trail, { node }: Cursor): Kept | undefined {
   return node?.question?.kind === "unknown" && rule !== "sum" && rule !== "count" ? undefined : { kind: "open" };
@@ -248,7 +272,10 @@ function counted({ rules }: Trail, old: Cursor, next: Json | undefined, { receip
   return { base, totals, assigned, own: addDecimals(after, before, -1), receipt };
 }
 
-/** The old text as runs of lines of the new one, and the lines that only the old one has. */
+/**
+ * Encodes the old text as references to ranges of lines in the new text. Only the lines that the new text lacks are
+ * stored, in the form that `keep` gives them.
+ */
 function keptLines(old: string, next: string, keep: (line: string) => KeptValue): (KeptValue | Copy)[] {
   const lines = linesOf(next);
   const places = new Map(lines.map((line, at) => [line, at] as const).reverse());

@@ -33,8 +33,9 @@ import { writerSpans } from "../record/writers.js";
 type Written = Pick<MergeVersion, "value" | "contentType">;
 
 /**
- * The record for a write of `written` with the context of a read that returned `read`: all its versions, with or without
- * the tombstones. Undefined if the write gets none. The record is right only for a write with exactly that context.
+ * Makes the encoded change record for a write of `written`. `read` must have all versions that the writer's read
+ * returned, with or without the tombstones, and the record is valid only with that read's context. Returns undefined if
+ * the write gets no record, for example because its value is neither JSON nor text.
  */
 export function recordChanges(
   read: readonly MergeVersion[],
@@ -45,7 +46,10 @@ export function recordChanges(
   return recordOfWrite(read, written, rules, options, Skimmer);
 }
 
-/** The same record. A client seldom makes one, so it passes no skimmer, which keeps that code out of its bundle. */
+/**
+ * Like {@link recordChanges}, but the lazy decoder `skimmer` is optional. The client library seldom makes a record, so
+ * it passes none, which keeps that code out of its bundle.
+ */
 export function recordOfWrite(
   read: readonly MergeVersion[],
   written: Written,
@@ -78,7 +82,7 @@ export function encodedRecord(
   const hasReceipts = options.receipt !== undefined || versions.some((each) => receiptsIn(each.changes).length > 0);
   if (hasReceipts) thinReceipts(root, options.isSettled);
   const rulesAt = RulesAt.root(rules);
-  // Only counters need to know that the value began with a put.
+  // The root's tally only says that a put has overwritten the value's counters. Drop it if the bucket has no counters.
   if (root.entry?.tally?.totals.length === 0 && !rulesAt.has("sum")) root.entry = { ...root.entry, tally: undefined };
   const keepCounters = (): boolean => {
     const content = contentOf(written, text);
@@ -139,7 +143,10 @@ function changedRecord(
   return base && recordedWith(new Recorder(written, options, next.kind === "text"), trail, base, next.value, options);
 }
 
-/** The record of `next`, which follows `old` or what a schema has made of that. */
+/**
+ * Records the changes from `old` to `next`. If the writer's schema has added defaults to `old` or has migrated it (the
+ * option `start`), those differences are recorded as the schema's, and not as the writer's.
+ */
 export function recordedWith(
   recorder: Recorder,
   trail: Trail,

@@ -8,43 +8,55 @@ import { unappliedRules } from "../values/unapplied-rules.js";
 
 type Written = Pick<MergeVersion, "value" | "contentType">;
 
-/** A check parses the value. At this rate, that takes a few thousandths of a CPU. */
+/**
+ * How many bytes of values may be checked for each bucket, per millisecond. A check parses the value, and at this rate
+ * that takes a few thousandths of a CPU.
+ */
 const BYTES_PER_MS = 16;
-/** What a check costs apart from the value's size. */
+/** The fixed cost of a check, as bytes that are added to the value's size. */
 const OVERHEAD_BYTES = 1_024;
-/** What a quiet bucket can save up: 256 KiB. */
+/** For how long an idle bucket can save up its unused budget for checks. This amounts to 256 KiB. */
 const SAVED_MS = 16_384;
 
 export interface RuleWarning {
-  /** Names the bucket, the rule, the reason and the remedy, and nothing of the key or its value. */
+  /**
+   * The warning's message. It names the bucket, the rule, the reason and the remedy, and reveals nothing of the key or
+   * its value.
+   */
   readonly text: string;
-  /** False if this check has reported the bucket's rule before. */
+  /** False if the same `RuleCheck` has already warned about this rule of this bucket. */
   readonly isNew: boolean;
 }
 
 const NONE: readonly RuleWarning[] = [];
 
 export class RuleCheck {
-  /** By bucket: the time up to which its budget is spent. Only buckets with rules have an entry. */
+  /**
+   * The rate limit for each bucket, as the time up to which past checks have used its budget. A value is checked only
+   * if that time is not in the future. Only buckets with merge rules have an entry.
+   */
   readonly #spentUntilMs = new Map<string, number>();
   readonly #reported = new Set<string>();
 
-  /** `nowMs`: a monotonic clock. Without one there is no budget, and every value is checked. */
+  /** `nowMs` reads a monotonic clock. If it is missing, there is no rate limit, and every value is checked. */
   constructor(
     private readonly text: TextCodec,
     private readonly nowMs?: () => number,
   ) {}
 
-  /** The rules that do not apply to the value. Empty also if the budget is spent; `written` is then not called. */
+  /**
+   * Returns a warning for each of the bucket's merge rules that cannot apply to the written value. If the bucket has
+   * used up its budget for checks, the result is empty, and `written` is not called.
+   */
   warnings(bucket: string, settings: MergeSettings, written: () => Written | undefined): readonly RuleWarning[] {
     const { merge } = settings;
     if (merge === undefined) return NONE;
     const nowMs = this.nowMs?.() ?? Infinity;
     const spentMs = Math.max(this.#spentUntilMs.get(bucket) ?? -Infinity, nowMs - SAVED_MS);
     const version = spentMs > nowMs ? undefined : written();
-    // The writes that only change an expiry have no bytes.
+    // A write that only changes the expiry has no value to check.
     if (version === undefined || version.value.length === 0) return NONE;
-    // One large value must not use up the checks of the next minutes.
+    // Cap the cost, so that one large value does not prevent all checks for several minutes.
     const costMs = Math.min((version.value.length + OVERHEAD_BYTES) / BYTES_PER_MS, 2 * SAVED_MS);
     this.#spentUntilMs.set(bucket, spentMs + costMs);
     const reasons = this.#reasons(merge, settings.conflicts === "lww", version);

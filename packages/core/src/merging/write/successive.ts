@@ -14,7 +14,7 @@ import { isTupleChange } from "../sequences/tuples.js";
 import { contentsOf, sequenceKind, type Content } from "../sequences/sequence.js";
 import { inSameOrder, isKeyed, stepTo, takeApart } from "../values/shapes.js";
 
-/** What was read, the earlier save and the later one. */
+/** The value that was read, and the values of two successive saves that both have the context of that read. */
 export type SavedValues = readonly [read: Json | undefined, earlier: Json | undefined, later: Json | undefined];
 
 /**
@@ -29,14 +29,19 @@ export type SavedValues = readonly [read: Json | undefined, earlier: Json | unde
  */
 type Finding = "added" | "undone" | "continued" | "repeated" | "advanced" | "rivals";
 
-/** For one element or line: how many more times than the read the earlier (`first`) and the later save contain it. */
+/**
+ * For one list element or line: how many more copies of it the earlier save (`first`) and the later save (`second`)
+ * have than the value that was read. A negative number means that it was removed.
+ */
 interface Change {
   readonly key: string;
   readonly first: number;
   readonly second: number;
 }
 
-/** Changed lines are compared in pairs, so only this many of each save are considered. */
+/**
+ * At most this many changed lines of each save are considered, because each is compared with each of the other save.
+ */
 const LINES_MAX = 100;
 
 /**
@@ -47,8 +52,8 @@ export function continuesSave(values: SavedValues, rules: MergeRules): boolean {
   const found = new Set<Finding>();
   compare(values, RulesAt.root(rules), found, new Map());
   if (found.has("undone")) return !found.has("added") && !found.has("rivals");
-  // Saves that repeat a value would also merge correctly. But they would remain siblings, and a third save could then
-  // replace only one of them.
+  // Two saves that write the same value would also merge correctly. But they would remain siblings, and a third save
+  // could then replace only one of them. So the later one replaces the earlier in that case too.
   return found.has("continued") || (found.has("repeated") && !found.has("rivals"));
 }
 

@@ -12,66 +12,87 @@ import type { VersionVector } from "../../versions/version-vector.js";
 import type { ChangesSetting, MergeRules } from "../values/rules.js";
 import type { RecordOptions } from "../types.js";
 
-/** Plain data, because a worker process may get it. */
+/**
+ * The input of a function that computes a key's new versions from its present ones. It is plain data, because it may be
+ * sent to a worker process.
+ */
 export interface FunctionInput<Argument> {
   readonly argument: Argument;
-  /** What a reader would see: with tombstones, without expired values. */
+  /** The key's versions as a reader would see them: with tombstones, and without expired values. */
   readonly versions: readonly Sibling[];
-  /** All writes of the key that are known. */
+  /** The key's version vector, which covers all its writes that this replica knows of. */
   readonly vector: VersionVector;
-  /** Whether a majority of the owners was read. */
+  /** Whether `versions` come from a read of a majority of the key's replicas. */
   readonly isFromQuorum: boolean;
-  /** `done`: an earlier attempt has taken effect, so only the result is wanted. `retry`: one may still arrive. */
+  /**
+   * Which attempt of the call this is. `done` means that an earlier attempt has taken effect, so the function should
+   * only compute its result. `retry` means that no earlier attempt is known to have taken effect, but one still may.
+   */
   readonly attempt: "first" | "retry" | "done";
   readonly seen?: Seen | undefined;
   /**
-   * The values that the caller had read, and has sent along. It is set only if the key has no value now and the bucket
-   * has no TTL (kept-expiry.ts).
+   * The versions that the caller had read and has sent along, if the key has no value any more. An edit of a value that
+   * has expired in the meantime takes its lifetime from them (kept-expiry.ts). It is not set if the bucket has a TTL.
    */
   readonly gone?: readonly Sibling[] | undefined;
-  /** Whether the versions of this call's {@link Made.isPreparation} are written. */
+  /**
+   * True in the second run of a function whose first run has set {@link Made.isPreparation}. The versions of that run
+   * are written by now.
+   */
   readonly isPrepared: boolean;
-  /** For {@link NewVersion.operation}. Attempts share it only if they run on the same versions. */
+  /**
+   * The operation ID that the function may put into {@link NewVersion.operation}. Two attempts of a call get the same
+   * ID only if they run on the same versions.
+   */
   readonly operation: Operation | undefined;
   /**
-   * The name for the receipts of this call's increments, and the writes whose receipts may be dropped. See {@link
-   * countingOf}.
+   * The ID with which this call's increments are recorded, so that a retry counts once. `settled` covers the earlier
+   * writes whose receipts are no longer needed. See {@link countingOf}.
    */
   readonly receipt: Uint8Array | undefined;
   readonly settled: VersionVector | undefined;
   readonly nowMs: number;
-  /** The settings of the bucket and the node. */
+  /** `rules`, `changes` and `valueBytesMax` come from the settings of the bucket and the node. */
   readonly rules: MergeRules;
   readonly changes: ChangesSetting | undefined;
   readonly valueBytesMax: number;
 }
 
-/** The read that a call follows. */
+/** The read on which the caller has based its write. */
 export interface Seen {
   readonly context: CausalContext;
-  /** Undefined if they are no longer known. */
+  /** The versions that the read returned. Undefined if they are no longer known. */
   readonly versions: readonly Sibling[] | undefined;
-  /** The versions that the caller has sent along, if they are not exactly those. The response to a write has the whole key. */
+  /**
+   * The versions that the caller has sent along, if they are not exactly those that `context` covers. That can happen
+   * if it got them in the response to a write, which has all versions of the key.
+   */
   readonly sent?: readonly Sibling[] | undefined;
 }
 
 export interface NewVersion {
-  /** Undefined makes a tombstone. */
+  /** The value to store. If it is undefined, the new version is a tombstone. */
   readonly value: Uint8Array | undefined;
   readonly contentType?: string | undefined;
-  /** By default all that is known of the key. New versions never replace each other. */
+  /**
+   * The causal context of the versions that this one replaces. By default it replaces all known versions of the key.
+   * The new versions of one call never replace each other.
+   */
   readonly replaces?: CausalContext | undefined;
-  /** As in a put: without either, the bucket's TTL applies. */
+  /** When the version expires. As in a put, the bucket's TTL applies if neither this nor `ttlSeconds` is set. */
   readonly expiresAtMs?: number | undefined;
   readonly ttlSeconds?: number | undefined;
   readonly changes?: Uint8Array | undefined;
   /**
-   * Set for a copy. Its record is stored even if the bucket has turned records off, because it holds what the
-   * original's clock told a merge.
+   * Set if an import or an undo has copied this version. Its change record is stored even if the bucket has turned
+   * records off, because a merge needs it in place of the original's clock.
    */
   readonly isCopy?: boolean | undefined;
   readonly writer?: string | undefined;
-  /** It only repeats the versions that it replaces, and is no newer than they are. Equal touches of several owners are one version. */
+  /**
+   * Set if the write only renews the expiry. Such a version repeats the value of those that it replaces, and does not
+   * count as a newer change. If several replicas make the same touch, the results become one version.
+   */
   readonly isTouch?: boolean | undefined;
   /**
    * Versions with the same operation are one write: readers see one, and replacing it removes the others (I13). A version
@@ -80,17 +101,30 @@ export interface NewVersion {
   readonly operation?: Operation | undefined;
 }
 
+/** What a function on a key's versions returns. */
 export interface Made {
-  /** The oldest first. */
+  /** The new versions to store, the oldest first. */
   readonly versions: readonly NewVersion[];
   readonly result?: Uint8Array | undefined;
-  /** The function wants to run again when these versions have their dots. A call may ask that once. */
+  /**
+   * Set to have the function run a second time, once these versions are written and have their dots. A call may ask for
+   * that only once.
+   */
   readonly isPreparation?: boolean;
-  /** The result does not show all versions, so a context that comes with it must replace none. */
+  /**
+   * Set if `result` does not reflect all versions of the key, as when they conflict. The context in the response must
+   * then cover no version, so that a write based on the result replaces none.
+   */
   readonly isDraft?: boolean;
-  /** The new versions have changes that the caller has not seen, so its next write needs the context of this one again. */
+  /**
+   * Set if the new versions include changes that the caller has not seen. The caller's next write must then use the
+   * same context as this call, so that it does not undo them.
+   */
   readonly keepsContext?: boolean;
-  /** The write may close questions without being a decision. The candidates that it discards go into the key's history. */
+  /**
+   * Set if the write may close conflicts without explicitly resolving them. The conflicting values that it discards are
+   * then saved in the key's history.
+   */
   readonly mayDiscard?: boolean;
 }
 
@@ -102,11 +136,12 @@ export interface Made {
 export type ReadNeed = "quorum" | "one-replica" | "nothing";
 
 /**
- * Nodes of different releases call it by its name, so its meaning and its encoding must never change. If `run` fails,
- * the call is refused.
+ * A named function that a replica runs on the versions of an eventually consistent key, to compute new ones. Nodes of
+ * different releases call it by its name, so its meaning and the encoding of its argument must never change. If `run`
+ * fails, the call is rejected.
  */
 export interface VersionsFunction<Argument> extends Computation<FunctionInput<Argument>, Made> {
-  /** Default: `quorum`. */
+  /** How many replicas must be read before the function runs with this argument. The default is `quorum`. */
   needs?(argument: Argument): ReadNeed;
   write(writer: Writer, argument: Argument): void;
   /** @throws MalformedError */
