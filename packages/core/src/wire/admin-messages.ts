@@ -1,4 +1,4 @@
-/** Messages by which a member learns that another one has an administrative change on disk (decision 61). */
+/** Messages by which a member learns that another member has stored an administrative change on disk (decision 61). */
 import { readStamp } from "../base/hlc.js";
 import { declared, reply, request } from "./descriptor.js";
 import { fields, list, string, uvarint, type Field, type ValueOf } from "./fields.js";
@@ -6,15 +6,21 @@ import { fields, list, string, uvarint, type Field, type ValueOf } from "./field
 const stamp: Field<number> = { write: uvarint.write, read: readStamp };
 
 export const adminMessages = declared({
-  /** Is answered when all facts that have arrived before are on disk. `deleted`: buckets whose deletion is asked about. */
+  /**
+   * Asks a member to respond once all facts that it received before this request are on its disk. `deleted` names
+   * deleted buckets, and the response says which of them the member has not finished deleting.
+   */
   "facts-kept": request({ number: 110, size: "any", carries: "no-state", ...fields({ deleted: list(string) }) }),
   "facts-kept-said": reply({
     number: 111,
     size: "any",
     ...fields({
-      /** Above the stamps of all writes that the member has coordinated. */
+      /**
+       * A hybrid logical clock timestamp that is higher than those of all writes that the responding member has
+       * coordinated.
+       */
       stamp,
-      /** Those of `deleted` of which the member still has keys, or knows settings. */
+      /** The buckets from the request's `deleted` list for which the responding member still has keys or settings. */
       unfinished: list(string),
     }),
   }),

@@ -42,8 +42,8 @@ import { pageRequest } from "./page-request.js";
 const keyWithState = fields({
   key: string,
   /**
-   * The state on which a majority of the key's owners agrees. Empty if the key must be read alone: it has siblings, is large, will expire, or its owners
-   * differ.
+   * The key's state, if a majority of its owners agree on it. Empty if the client must fetch this key with a separate
+   * get, because it has siblings, is large, will expire, or differs between its owners.
    */
   state: blob,
 });
@@ -52,10 +52,10 @@ export type KeyWithState = ValueOf<typeof keyWithState>;
 const conflict = fields({
   bucket: string,
   key: string,
-  /** In an ordered bucket. */
+  /** The item's sort key, if the bucket is ordered. It is encoded after the whole page, by `conflictPageWithSorts`. */
   sort: unsent<string>(),
   siblings: uvarint,
-  /** Milliseconds since the epoch. */
+  /** When the conflict began, in milliseconds since the epoch. */
   since: uvarint,
 });
 export type ClientConflict = ValueOf<typeof conflict>;
@@ -67,7 +67,10 @@ const conflictPage = fields({
   total: uvarint,
 });
 
-/** The sort keys follow the page, where release 0.1 does not look. */
+/**
+ * Encodes a page of conflicts, followed by the sort key of each conflict. The sort keys come last because release 0.1
+ * does not know them, and ignores bytes after the page.
+ */
 const conflictPageWithSorts: typeof conflictPage = {
   write(writer, page) {
     conflictPage.write(writer, page);
@@ -110,7 +113,10 @@ const ttlChange: Field<number | null | undefined> = {
   },
 };
 
-/** `merge`, `changes`, `consistency` and `ordered` as a JSON object. Release 0.1 has none of them. */
+/**
+ * The bucket settings that release 0.1 does not have (such as `merge`, `changes`, `consistency` and `ordered`), as the
+ * text of a JSON object. An empty text means that there are none.
+ */
 const moreSettings = mapped(
   since(2, string, ""),
   (json: string | undefined) => json ?? "",
@@ -120,11 +126,11 @@ const moreSettings = mapped(
 const rareMessages = declared({
   /** Asks for a page of a bucket's keys in the whole cluster. */
   "client-list": clientRequest({ number: 80, size: "small", needs: "list", ...pageRequest }),
-  /** `cursor`: that of the next page; empty if this was the last one. */
+  /** A page of keys. `cursor` fetches the next page, and is empty if this was the last page. */
   "client-listed": unserved({ number: 81, size: "any", ...fields({ keys: list(string), cursor: string }) }),
   /** Asks for a page of a bucket's keys with their states, for an export. */
   "client-states": clientRequest({ number: 89, size: "small", needs: ["list", "read"], ...pageRequest }),
-  /** `cursor`: that of the next page; empty if this was the last one. */
+  /** A page of keys with their states. `cursor` fetches the next page, and is empty if this was the last page. */
   "client-states-said": unserved({ number: 90, size: "any", ...fields({ keys: list(keyWithState), cursor: string }) }),
   /** Asks for a page of the keys in conflict. An empty bucket means all buckets, an empty cursor the first page. */
   "client-conflicts": clientRequest({
@@ -133,11 +139,14 @@ const rareMessages = declared({
     needs: "list",
     ...fields({
       bucket: string,
-      /** The node adds it from the scope of the client's token. */
+      /**
+       * Set if the request names no bucket, the client's token covers a single name, and a DynamoDB table has that
+       * name. It is then the bucket with that table's items. This is never sent: the node fills it in.
+       */
       tableBucket: unsent<string>(),
       limit: uvarint,
       cursor: string,
-      /** Also the keys whose one value has raced a delete. */
+      /** Whether to also list keys that have only one value, which was written concurrently with a delete. */
       deletes: mapped(announcedBy(4, flag), trueOrAbsent, trueOrAbsent),
     }),
     protocol: ({ deletes }) => (deletes === true ? 4 : 2),
@@ -160,7 +169,7 @@ const rareMessages = declared({
       more: moreSettings,
     }),
   }),
-  /** Deletes a bucket's keys and settings. The answer has the default settings. */
+  /** Deletes a bucket's keys and settings. The response shows the bucket with the default settings. */
   "client-delete-bucket": clientRequest({
     number: 112,
     size: "small",
@@ -190,14 +199,14 @@ export type ClientBucketSaid = ValueOf<(typeof rareMessages)["client-bucket-said
 export interface PutEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** 16 bytes. */
+  /** The write's idempotency key, 16 bytes long. */
   readonly operationId: Uint8Array;
 }
 
 /**
- * Writes many values of one bucket at once, most often new keys. Each has the same effect as a put without a context, a
- * W and a TTL of its own. The coordinator writes those that can take the fast path, and the client sends the others
- * again, one by one.
+ * Writes many values to one bucket in a single request, usually to new keys. Each entry has the same effect as a put
+ * that gives no causal context, no W and no TTL. The coordinator writes only the entries that can take the fast path.
+ * The client sends the remaining entries again as separate puts.
  */
 export interface ClientPuts {
   readonly kind: "client-puts";
@@ -205,29 +214,38 @@ export interface ClientPuts {
   readonly contentType: string;
   /** The client's name, to be stored with each version; empty if it has none. */
   readonly writer: string;
-  /** Whether the answer must contain receipts. An import needs none, and each one costs a keyed hash. */
+  /**
+   * Whether the response must contain a {@link PutReceipt}, with the causal context, for each stored value. An import
+   * does not need them, and each one costs a keyed hash.
+   */
   readonly withReceipts: boolean;
   readonly entries: readonly PutEntry[];
 }
 
 /**
- * `stored`: the write is on W disks. `alone`: nothing was written, because this key needs a put of its own. `unknown`:
- * fewer than W owners confirmed the write in time. A put with the same operation id, marked as a retry, completes it.
+ * The possible results for one entry of a `client-puts` request.
+ * - `stored`: the write is on W disks.
+ * - `alone`: nothing was written, and the client must send this entry as a separate put.
+ * - `unknown`: fewer than W owners confirmed the write in time. The client completes it with a put that has the same
+ *   operation id and is marked as a retry.
  */
 export const putResults = ["stored", "alone", "unknown"] as const;
 export type PutResult = (typeof putResults)[number];
 
-/** What the answer to a single put would say of a stored value: its context, and on how many disks it had to be. */
+/**
+ * What the response to a single put would say about a stored value: its causal context, and how many replicas had to
+ * store it.
+ */
 export interface PutReceipt {
   readonly context: Uint8Array;
   readonly needed: number;
 }
 
-/** The results in the order of the entries. */
+/** The response to {@link ClientPuts}. It has one result for each entry of the request, in the same order. */
 export interface ClientPutsSaid {
   readonly kind: "client-puts-said";
   readonly results: readonly PutResult[];
-  /** If they were asked for: one for each result `stored`, in the same order. */
+  /** One receipt for each `stored` result, in the same order. Empty unless the request set `withReceipts`. */
   readonly receipts: readonly PutReceipt[];
 }
 

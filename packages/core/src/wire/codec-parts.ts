@@ -18,7 +18,10 @@ export function readOneOf<T extends string>(reader: Reader, values: readonly T[]
   return value;
 }
 
-/** Up to eight flags in one byte, least significant first. Reading refuses flags that this version does not know. */
+/**
+ * Writes up to eight flags into one byte, least significant bit first. The decoder rejects a byte with flags that it
+ * does not know.
+ */
 export function writeFlags(writer: Writer, ...flags: readonly boolean[]): void {
   let bits = 0;
   for (let index = 0; index < flags.length; index++) if (flags[index] === true) bits |= 1 << index;
@@ -30,7 +33,10 @@ export function readFlags(reader: Reader, count: number): (index: number) => boo
   return (index) => hasFlag(bits, index);
 }
 
-/** As {@link readFlags}, for messages that are read so often that a function for each costs. */
+/**
+ * Like {@link readFlags}, but returns the byte itself, to be tested with `hasFlag`. Frequent messages use this to avoid
+ * allocating a closure.
+ */
 export function readBits(reader: Reader, count: number): number {
   const bits = reader.u8();
   if (bits >>> count !== 0) throw new MalformedError(`unknown flags ${bits.toString(2)}`);
@@ -41,7 +47,10 @@ export function hasFlag(bits: number, index: number): boolean {
   return ((bits >>> index) & 1) === 1;
 }
 
-/** 0: the bucket's default; 1 to 99: that number; 101 to 103: one, quorum, all. */
+/**
+ * Writes a quorum (R or W) as one byte: 0 for the bucket's default, 1 to 99 for that number, and 101 to 103 for `one`,
+ * `quorum` and `all`.
+ */
 export function writeQuorum(writer: Writer, quorum: QuorumArg | undefined): void {
   if (quorum === undefined) writer.u8(0);
   else if (typeof quorum === "number") writer.u8(quorum);
@@ -63,8 +72,9 @@ export function writeList<T>(writer: Writer, items: readonly T[], write: (item: 
 }
 
 /**
- * `most`: how many items a correct sender may send. An item of two bytes takes 250 in memory once it is decoded, so the size of a frame alone limits neither
- * memory nor time (I168).
+ * Reads a count, and then that many items. A count above `most` is rejected before any item is decoded. The limit on a
+ * frame's size is not enough to bound memory and time, because an item of two bytes can take 250 bytes of memory once
+ * it is decoded (I168).
  */
 export function readList<T>(reader: Reader, read: () => T, most: number = sharedLimits.listItemsMax): T[] {
   const items: T[] = [];
@@ -72,7 +82,10 @@ export function readList<T>(reader: Reader, read: () => T, most: number = shared
   return items;
 }
 
-/** An optional last field is left out where it is empty, so that each message has one encoding. */
+/**
+ * Rejects an optional last field that was sent although it is empty. Encoders must omit such a field, so that each
+ * message has exactly one encoding.
+ */
 export function present<T extends { readonly length: number }>(field: T): T {
   if (field.length === 0) throw new MalformedError("an empty field at the end");
   return field;
@@ -83,7 +96,7 @@ export function writeSort(writer: Writer, sort: string | undefined): void {
   if (sort !== undefined) writer.string(sort);
 }
 
-/** Adds what {@link writeSort} wrote to the names of a key. */
+/** Reads the optional sort key that {@link writeSort} wrote, and returns `names` with it added as `sort`. */
 export function withSort<T extends object>(reader: Reader, names: T): T & { readonly sort?: string } {
   return readFlags(reader, 1)(0) ? { ...names, sort: reader.string() } : names;
 }

@@ -1,11 +1,18 @@
-/** Messages by which members take their snapshots at a common moment (node/backups/cuts.ts). */
+/**
+ * Messages by which all members take their backup snapshots at a consistent point, called a *cut*
+ * (node/backups/cuts.ts).
+ */
 import { declared, reply, request } from "./descriptor.js";
 import { fields, list, oneOf, string, u48, type ValueOf } from "./fields.js";
 
 export const cutSteps = ["prepare", "take", "end"] as const;
 
 export const cutMessages = declared({
-  /** One step of a cut. Without a request id, `take` is a marker: what follows on its connection is from after the cut. */
+  /**
+   * Asks a member to perform one step of a *cut*, a consistent snapshot of the whole cluster. A `take` without a
+   * request id is a Chandy-Lamport marker: it says that everything after it on this connection was sent after the
+   * sender took its snapshot.
+   */
   cut: request({
     number: 210,
     protocol: 3,
@@ -13,20 +20,26 @@ export const cutMessages = declared({
     senders: ["member", "answering"],
     carries: "no-state",
     ...fields({
-      /** 48 random bits. */
+      /** Identifies this cluster-wide snapshot. It is 48 random bits. */
       cutId: u48,
       step: oneOf(cutSteps),
     }),
   }),
-  /** The step is done. The lists are empty except at the end. */
+  /**
+   * Confirms that the member has performed a step of a cluster-wide snapshot. Both lists are empty, except in the
+   * response to the step `end`.
+   */
   "cut-reply": reply({
     number: 211,
     protocol: 3,
     size: "list",
     ...fields({
-      /** The instances from which the member has received anything between `prepare` and its snapshot. */
+      /**
+       * The instance ids of the nodes from which the member received any message between the step `prepare` and its
+       * snapshot.
+       */
       heard: list(u48),
-      /** The members that it knew at its snapshot. */
+      /** The names of the members that the responding member knew when it took its snapshot. */
       members: list(string),
     }),
     check: ({ members }, valid) => valid.each(members, (name) => valid.member(name)),

@@ -1,50 +1,66 @@
 /**
- * A descriptor says all that is static about one kind of message. The codecs, the frames that a connection allows, the
- * checks, the rights of clients and the dispatch all read it.
+ * A descriptor holds everything that is fixed about one kind of message: its number, size class, allowed senders,
+ * required permissions, validation, encoder and decoder. Frame parsing, validation, access control and dispatch all use
+ * it.
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Flat } from "./fields.js";
 
 /**
- * `stranger`: either side before its greeting. `challenged`: the side that must prove its greeting. `client`, `joiner` and
- * `member`: the side that opened the connection, by its greeting. `answering`: the side that accepted it, after its
- * greeting: it sends replies and gossip.
+ * The role of one side of a connection, which determines the kinds of message that it may send.
+ * - `stranger`: either side, before it has sent its greeting (`hello`).
+ * - `challenged`: the side that has greeted, and must still prove its identity.
+ * - `client`, `joiner` and `member`: the side that opened the connection, by the role in its greeting. A joiner is a
+ *   node that asks to join the cluster.
+ * - `answering`: the side that accepted the connection, after its greeting. It sends responses and gossip.
  */
 export type Sender = "stranger" | "challenged" | "client" | "joiner" | "member" | "answering";
 
-/** Messages without lists and values, messages with lists of keys or partitions, and messages as large as any may be. */
+/**
+ * The size class of a message, which limits its frame. `small` is for messages without lists or values, `list` for
+ * those with lists of keys or partitions, and `any` allows the largest frame.
+ */
 export type Size = "small" | "list" | "any";
 
 /**
- * Who takes a message that arrives. `handler`: a case in node/dispatch.ts or node/client-service.ts. `caller`: the
- * request of this node that waits for it. `connection`: the handshake, a joining node or a client; a member ignores it.
+ * Which code processes a message when it arrives.
+ * - `handler`: a case in node/dispatch.ts or node/client-service.ts.
+ * - `caller`: the code on this node that sent the request, and is waiting for this response.
+ * - `connection`: the handshake, a joining node or a client. A running member ignores such a message.
  */
 export type Taker = "handler" | "caller" | "connection";
 
-/** Those rights of access/rights.ts that a message can need. */
+/** The permissions from access/rights.ts that a message can require. */
 type Right = "read" | "write" | "list" | "configure";
 
 /** The protocol of a client's greeting, and of every message that has not changed since release 0.2.0. */
 export const BASE_PROTOCOL = 2;
 
-/** For a message with later fields that it seldom has. Without them, earlier releases must still be able to read it. */
+/**
+ * Computes the protocol version of a frame from its message. This is for messages with rarely used fields from a later
+ * protocol: a message without those fields gets the older version, so that earlier releases can still read it.
+ */
 interface Later<M> {
   protocolOf(this: void, message: M): number;
 }
 
 type Problem = string | undefined;
 
-/** The checks of values, which need what only a node knows (node/rpc/message-check.ts). Each returns what is wrong. */
+/**
+ * Validators for the values in a message. The node implements them (node/rpc/message-check.ts), because they depend on
+ * its configuration, such as the number of partitions. Each returns a description of the problem, or undefined if the
+ * value is valid.
+ */
 export interface ValueChecks {
   id(id: Uint8Array): Problem;
   ids(items: readonly { readonly id: Uint8Array }[]): Problem;
-  /** The beginning of ids, with at least their bucket. */
+  /** Checks a prefix of key ids, which must contain at least the bucket's name. */
   idPrefix(prefix: Uint8Array): Problem;
   idIn(partition: number, id: Uint8Array): Problem;
   bucket(name: string): Problem;
   member(name: string): Problem;
   partition(partition: number): Problem;
-  /** From 1 to the limit of this name. */
+  /** Checks that `count` is between 1 and the configured limit with the name `limit`. */
   count(count: number, limit: "listLimitMax" | "indexEntriesMax" | "verifyRecordsMax" | "startsMax"): Problem;
   hashes(hashes: readonly bigint[]): Problem;
   hashesIn(partition: number, hashes: readonly bigint[]): Problem;
@@ -56,29 +72,48 @@ export interface ValueChecks {
 }
 
 export interface Descriptor<M, T extends Taker = Taker> {
-  /** Fixed by the wire protocol: never changed, and never used again. */
+  /**
+   * The byte that identifies this kind of message in a frame. It never changes, and is never reused for another kind.
+   */
   readonly number: number;
-  /** The protocol in which this kind last changed. Its frames carry that number, so earlier releases go on reading them. */
+  /**
+   * The protocol version in which this kind of message last changed. Its frames carry that version instead of the
+   * newest one, so that earlier releases can still read them.
+   */
   readonly protocol: number | Later<M>["protocolOf"];
   readonly size: Size;
   readonly senders: readonly Sender[];
   readonly taker: T;
   /**
-   * A request that carries `states` of keys counts as in flight until it is answered, and for a while after its sender
-   * has given it up. Tombstones are removed only when no older state is in flight (I50). `writes` are states that
-   * coordinators go on sending while a replica does not answer, so a replica whose disk is behind refuses them.
+   * Whether the request contains key states.
+   * - `no-state`: it contains none.
+   * - `states`: it does, so it counts as in flight until its response arrives, and for a while after its sender has
+   *   given up on it. That matters because a tombstone may be removed only when no older state is in flight (I50).
+   * - `writes`: like `states`, but coordinators keep sending more of these requests while a replica does not respond.
+   *   So a replica whose disk has a backlog rejects them.
    */
   readonly carries: "no-state" | "states" | "writes";
-  /** What a client needs to send it (I156); undefined if it is no request of clients. */
+  /**
+   * The permissions that a client needs to send this message (I156). `credential` means that any valid token is enough.
+   * Undefined if the message is not a client request.
+   */
   readonly needs: "credential" | Right | readonly Right[] | undefined;
-  /** What is wrong with the values that a member has sent (I160). */
+  /**
+   * Validates the values in a message from another member. Returns a description of the problem, or undefined (I160).
+   */
   check(this: void, message: M, valid: ValueChecks): Problem;
   write(this: void, writer: Writer, message: M): void;
-  /** `protocol`: that of the sender, whose messages lack the fields that later ones have added at the end. */
+  /**
+   * Decodes the message. `protocol` is the version in its frame: a message of an older version lacks the fields that
+   * later versions have appended.
+   */
   read(this: void, reader: Reader, protocol: number): M;
 }
 
-/** The types of the messages in a table of descriptors, or of those with one taker. */
+/**
+ * The union of the message types in a table of descriptors. With `T`, only the messages that have this {@link Taker}
+ * are included.
+ */
 export type Described<Table, T extends Taker = Taker> = {
   [K in keyof Table]: Table[K] extends { readonly taker: T; read(reader: Reader, protocol: number): infer M }
     ? M
@@ -88,7 +123,10 @@ export type Described<Table, T extends Taker = Taker> = {
 type Given<M> = Pick<Descriptor<M>, "number" | "size" | "write" | "read"> &
   Partial<Pick<Descriptor<M>, "protocol" | "senders" | "carries" | "check">>;
 
-/** What a member, or a node that joins, sends to a member of its own accord. */
+/**
+ * Describes a message that a member or a joining node sends to a member on its own initiative, rather than as a
+ * response.
+ */
 export function request<M>(given: Given<M> & Pick<Descriptor<M>, "carries">): Descriptor<M, "handler"> {
   return described(given, "handler", "member");
 }
@@ -99,12 +137,15 @@ export function clientRequest<M>(
   return described(given, "handler", "client", given.needs);
 }
 
-/** An answer for which a member may wait. */
+/** Describes a response that is delivered to the member that sent the request and is waiting for it. */
 export function reply<M>(given: Given<M>): Descriptor<M, "caller"> {
   return described(given, "caller", "answering");
 }
 
-/** A greeting, or an answer that only a client or a joining node gets. */
+/**
+ * Describes a message that a running member does not dispatch: part of the handshake, or a response that only a client
+ * or a joining node receives.
+ */
 export function unserved<M>(given: Given<M>): Descriptor<M, "connection"> {
   return described(given, "connection", "answering");
 }
@@ -115,7 +156,10 @@ type WithKinds<Table> = {
     : never;
 };
 
-/** For messages that are declared by their fields (fields.ts): each gets its name in the table as its `kind`. */
+/**
+ * Completes a table of descriptors that were declared as lists of fields (fields.ts). It wraps each decoder, so that a
+ * decoded message gets its name in the table as its `kind`.
+ */
 export function declared<Table extends Readonly<Record<string, Pick<Descriptor<object>, "read">>>>(
   table: Table,
 ): WithKinds<Table> {
@@ -128,7 +172,10 @@ export function declared<Table extends Readonly<Record<string, Pick<Descriptor<o
 
 const noProblem = (): undefined => undefined;
 
-/** All descriptors get the same fields in the same order, because they are read for every frame. */
+/**
+ * Builds a descriptor and fills in the defaults. All descriptors get the same properties in the same order, which keeps
+ * property access fast in the JavaScript engine. They are read for every frame.
+ */
 function described<M, T extends Taker>(
   given: Given<M>,
   taker: T,

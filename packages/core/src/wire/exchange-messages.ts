@@ -6,7 +6,7 @@ import { MalformedError, type Reader } from "../base/bytes.js";
 import { declared, reply, request, type Described } from "./descriptor.js";
 import { blob, fields, flag, list, oneOf, optional, u64, u8, uvarint, type Field, type ValueOf } from "./fields.js";
 
-/** A node of the hash tree that differs (merkle/prefix.ts). */
+/** Identifies a node of the Merkle tree whose hash differs between the two replicas (merkle/prefix.ts). */
 const branchNode = fields({
   level: u8,
   path: uvarint,
@@ -18,7 +18,10 @@ export type BranchNode = ValueOf<typeof branchNode>;
 const keyDigests = list(fields({ hash: u64, digest: u64 }));
 export type KeyDigest = ValueOf<typeof keyDigests>[number];
 
-/** The sums of a node's sixteen children, or the keys below the node. */
+/**
+ * What a replica reports about one Merkle tree node: either the sums (hashes) of the node's sixteen children, or the
+ * keys below the node.
+ */
 export type BranchedNode =
   | { readonly kind: "children"; readonly sums: readonly bigint[] }
   | { readonly kind: "keys"; readonly keys: readonly KeyDigest[] };
@@ -26,7 +29,10 @@ export type BranchedNode =
 const nodeKind = oneOf(["children", "keys"]);
 const CHILDREN = 16;
 
-/** Many of the sixteen children are empty: a bit mask says which sums follow. */
+/**
+ * Encodes a {@link BranchedNode}. Many of a node's sixteen children are empty, so only non-zero sums are sent, after a
+ * bit mask that says which they are.
+ */
 const branchedNode: Field<BranchedNode> = {
   write(writer, node) {
     nodeKind.write(writer, node.kind);
@@ -53,13 +59,18 @@ const namedState = fields({ id: blob, body: blob });
 export type NamedState = ValueOf<typeof namedState>;
 
 export const exchangeMessages = declared({
-  /** Begins an exchange: sends the sum over all partitions that both own. */
+  /**
+   * Begins an anti-entropy exchange. It sends the sum of the Merkle tree roots of all partitions that both members own.
+   */
   compare: request({
     number: 60,
     size: "small",
     carries: "no-state",
     ...fields({
-      /** The partitions that `sum` covers, one bit each. Undefined: the receiver's own set, if its hash is `setHash`. */
+      /**
+       * The partitions that `sum` covers, one bit each. If it is undefined, the receiver uses its own set of shared
+       * partitions, provided that this set has the hash `setHash`.
+       */
       set: optional(blob),
       setHash: u64,
       sum: u64,
@@ -70,15 +81,20 @@ export const exchangeMessages = declared({
     size: "small",
     ...fields({
       /**
-       * `differs`: the receiver expects `branch` questions. `busy`: it is in another exchange. `other-set`: it would
-       * compare other partitions, those in `set`.
+       * The result of comparing the sums.
+       * - `same`: the sums are equal.
+       * - `differs`: they are not, and the responding member now expects `branch` requests.
+       * - `busy`: the responding member is in another exchange.
+       * - `other-set`: it would compare different partitions, which it lists in `set`.
        */
       verdict: oneOf(["same", "differs", "busy", "other-set"]),
-      /** Empty except with `other-set`. */
+      /**
+       * The partitions that the responding member would compare, one bit each. Empty unless the verdict is `other-set`.
+       */
       set: blob,
     }),
   }),
-  /** Asks for the next level below some nodes. Without nodes it ends the exchange. */
+  /** Asks for the next level of the Merkle tree below the given tree nodes. An empty list ends the exchange. */
   branch: request({
     number: 62,
     size: "list",
@@ -86,9 +102,15 @@ export const exchangeMessages = declared({
     ...fields({ nodes: list(branchNode) }),
     check: ({ nodes }, valid) => valid.treeNodes(nodes.length),
   }),
-  /** In the order of the question. Empty if the receiver is no longer in an exchange with the sender. */
+  /**
+   * The response to `branch`, with one entry for each requested tree node, in the same order. Empty if the responding
+   * member is no longer in an exchange with the requester.
+   */
   branched: reply({ number: 63, size: "list", ...fields({ nodes: list(branchedNode) }) }),
-  /** Asks again for the digests of keys that differed: writes that were in flight have arrived by now (known disaster 25). */
+  /**
+   * Asks again for the digests of keys that differed. A difference may only have been a write in flight, which has
+   * arrived by now and needs no repair (known disaster 25).
+   */
   recheck: request({
     number: 64,
     size: "list",
@@ -96,7 +118,10 @@ export const exchangeMessages = declared({
     ...fields({ hashes: list(u64) }),
     check: ({ hashes }, valid) => valid.hashes(hashes),
   }),
-  /** One digest for each hash of the request, in its order. 0: there is no record, or it is marked as reaped. */
+  /**
+   * One digest for each key hash in the `recheck` request, in the same order. A digest of 0 means that there is no
+   * record, or that the record is marked as reaped.
+   */
   rechecked: reply({ number: 65, size: "list", ...fields({ digests: list(u64) }) }),
   /** Sends states to merge, and asks for the states of other keys by their hashes. */
   merge: request({
@@ -110,16 +135,25 @@ export const exchangeMessages = declared({
     number: 67,
     size: "any",
     ...fields({
-      /** How many of the states were stored durably. The others met a full disk, or the receiver does not own them. */
+      /**
+       * How many of the request's states were stored durably. The others were not, because the disk was full or the
+       * responding member does not own their keys.
+       */
       kept: uvarint,
-      /** The receiver's states of these keys where they contain more than was sent, and the states asked for. */
+      /**
+       * The states that the request asked for in `wanted`, and the responding member's state of each key for which it
+       * knows more than the request contained.
+       */
       states: list(namedState),
-      /** False if not all states asked for fitted into this reply. */
+      /** False if some of the requested states did not fit into this response. */
       complete: flag,
     }),
     check: ({ states }, valid) => valid.ids(states),
   }),
-  /** Starts anti-entropy with all other owners now (`start`), or asks for its progress. */
+  /**
+   * With `start`, makes the receiver begin anti-entropy with all other owners now. Without it, only asks for the
+   * progress of that repair.
+   */
   repair: request({ number: 68, size: "small", carries: "no-state", ...fields({ start: flag }) }),
   "repair-status": reply({
     number: 69,
@@ -129,9 +163,9 @@ export const exchangeMessages = declared({
       exchanges: uvarint,
       keysRepaired: uvarint,
       bytesSent: uvarint,
-      /** Milliseconds since the epoch; 0 if it never finished. */
+      /** When the last repair finished, in milliseconds since the epoch; 0 if none has finished. */
       finishedAt: uvarint,
-      /** How many other owners this run has compared with, and how many there are. */
+      /** `done` is the number of other owners that this repair has compared with so far, out of `total`. */
       done: uvarint,
       total: uvarint,
     }),

@@ -5,7 +5,10 @@ import { readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
 import { readTrace, writeTrace } from "./trace-codec.js";
 
 const effects = ["none", "unknown"] as const;
-/** Clients of 0.1 and 0.2 can't read the code `bucket-linked`. So it travels as `bad-parameter`, with this before the text. */
+/**
+ * Clients of releases 0.1 and 0.2 can't decode the failure code `bucket-linked`. So that failure is sent with the code
+ * `bad-parameter`, and with this prefix before its text.
+ */
 const LINKED = "bucket-linked: ";
 
 export function writeFailure(writer: Writer, failure: Failure): void {
@@ -25,7 +28,10 @@ export function writeFailure(writer: Writer, failure: Failure): void {
   if (trace !== undefined) writeTrace(writer, trace);
 }
 
-/** Released members send only the text. This is the one place where a failure's text becomes its `reason`. */
+/**
+ * Derives a failure's `reason` from its text. The wire format has no field for the reason, because released members
+ * send only the text. No other code interprets that text.
+ */
 function reasonOf(detail: string): FailureReason | undefined {
   if (detail.startsWith(USER_SHARE)) return "user-share";
   return (Object.keys(reasonTexts) as (keyof typeof reasonTexts)[]).find((reason) => reasonTexts[reason] === detail);

@@ -1,4 +1,4 @@
-/** The answer to any request that has failed. */
+/** The response to any request that has failed. */
 import type { Failure } from "../base/failure.js";
 import { reply } from "./descriptor.js";
 import { readFailure, writeFailure } from "./failure-codec.js";

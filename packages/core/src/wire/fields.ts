@@ -1,17 +1,24 @@
 /**
- * Declares a message as one list of fields, in their order on the wire. Its type, its encoder and its decoder follow from that list.
+ * Declares a message as one list of fields, in their order on the wire. Its type, its encoder and its decoder follow
+ * from that list.
  *
- *     const page = fields({ more: flag, hashes: list(u64), epoch: since(2, uvarint, 0) });
- *     type Page = ValueOf<typeof page>; // { more: boolean; hashes: readonly bigint[]; epoch: number }
+ * ```ts
+ * const page = fields({ more: flag, hashes: list(u64), epoch: since(2, uvarint, 0) });
+ * type Page = ValueOf<typeof page>; // { more: boolean; hashes: readonly bigint[]; epoch: number }
+ * ```
  *
- * Each field costs an indirect call. So the messages on the path of requests have a `write` and a `read` by hand.
+ * Each field costs an indirect call. So the messages on the hot path of reads and writes do not use this, and have
+ * explicit `write` and `read` functions instead.
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { hasFlag, readBits, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
 
 export interface Field<T> {
   write(this: void, writer: Writer, value: T): void;
-  /** `protocol`: the sender's, by default the latest. Throws a `MalformedError` for bytes that no correct sender writes. */
+  /**
+   * Decodes the value. `protocol` is the sender's protocol version, by default the latest. Throws a `MalformedError`
+   * for bytes that no correct sender writes.
+   */
   read(this: void, reader: Reader, protocol?: number): T;
 }
 
@@ -19,10 +26,12 @@ export type ValueOf<F> = F extends { read(reader: Reader, protocol: number): inf
 
 type Table<F = Field<unknown>> = Readonly<Record<string, F>>;
 
-/** An intersection as one object, so that editors and errors show its properties. */
+/** Flattens an intersection type into one object type, so that editors and compiler errors show its properties. */
 export type Flat<T> = { [K in keyof T]: T[K] } & {};
 
-/** A field that can be undefined is an optional property. */
+/**
+ * The object type that a table of fields decodes to. A field whose value can be undefined becomes an optional property.
+ */
 type ObjectOf<T> = Flat<
   { readonly [K in keyof T as undefined extends ValueOf<T[K]> ? never : K]: ValueOf<T[K]> } & {
     readonly [K in keyof T as undefined extends ValueOf<T[K]> ? K : never]?: ValueOf<T[K]>;
@@ -38,12 +47,17 @@ export const uvarint: Field<number> = { write: (writer, n) => writer.uvarint(n),
 export const string: Field<string> = { write: (writer, s) => writer.string(s), read: (reader) => reader.string() };
 export const blob: Field<Uint8Array> = { write: (writer, b) => writer.blob(b), read: (reader) => reader.blob() };
 
-/** One byte: the value's index. So new values are only appended. */
+/**
+ * An enumeration, encoded as one byte: the value's index in `values`. So new values may only be appended to that list.
+ */
 export function oneOf<const T extends string>(values: readonly T[]): Field<T> {
   return { write: (writer, value) => writeOneOf(writer, values, value), read: (reader) => readOneOf(reader, values) };
 }
 
-/** A count, then the items. More than `most` are refused before any is decoded; the default is `listItemsMax`. */
+/**
+ * A list, encoded as a count followed by the items. A count above `most` (by default `listItemsMax`) is rejected before
+ * any item is decoded.
+ */
 export function list<T>(item: Field<T>, most?: number): Field<readonly T[]> {
   return {
     write: (writer, items) => writeList(writer, items, (each) => item.write(writer, each)),
@@ -66,7 +80,7 @@ export function fields<T extends Table>(table: T): Field<ObjectOf<T>> {
   };
 }
 
-/** One object with the fields of both. */
+/** Concatenates two encodings, and decodes them into one object that has the properties of both. */
 export function joined<A extends object, B extends object>(first: Field<A>, second: Field<B>): Field<Flat<A & B>> {
   return {
     write(writer, object) {
@@ -77,7 +91,10 @@ export function joined<A extends object, B extends object>(first: Field<A>, seco
   };
 }
 
-/** A value that travels in another form. `fromWire` may refuse it with a `MalformedError`. */
+/**
+ * A value that is converted to another type for the wire. `fromWire` may reject what it receives by throwing a
+ * `MalformedError`.
+ */
 export function mapped<T, Wire>(field: Field<Wire>, toWire: (value: T) => Wire, fromWire: (wire: Wire) => T): Field<T> {
   return {
     write: (writer, value) => field.write(writer, toWire(value)),
@@ -85,19 +102,25 @@ export function mapped<T, Wire>(field: Field<Wire>, toWire: (value: T) => Wire, 
   };
 }
 
-/** Takes no bytes, and is decoded as `value`. */
+/** A field that takes no bytes on the wire, and always decodes to `value`. */
 function constant<T>(value: T): Field<T> {
   return { write() {}, read: () => value };
 }
 
 const UNSENT = /* @__PURE__ */ constant(undefined);
 
-/** A property that has no bytes at this place. The decoder leaves it out. */
+/**
+ * Declares an optional property that is part of the message's type, but is not encoded at this position. The decoder
+ * leaves it out, and other code may encode it or fill it in.
+ */
 export function unsent<T>(): Field<T | undefined> {
   return UNSENT as Field<T | undefined>;
 }
 
-/** A field that begins with a flag. If that is set, `body` follows; otherwise the value is `unset`. */
+/**
+ * A field that begins with a flag. If the flag is set, `body` follows it. Otherwise nothing follows, and the value is
+ * `unset`.
+ */
 export interface Flagged<T> extends Field<T> {
   isSet(this: void, value: T): boolean;
   readonly body: Field<T>;
@@ -118,14 +141,17 @@ function flagged<T>(isSet: (value: T) => boolean, body: Field<T>, unset: T): Fla
 }
 
 export const flag = /* @__PURE__ */ flagged<boolean>(Boolean, constant(true), false);
-/** A flag that is undefined unless it is set. */
+/** A boolean flag that decodes to undefined, instead of false, when it is not set. */
 export const optionalFlag = /* @__PURE__ */ flagged<boolean | undefined>(Boolean, constant(true), undefined);
 
 export function optional<T>(field: Field<T>): Flagged<T | undefined> {
   return flagged<T | undefined>((value) => value !== undefined, field, undefined);
 }
 
-/** Like {@link fields}, but all flags share the first byte, least significant first. */
+/**
+ * Like {@link fields}, for fields that each begin with a flag. All their flags are packed into the first byte, least
+ * significant bit first, and the bodies follow.
+ */
 export function packed<T extends Table<Flagged<unknown>>>(table: T): Field<ObjectOf<T>> {
   const entries = Object.entries(table);
   return {
@@ -143,9 +169,13 @@ export function packed<T extends Table<Flagged<unknown>>>(table: T): Field<Objec
   };
 }
 
-// A later protocol adds fields only at the end of a message (decision 47), in one of three ways.
+// A later protocol version may add fields only at the end of a message (decision 47). The next three functions are the
+// ways to declare such a field.
 
-/** Always written. A sender whose protocol is below `first` lacks it, and means `before`. */
+/**
+ * A field that was added in protocol version `first`, and is always written. A message of an older version lacks it,
+ * and decodes as if the value were `before`.
+ */
 export function since<T>(first: number, field: Field<T>, before: NoInfer<T>): Field<T> {
   return {
     write: field.write,
@@ -153,12 +183,15 @@ export function since<T>(first: number, field: Field<T>, before: NoInfer<T>): Fi
   };
 }
 
-/** Written unless it is undefined. The descriptor's `protocol` must then be `first`, which tells the decoder that the field is there. */
+/**
+ * An optional last field whose presence is shown by the frame's protocol version. It is written unless it is undefined.
+ * If it is written, the descriptor's `protocol` must be `first`, which tells the decoder that the field is there.
+ */
 export function announcedBy<T>(first: number, field: Field<T>): Field<T | undefined> {
   return since(first, { write: trailing(field).write, read: field.read }, undefined);
 }
 
-/** Written unless it is undefined, and read if bytes are left. */
+/** An optional last field. It is written unless it is undefined, and read only if the message has bytes left. */
 export function trailing<T>(field: Field<T>): Field<T | undefined> {
   return {
     write(writer, value) {

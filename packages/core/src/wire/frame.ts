@@ -10,19 +10,31 @@ import type { AllowedFrames, MessageSet } from "./message-set.js";
 import type { Envelope, Message } from "./messages.js";
 
 export const FRAME_MAGIC = 0x4b56; // "KV"
-/** How an answer over HTTP begins. */
+/** The first two bytes of an HTTP response. They show that the connection was opened to the HTTP port by mistake. */
 const HTTP_MAGIC = 0x4854; // "HT"
-/** The version of the packages, for messages about other releases. `npm run release` sets it. */
+/** The version of the packages, used in error messages about incompatible releases. `npm run release` sets it. */
 export const RELEASE = "0.6.0";
-/** Becomes one higher with the first change of any message after a release (decision 47). */
+/**
+ * The newest protocol version. It is incremented when a message changes for the first time after a release (decision
+ * 47).
+ */
 export const PROTOCOL_VERSION = 6;
-/** Members greet each other in a frame of this protocol, which release 0.3 reads and release 0.2 refuses. */
+/**
+ * The protocol version of the frame in which members send their greeting. Release 0.3 accepts it, and release 0.2,
+ * which is too old to join them, refuses it.
+ */
 export const MEMBERS_PROTOCOL = 4;
-/** The kind of `refused`. It is the same in all versions, so that any release can tell any other why they cannot work together. */
+/**
+ * The number of the message `refused`. It is the same in all protocol versions, so that any release can tell any other
+ * why they cannot work together.
+ */
 const REFUSED = 2;
 export const FRAME_HEADER_BYTES = 24;
 const U32_MAX = 0xffff_ffff;
-/** The memory that a piece of a frame takes beside its bytes. It matters if a frame arrives byte by byte. */
+/**
+ * The estimated memory overhead of one buffered fragment of a frame, in addition to its bytes. It matters if a frame
+ * arrives byte by byte.
+ */
 const PIECE_BYTES = 512;
 
 /** The cluster id in frames of joining nodes and clients that do not know their cluster yet. */
@@ -40,7 +52,7 @@ export function encodeFrame(
   writer.u16(0);
   writer.u32(0);
   writer.u32(envelope.requestId);
-  // Round up: 0 would mean that no reply is expected.
+  // Round the deadline up, because 0 would mean that no response is expected.
   writer.u32(Math.min(Math.ceil(envelope.deadlineMs), U32_MAX));
   writer.u64(clusterId);
   const kind = messages.encode(writer, envelope.message);
@@ -64,18 +76,24 @@ export interface Frame {
 /**
  * Splits a byte stream into frames.
  *
- * Blobs in the messages are slices of the chunks passed in, or of a copy if the frame spans several chunks. A slice
- * keeps its frame chunk in memory (up to 64 KiB from a socket): copy what is kept longer than handling the frame and
- * flushing it take. Chunks must not be modified afterwards.
+ * Blobs in the decoded messages are not copied. They are slices of the chunks passed in, or of a joined copy if the
+ * frame spans several chunks. A slice keeps its whole chunk in memory (up to 64 KiB from a socket). So copy any blob
+ * that you keep for longer than it takes to handle the frame and fsync its data. Chunks must not be modified
+ * afterwards.
  *
  * Throws {@link MalformedError} if the stream is not valid; the connection must then be closed.
  */
 export class FrameParser {
-  /** An incomplete frame or header: its bytes, how many have arrived, and how many are needed. */
+  /**
+   * The fragments received so far of an incomplete frame or header. `#held` is their total length, and `#wanted` is the
+   * length at which the frame or header is complete.
+   */
   #pieces: Uint8Array[] = [];
   #held = 0;
   #wanted = 0;
-  /** What the other side may send from now on; undefined: everything. */
+  /**
+   * The kinds of frame that the other side may send from now on, with their maximum sizes. Undefined allows all kinds.
+   */
   allowed: AllowedFrames | undefined;
   #isEnded = false;
 
@@ -86,12 +104,14 @@ export class FrameParser {
     public frameBytesMax: number,
   ) {}
 
-  /** The memory of an incomplete frame. */
+  /** The estimated memory that the buffered fragments of an incomplete frame take. */
   get heldBytes(): number {
     return this.#held + this.#pieces.length * PIECE_BYTES;
   }
 
-  /** This side has ended the connection: what still arrives is not looked at. */
+  /**
+   * Call this when this side has ended the connection. Buffered bytes are dropped, and all further bytes are ignored.
+   */
   end(): void {
     this.#isEnded = true;
     this.#forget();
@@ -112,8 +132,8 @@ export class FrameParser {
   }
 
   /**
-   * Completes the pending frame with the first bytes of `chunk`; the frames after it are decoded in place. Returns
-   * where they start.
+   * Completes the buffered frame with the first bytes of `chunk`, and delivers it. Returns the offset in `chunk` at
+   * which the next frame starts, so that the caller can decode the remaining frames without copying them.
    */
   #complete(chunk: Uint8Array, deliver: (frame: Frame) => void): number {
     let at = this.#hold(chunk, 0);
@@ -133,7 +153,10 @@ export class FrameParser {
     this.#hold(chunk, at);
   }
 
-  /** Keeps up to the needed number of bytes, starting at `at`. Returns their end. */
+  /**
+   * Buffers the bytes of `chunk` from offset `at`, but no more than the incomplete frame or header still needs. Returns
+   * the offset after them.
+   */
   #hold(chunk: Uint8Array, at: number): number {
     const end = Math.min(chunk.length, at + this.#wanted - this.#held);
     this.#pieces.push(chunk.subarray(at, end));
@@ -141,7 +164,10 @@ export class FrameParser {
     return end;
   }
 
-  /** Memory is allocated for bytes that have arrived, never for the size that a header announces. */
+  /**
+   * Copies the buffered fragments into one array. Memory is allocated only for bytes that have arrived, never for the
+   * size that a header announces.
+   */
   #joined(): Uint8Array {
     const bytes = new Uint8Array(this.#held);
     let at = 0;
@@ -182,7 +208,8 @@ export class FrameParser {
     const clusterId = reader.u64();
     const protocol = reader.bytes[at + 2] as number;
     const message = this.messages.decode(reader.bytes[at + 3] as number, reader, protocol);
-    // A newer release may have added fields at the end of a message (decision 47).
+    // Leftover bytes are an error, except in a frame from a newer release, which may have appended fields (decision
+    // 47).
     if (protocol <= PROTOCOL_VERSION) reader.finish();
     const earlierProtocol = protocol < BASE_PROTOCOL ? protocol : undefined;
     return { earlierProtocol, clusterId, envelope: { requestId, deadlineMs, message } };

@@ -1,4 +1,7 @@
-/** A function on its way to an owner of an available key, and the answer (decision 82). */
+/**
+ * The request that asks an owner of an eventually consistent key to run a named function on it, and its response
+ * (decision 82).
+ */
 import { readFlags, writeFlags } from "./codec-parts.js";
 import { reply, request } from "./descriptor.js";
 import { readOperation, writeOperation, type OperationTag } from "./put-messages.js";
@@ -14,7 +17,7 @@ export interface RunFunction {
 export interface FunctionReply {
   readonly kind: "function-reply";
   readonly result: Uint8Array;
-  /** An earlier attempt had taken effect. */
+  /** True if this request was a retry, and an earlier attempt had already taken effect. */
   readonly isRepeat: boolean;
 }
 

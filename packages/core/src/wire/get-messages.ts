@@ -1,4 +1,4 @@
-/** A client's read of one key on its way to a coordinator, and the answer. */
+/** A client's request to read one key, which goes to a coordinator, and the response. */
 import { readStamp, type Stamp } from "../base/hlc.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
 import type { Trace } from "../base/trace.js";
@@ -14,16 +14,20 @@ export interface GetCommand {
   readonly sloppy: boolean;
   readonly local: boolean;
   /**
-   * Set if an update of a register or a document will write after this read, so that the read waits for its turn. 0 for the update's first attempt; if it has lost
-   * against another one, how many milliseconds ago it began.
+   * Set if this read begins a read-modify-write update of a register or a document, so that the read queues behind
+   * other updates of the key. It is 0 for the update's first attempt. If the update has already lost a race against a
+   * concurrent write, it is the number of milliseconds since the update began.
    */
   readonly lostForMs?: number | undefined;
   readonly hops: number;
-  /** Whether the answer must include the request's trace. */
+  /** Whether the response must include the request's trace. */
   readonly explain?: boolean | undefined;
 }
 
-/** The merged state, including tombstones, and a context that covers it. An empty body means that the key was never written. */
+/**
+ * The response to a get: the key's merged state in `body`, including tombstones, and a causal context that covers it.
+ * An empty body means that the key was never written.
+ */
 export interface Got {
   readonly kind: "got";
   readonly body: Uint8Array;
@@ -32,15 +36,20 @@ export interface Got {
   readonly received: number;
   readonly fallbacks: number;
   /**
-   * The bucket's `MergeSettings` as JSON, unless they are the defaults. They come with every read, so a client needs no
-   * cache of them. With last-write-wins, `changes` is `off`. Several versions of a linked bucket come with their `sites`.
+   * The bucket's `MergeSettings` as JSON, unless they are the defaults. They come with every read, so a client need not
+   * cache them. In a last-write-wins bucket, their `changes` is `off`. If the bucket is linked to other clusters and
+   * the key has several versions, the JSON also has `sites`, the names of the clusters at which the versions were
+   * written.
    */
   readonly merging?: string | undefined;
-  /** When the newest of the values was set that have expired, and which the body therefore lacks. */
+  /** If expired values were left out of `body`: the timestamp at which the newest of them was written. */
   readonly expiredStamp?: Stamp | undefined;
-  /** In a consistent bucket, the version of the value. The body then has that one value or is empty, and so is the context. */
+  /**
+   * The version of the value, in a strongly consistent bucket. There, `body` has that one value or is empty, and
+   * `context` is always empty.
+   */
   readonly version?: string | undefined;
-  /** Present if the request asked for it. */
+  /** The request's trace, if the request asked for it with `explain`. */
   readonly trace?: Trace;
 }
 
@@ -73,7 +82,7 @@ export const getMessages = {
   got: reply<Got>({
     number: 10,
     size: "any",
-    // The answer to a forwarded read goes on to a client as it is.
+    // Validate the state, because the node that forwarded the read passes this response on to its client unchanged.
     check: ({ body }, valid) => valid.state(body),
     write(writer, message) {
       writer.blob(message.body);

@@ -4,17 +4,21 @@ import { present, readOneOf, writeOneOf } from "./codec-parts.js";
 import { BASE_PROTOCOL, declared, unserved } from "./descriptor.js";
 import { fields, string, type ValueOf } from "./fields.js";
 
-/** Asks the other side to prove anew who it is. */
+/**
+ * Asks the other side of a connection for a fresh proof of its identity, which it cannot replay from an earlier
+ * connection.
+ */
 export interface Challenge {
   /** 16 random bytes, drawn for this connection. */
   readonly random: Uint8Array;
-  /** The address to which the sender has opened the connection; empty in an answer. */
+  /** The address to which the sender opened the connection. Empty if the sender is the side that accepted it. */
   readonly dialled: string;
 }
 
 /**
- * The first frame of each side of a connection. Clients send any name. As instance they send 0, or a random number by which a
- * node recognises them when they come with a new grant (I1267).
+ * The greeting: the first frame that each side sends on a connection. A client may send any `name`. As its `instance`,
+ * a client sends either 0 or a random number, by which a node recognises it when it reconnects with a new grant
+ * (I1267).
  */
 export interface Hello {
   readonly kind: "hello";
@@ -22,30 +26,39 @@ export interface Hello {
   readonly name: string;
   readonly instance: number;
   /**
-   * 48 random bits, drawn when the process started. They let a node recognise that it has connected to itself.
-   * A client sends its protocol here, or 0 before release 0.4: its frame cannot say so, because members of 0.2 would refuse it.
+   * 48 random bits, drawn when the sender's process started. They let a node recognise that it has connected to itself.
+   *
+   * A client sends its protocol version here instead, or 0 before release 0.4. It cannot put that version into the
+   * frame's header, because members of release 0.2 would refuse the frame.
    */
   readonly process: number;
-  /** The token of a client or joiner, or the proof of a member. */
+  /** The token of a client or a joining node. From a member, the proof that it has the members' shared key. */
   readonly credential?: string | undefined;
   /** From a member that opens a connection: the name of the member that it expects at that address (I1160). */
   readonly sought?: string | undefined;
-  /** Between members: what the other side's proof must cover. */
+  /** Only between members: the random data that the other side must include in the proof of its identity. */
   readonly challenge?: Challenge | undefined;
-  /** Between members of protocol 6: the encoded `greetingMarks`, by which they recognise copies of data folders. */
+  /**
+   * Only between members of protocol 6: an encoded `greetingMarks`. It says what the sender knows about the members'
+   * past starts, so that they can detect a node that runs on a copy of a data directory.
+   */
   readonly marks?: Uint8Array | undefined;
   /**
-   * The protocol of the frame. Between members it is the sender's own, so that a release which is too old ends the
-   * connection. Undefined towards clients and joiners, and from releases up to 0.3.
+   * The protocol version in the header of this greeting's frame. Members put a newer version there when they greet each
+   * other, so that a release which is too old closes the connection. Undefined in greetings to clients and joining
+   * nodes, and in those from releases up to 0.3.
    */
   readonly protocol?: number | undefined;
 }
 
 const roles = ["member", "joiner", "client"] as const;
-/** Earlier releases refuse a further field. So the name follows the credential, in greetings whose credential they ignore. */
+/**
+ * Separates the credential from `Hello.sought`, the name of the expected member. Earlier releases would refuse an
+ * additional field. So the name is appended to the credential, and only in greetings whose credential they ignore.
+ */
 const SOUGHT = "\n";
 export const CHALLENGE_BYTES = 16;
-/** Stands for the length of a challenge, in a greeting that has only marks. */
+/** Written in place of the challenge's length in a greeting that has `marks` but no challenge. */
 const NO_CHALLENGE = 0;
 
 export const greetingMessages = {
@@ -83,7 +96,10 @@ export const greetingMessages = {
     },
   }),
   ...declared({
-    /** The second frame of the side that opened the connection, if the answer to its greeting contains a challenge. */
+    /**
+     * The second frame from the side that opened the connection. It proves that side's identity, and is sent if the
+     * other side's greeting contained a challenge.
+     */
     proof: unserved({ number: 109, size: "small", senders: ["challenged"], ...fields({ proof: string }) }),
     /** The last frame of a connection whose greeting was refused. */
     refused: unserved({

@@ -1,10 +1,10 @@
 /**
- * The greeting of a connection, and the separation of clusters: decides how each side treats the frames it receives.
+ * The handshake of a connection. It decides how each side treats the frames that it receives, and keeps clusters apart.
  *
- * The side that opened the connection sends `hello`. The other side answers with its own `hello`, or with `refused` and
- * closes. Between members, that answer contains a challenge, and the first side then sends a `proof` (decision 50). After
- * that, every frame must carry the same cluster's id. This costs 8 bytes a frame, and detects with the first frame when
- * an address now belongs to a member of another cluster.
+ * The side that opened the connection sends the greeting `hello`. The other side responds with its own `hello`, or with
+ * `refused` and closes. Between members, that response contains a challenge, and the first side then sends a `proof`
+ * (decision 50). After that, every frame must carry the same cluster id. This costs 8 bytes a frame, and detects with
+ * the first frame when an address now belongs to a member of another cluster.
  */
 import { MalformedError } from "../base/bytes.js";
 import { NO_CLUSTER, type Frame } from "./frame.js";
@@ -12,15 +12,22 @@ import type { Hello, Proof } from "./messages.js";
 import { refusalKindOf, refusalWords, UNPROVEN, type RefusalKind } from "./refusal.js";
 
 /**
- * `greeted`: the greeting was accepted. `challenged`: the other side must prove it before it counts. `deliver`: handle the message. `refuse`: send the reason, then close.
- * `refused`: the other side refused.
+ * What the transport must do with a frame that it has received.
+ * - `greeted`: the other side's greeting was accepted.
+ * - `challenged`: the other side has greeted, but must still prove its identity.
+ * - `deliver`: handle the message.
+ * - `refuse`: send the reason to the other side, then close the connection.
+ * - `refused`: the other side has refused the connection.
  */
 export type Verdict = "greeted" | "challenged" | "deliver" | "refuse" | "refused";
 
-/** Whom the certificate of the other side names, after TLS has checked it. */
+/** The identity in the other side's certificate, after TLS has verified it. */
 export interface Certified {
   readonly role: "member" | "client";
-  /** One name for a client. Members whose files come from one place, as in Kubernetes, may share a certificate. */
+  /**
+   * The names in the certificate. A client's has one name. A member's may have several, because members that get their
+   * files from one place, as in Kubernetes, may share a certificate.
+   */
   readonly names: readonly string[];
 }
 
@@ -28,44 +35,64 @@ export interface Certified {
 export interface Remote {
   /** The other side's `host:port`. */
   readonly address?: string | undefined;
-  /** Whether it came through the HTTP port. */
+  /** Whether the connection is a WebSocket on the HTTP port. */
   readonly isWebSocket?: boolean | undefined;
-  /** Happens when it closes. */
+  /** Calls its listeners when the connection closes. */
   readonly hangup?: { watch(listener: () => void): unknown } | undefined;
-  /** How many such connections the port has room for. */
+  /** The maximum number of connections that the port on which this one arrived accepts. */
   readonly connectionsMax?: number | undefined;
 }
 
 export interface Host {
   clusterId(): bigint;
-  /** This side's greeting. `to`: the address to which it opens a connection, or the greeting that it answers. */
+  /**
+   * Creates this side's greeting. `to` is the address to which this side is opening a connection, or the other side's
+   * greeting if this side has accepted the connection.
+   */
   hello(to?: string | Hello): Hello;
-  /** The answer to a greeting that its sender must prove before it counts. Undefined if it is judged as it is. */
+  /**
+   * If the sender of `hello` must prove its identity, returns this side's greeting with a challenge. Returns undefined
+   * if no proof is needed, and `admit` can decide at once.
+   */
   challenge?(hello: Hello): Hello | undefined;
   /**
-   * The reason to refuse this greeting, or undefined. `certified`: undefined without TLS, or without a certificate.
-   * `own`: the answer that contained a challenge; the greeting's credential is then the proof that came after it.
+   * Decides whether to accept an incoming connection with the greeting `hello`. Returns the reason to refuse it, or
+   * undefined. `certified` is undefined without TLS, or without a certificate. `own` is set if this side has responded
+   * with a challenge: it is that response, and the credential in `hello` is then the proof that the other side sent
+   * afterwards.
    */
   admit(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
-  /** Hears of a member of another cluster that looks for a member here. May return a reason to refuse it with, in place of the usual one. */
+  /**
+   * Called when a member of another cluster connects, and expects one of its own members at this address. The
+   * connection is refused in any case, but this may return a reason to send in place of the usual one.
+   */
   sought?(hello: Hello, certified?: Certified): string | undefined;
-  /** The reason not to believe the answer to this side's greeting, or undefined. Clients believe every node. */
+  /**
+   * Checks the greeting `hello` with which the other side has responded on a connection that this side opened. Returns
+   * the reason not to trust it, or undefined. Clients trust every node.
+   */
   doubt?(hello: Hello, certified?: Certified, own?: Hello, remote?: Remote): string | undefined;
-  /** This side's proof, which the answer to its greeting asks for. */
+  /**
+   * Computes the proof of this side's identity. `own` is this side's greeting, and `answer` is the other side's, which
+   * contains the challenge.
+   */
   prove?(own: Hello, answer: Hello): Proof | undefined;
 }
 
 export class Handshake {
   /** The other side's greeting, once it was accepted. */
   hello: Hello | undefined;
-  /** The reason, after `refuse` and `refused`. */
+  /** Why the connection was refused. It is set once `judge` has returned `refuse` or `refused`. */
   reason = "";
   refusal: RefusalKind = "other";
-  /** What this side must send after `greeted` and `challenged`, before anything else. */
+  /**
+   * The message, if any, that this side must send before anything else once `judge` has returned `greeted` or
+   * `challenged`.
+   */
   next: Hello | Proof | undefined;
   /** This side's greeting, if it has opened the connection or asked for a proof. */
   #own: Hello | undefined;
-  /** The other side's greeting while its proof is awaited. */
+  /** The other side's greeting, while this side is waiting for the proof of its identity. */
   #unproven: Hello | undefined;
 
   constructor(
@@ -103,8 +130,8 @@ export class Handshake {
   }
 
   #greet(frame: Frame, hello: Hello): Verdict {
-    // Check this first. A node that connected to itself must not conclude that its data folder was copied, or that it
-    // met another cluster.
+    // Check for a connection to this very process first. Otherwise a node that has connected to itself could conclude
+    // that its data directory was copied, or that it has met another cluster.
     if (this.#isOwn(hello)) return this.#refuse(refusalWords["own-process"]);
     const foreign = this.#foreign(frame.clusterId, hello);
     if (foreign !== undefined) {
@@ -132,7 +159,10 @@ export class Handshake {
     return "greeted";
   }
 
-  /** Any process at the address of a member could say so. Who proves itself says it only after that. */
+  /**
+   * Whether this side has sent a challenge, and the other side has not proven its identity yet. A refusal that arrives
+   * now is not trusted, because any process at a member's address could have sent it.
+   */
   get #isUnproven(): boolean {
     return this.hello === undefined && this.#own?.challenge !== undefined;
   }
@@ -147,7 +177,10 @@ export class Handshake {
     return "refuse";
   }
 
-  /** Members must belong to the same cluster. Joining nodes and clients need not know their cluster yet. */
+  /**
+   * Returns the reason to refuse a frame from another cluster, or undefined. Members must belong to the same cluster,
+   * but joining nodes and clients need not know their cluster's id yet.
+   */
   #foreign(clusterId: bigint, from: Hello): string | undefined {
     const own = this.host.clusterId();
     if (clusterId === own) return undefined;
@@ -158,7 +191,7 @@ export class Handshake {
   }
 }
 
-/** A cluster's id for people: 16 hex digits. */
+/** Formats a cluster id for display, as 16 hex digits. */
 export function clusterText(clusterId: bigint): string {
   return clusterId === NO_CLUSTER ? "none" : clusterId.toString(16).padStart(16, "0");
 }

@@ -1,17 +1,23 @@
 /** Requests of a coordinator to a fallback: to store a state for an owner, and to read what it holds of a key (Dynamo §4.6). */
 import { request } from "./descriptor.js";
 
-/** Sends a state that a fallback must store together with a hint for an owner. Answered like `store`. */
+/**
+ * Sends a state that a fallback must store, together with a hint that names the owner for which it is meant. The
+ * response is the same as for `store`.
+ */
 export interface StoreHint {
   readonly kind: "store-hint";
   readonly id: Uint8Array;
   readonly body: Uint8Array;
-  /** The owner, by name and current instance. */
+  /** The name of the owner for which the hint is meant. `instance` is that owner's current instance id. */
   readonly name: string;
   readonly instance: number;
 }
 
-/** Asks for a member's state of a key, whether it owns the key or not. Answered like `fetch`, but absence proves nothing. */
+/**
+ * Asks for a member's state of a key, whether or not it owns the key. The response is the same as for `fetch`, but
+ * `absent` does not prove that the key does not exist.
+ */
 export interface Peek {
   readonly kind: "peek";
   readonly id: Uint8Array;

@@ -1,14 +1,18 @@
 /**
- * What a document's write over HTTP sends in the place of the state that it has read (decision 106). These bytes are no
- * state, so members of earlier releases pass them on and ignore them.
+ * Extra data of a document write that arrived over HTTP. It travels in the field `DocumentWrite.read`, which otherwise
+ * holds the state that the writer has read (decision 106). These bytes do not decode as a state, so members of earlier
+ * releases forward them and otherwise ignore them.
  */
 
 export interface HttpEdit {
-  /** The JSON that the writer has edited: the document of its read, or its initial value if that read found none. */
+  /**
+   * The JSON that the writer started from: the document that it read, or its initial value if the read found no
+   * document.
+   */
   readonly base: Uint8Array | undefined;
   /**
-   * Set for an update whose owner must find out itself whether an earlier attempt may take effect. `first`: the caller
-   * says that it has made none. `unknown`: the caller does not count its attempts.
+   * Set for an update if the key's owner must itself find out whether an earlier attempt may take effect. `first` means
+   * that the HTTP caller says this is its first attempt. `unknown` means that the caller does not count its attempts.
    */
   readonly attempt: "first" | "unknown" | undefined;
 }
@@ -16,7 +20,10 @@ export interface HttpEdit {
 const MARK = 0xfe;
 const ATTEMPTS = [undefined, "first", "unknown"] as const;
 
-/** The mark, the index of `attempt`, and `base` up to the end. No JSON is empty. */
+/**
+ * Encodes the byte `MARK`, the index of `attempt` in `ATTEMPTS`, and then `base` up to the end. A missing `base` needs
+ * no flag, because JSON is never empty. Returns undefined if there is nothing to send.
+ */
 export function encodeHttpEdit({ base, attempt }: HttpEdit): Uint8Array | undefined {
   if (base === undefined && attempt === undefined) return undefined;
   const bytes = new Uint8Array(2 + (base?.length ?? 0));
@@ -26,7 +33,10 @@ export function encodeHttpEdit({ base, attempt }: HttpEdit): Uint8Array | undefi
   return bytes;
 }
 
-/** Undefined if `read` is anything else, such as a state. */
+/**
+ * Decodes the `HttpEdit` in the `read` field of a document write. Returns undefined if the field holds anything else,
+ * such as a state.
+ */
 export function httpEditIn(read: Uint8Array | undefined): HttpEdit | undefined {
   if (read?.[0] !== MARK) return undefined;
   return { base: read.length > 2 ? read.subarray(2) : undefined, attempt: ATTEMPTS[read[1] ?? 0] };

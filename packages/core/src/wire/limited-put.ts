@@ -1,4 +1,7 @@
-/** A forwarded patch with the size that its sender's grant allows the result, for which `put` has no place (I1274). */
+/**
+ * A forwarded patch, together with the maximum size of the patched value that the client's grant allows. It is a
+ * separate message because `put` has no field for that limit (I1274).
+ */
 import { declared, request } from "./descriptor.js";
 import { fields, uvarint } from "./fields.js";
 import { putMessages } from "./put-messages.js";

@@ -1,4 +1,8 @@
-/** What the member that holds a link's connection asks of the others: their feeds, their copies, and to store what has arrived. */
+/**
+ * Requests for cross-cluster replication. The member that holds a link's connection to the other site sends them to the
+ * members of its own cluster, to read their change feeds, to read their copies of keys, and to store states from the
+ * other site.
+ */
 import { feedCursor, feedNumber } from "../links/feed.js";
 import { linkLimits } from "../links/limits.js";
 import { declared, reply, request } from "./descriptor.js";
@@ -7,10 +11,13 @@ import { replicaStatuses } from "./shared/statuses.js";
 
 const { batchKeysMax, bucketsMax } = linkLimits;
 
-/** How each request begins. */
+/** The fields with which every request on behalf of a link begins. */
 const ofLink = {
   link: string,
-  /** A hash of the link's pairing, and of its buckets' kinds and modes. A member that knows others takes no part. */
+  /**
+   * A hash of the link's pairing (which two clusters it connects), and of its buckets' kinds and conflict modes. A
+   * member that computes a different hash has other settings, and refuses the request.
+   */
   shape: u64,
 };
 export type OfLink = Pick<AskFeed, keyof typeof ofLink>;
@@ -18,18 +25,21 @@ export type OfLink = Pick<AskFeed, keyof typeof ofLink>;
 const feedPage = fields({
   entries: list(fields({ number: feedNumber, id: blob, digest: u64, bytes: u32 }), batchKeysMax),
   hasMore: flag,
-  /** With `hasMore`: how many keys of the bucket the member has. */
+  /** How many keys of the bucket the member has. Set only if `hasMore` is true, to estimate how many are left. */
   keys: u32,
 });
 export type FeedPage = ValueOf<typeof feedPage>;
 
 const shownCopy = fields({
-  /** `unknown` unless the member is a complete owner in that epoch. */
+  /**
+   * Whether the member has a state of the key. It is `unknown` unless the member owns the key in the requested epoch,
+   * and has all of its writes.
+   */
   status: oneOf(replicaStatuses),
-  /** Both 0 without a record. */
+  /** The digest of the state. It and `bytes`, the state's size, are 0 if the member has no record of the key. */
   digest: u64,
   bytes: u32,
-  /** Empty if it is left out. */
+  /** The encoded state. Empty if the requester already has it, or if it did not fit into the response. */
   body: blob,
 });
 export type ShownCopy = ValueOf<typeof shownCopy>;
@@ -42,12 +52,17 @@ export const linkMessages = declared({
     carries: "no-state",
     ...fields({
       ...ofLink,
-      /** For each bucket: what the other site has saved, and behind which number to read. */
+      /**
+       * One entry for each bucket of the link. `saved` is the cursor in this member's change feed that the other site
+       * has saved, and `after` is the feed number after which to read.
+       */
       feeds: list(fields({ saved: feedCursor, after: feedNumber }), bucketsMax),
-      /** The entries of all pages together. With 0, the member only checks the cursors. */
+      /**
+       * The maximum number of feed entries for all buckets together. With 0, the member only checks the saved cursors.
+       */
       limit: uvarint,
       keepDeletesMs: uvarint,
-      /** The other site's last reported time. */
+      /** The wall-clock time that the other site last reported. */
       otherMs: uvarint,
     }),
     check: ({ feeds, limit }, valid) =>
@@ -58,14 +73,24 @@ export const linkMessages = declared({
     protocol: 3,
     size: "list",
     ...fields({
-      /** `ahead`: the feed never had what a cursor names. `behind`: a cursor is below what was released. */
+      /**
+       * Whether the cursors that the other site has saved fit this member's change feed.
+       * - `fits`: they do.
+       * - `ahead`: a cursor names a position that the feed never had, so this site runs on an old copy of its data.
+       * - `behind`: a cursor is before tombstones that were already released for garbage collection, so the other site
+       *   has lost progress.
+       */
       verdict: oneOf(["fits", "ahead", "behind"]),
       pages: list(feedPage, bucketsMax),
       end: feedNumber,
       mark: u48,
-      /** How long the member has waited for a change before it read. */
+      /** How long the member waited for a change before it read its feed. */
       waitedMs: u48,
-      /** Since when it has given up no copy, which may have moved to a feed that was read earlier. */
+      /**
+       * How long ago the member last deleted a local copy of a key that is now kept on other members. Such a key may
+       * have moved to a member whose feed was read earlier, so only reads after that moment prove that all writes were
+       * seen.
+       */
       steadyMs: u48,
     }),
     check: ({ pages }, valid) => valid.each(pages, ({ entries }) => valid.ids(entries)),
@@ -77,9 +102,15 @@ export const linkMessages = declared({
     carries: "no-state",
     ...fields({
       ...ofLink,
-      /** A state with the digest `unless` is not sent. */
+      /**
+       * The keys to read. If the member's state of a key has the digest `unless`, it sends only the digest and not the
+       * state.
+       */
       keys: list(fields({ id: blob, epoch: uvarint, unless: u64 }), batchKeysMax),
-      /** States beyond this are left out. The answer waits until all that it names is on disk. */
+      /**
+       * The maximum total size of the states in the response. States that do not fit are left out. The member responds
+       * only when all states that it reports are on its disk.
+       */
       bytesMax: uvarint,
     }),
     check: ({ keys }, valid) => valid.ids(keys),
@@ -98,7 +129,7 @@ export const linkMessages = declared({
     ...fields({ ...ofLink, states: list(fields({ id: blob, epoch: uvarint, body: blob }), batchKeysMax) }),
     check: ({ states }, valid) => valid.ids(states),
   }),
-  /** A problem for each state; empty where the state is on disk. */
+  /** One text for each state in the `link-store` request: why it was not stored, or empty if it is on disk. */
   "link-stored": reply({ number: 235, protocol: 3, size: "list", ...fields({ problems: list(string, batchKeysMax) }) }),
 });
 

@@ -1,4 +1,7 @@
-/** What one member asks another about many keys at once: pages of keys and of conflicts, and counts by bucket. */
+/**
+ * Requests between members that concern many keys at once: pages of keys, pages of conflicts, and the number of keys in
+ * each bucket.
+ */
 import { sharedLimits } from "../base/limits.js";
 import { declared, reply, request } from "./descriptor.js";
 import {
@@ -29,18 +32,21 @@ export type ListedKey = ValueOf<typeof listedKey>;
 
 export const conflictOrders = ["key", "newest", "oldest"] as const;
 export type ConflictOrder = (typeof conflictOrders)[number];
-/** Which keys a list has: all, only those named, or all others. */
+/** Which keys a list of conflicts includes: all keys, only those named in the request, or all except those. */
 export const conflictScopes = ["all", "only", "except"] as const;
 
 const conflictEntry = fields({
   id: blob,
-  /** Values that are shown. */
+  /** The number of values that a read of the key returns. */
   siblings: uvarint,
-  /** Whether a delete raced an update. */
+  /** Whether a delete was concurrent with an update. */
   deleted: flag,
   /** When the conflict began, that is when the second oldest version was written: milliseconds since the epoch. */
   sinceMs: uvarint,
-  /** As in versions/reading/conflict.ts; a reader takes words that it does not know for `mixed` and `unknown`. */
+  /**
+   * `content` and `reason` classify the conflict, with the words from versions/reading/conflict.ts. A receiver treats
+   * an unknown `content` as `mixed`, and an unknown `reason` as `unknown`.
+   */
   content: string,
   reason: string,
   writers: list(string, sharedLimits.writersNamedMax),
@@ -63,10 +69,10 @@ export const listMessages = declared({
     carries: "no-state",
     ...fields({
       partition: u16,
-      /** `bucket/prefix` in UTF-8. */
+      /** Only ids with this prefix are listed. It is `bucket/prefix` in UTF-8. */
       prefix: blob,
       fromHash: u64,
-      /** The last id of the page before at `fromHash`; empty for the first page. */
+      /** The last id of the previous page, whose hash is `fromHash`. Empty for the first page. */
       afterId: blob,
       limit: uvarint,
       epoch: senderEpoch,
@@ -86,7 +92,7 @@ export const listMessages = declared({
     size: "any",
     ...fields({
       buckets: list(fields({ name: string, keys: uvarint }), sharedLimits.inventoryMax),
-      /** The member has started a moment ago, and has not counted all its partitions yet. */
+      /** True if the member started only a moment ago, and has not counted the keys of all its partitions yet. */
       isPartial: since(2, flag, false),
     }),
     check: ({ buckets }, valid) => valid.each(buckets, ({ name }) => valid.bucket(name)),
@@ -100,18 +106,23 @@ export const listMessages = declared({
       /** Empty for all buckets. */
       bucket: string,
       order: oneOf(conflictOrders),
-      /** Also keys with one value that raced a delete. */
+      /** Whether to also list keys that have only one value, which was written concurrently with a delete. */
       deletes: flag,
       /** Only conflicts that began at this time or earlier: milliseconds since the epoch. */
       untilMs: uvarint,
       scope: oneOf(conflictScopes),
-      /** The hashes of the keys that `scope` is about. */
+      /** The hashes of the keys to include if `scope` is `only`, or to leave out if it is `except`. */
       hashes: list(u64),
-      /** The last conflict of the page before; an empty id for the first page. */
+      /**
+       * `afterMs` and `afterId` identify the last conflict of the previous page. The id is empty for the first page.
+       */
       afterMs: uvarint,
       afterId: blob,
       limit: uvarint,
-      /** Only keys that merge by themselves, or only those that don't. Protocol 2 ignores it. */
+      /**
+       * If true, lists only the keys whose siblings merge automatically. If false, lists only those whose siblings
+       * don't. Members of protocol 2 ignore this filter.
+       */
       merges: announcedBy(3, mergeFilter),
     }),
     protocol: ({ merges }) => (merges === undefined ? 2 : 3),
@@ -124,9 +135,15 @@ export const listMessages = declared({
     ...fields({
       more: flag,
       conflicts: list(conflictEntry),
-      /** How many conflicts there are on all pages, by partition. Owners of a partition count the same ones. */
+      /**
+       * The total number of conflicts on all pages, for each partition. They are given by partition because the owners
+       * of a partition count the same conflicts, which must not be added up.
+       */
       counts,
-      /** If `merges` was applied: the keys of the other kind, and those that were not merged yet. */
+      /**
+       * Present if the request's filter `merges` was applied. `others` counts the keys that the filter excluded.
+       * `unchecked` counts the keys for which the member has not yet tried whether they merge.
+       */
       leftOut: announcedBy(3, optional(fields({ others: counts, unchecked: counts }))),
     }),
     protocol: ({ leftOut }) => (leftOut === undefined ? 2 : 3),

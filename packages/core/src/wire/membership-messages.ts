@@ -19,7 +19,7 @@ import {
 
 /** A member's clocks, sent with each gossip message: milliseconds since the epoch. */
 const clocks = fields({
-  /** The wall clock of its machine. */
+  /** The wall clock of the member's machine. */
   wallMs: uvarint,
   /** The time that the cluster agrees on, as far as this member knows; 0 if it doesn't. */
   clusterMs: uvarint,
@@ -32,7 +32,10 @@ const clocksOrZeros = mapped(
   (clock) => (clock.wallMs > 0 ? clock : undefined),
 );
 
-/** Releases before protocol 3 tell it only by their frame. */
+/**
+ * The newest protocol version of a joining node. Releases before protocol 3 do not send this field, so for them it is
+ * the version of their frame.
+ */
 const latestProtocol: Field<number> = {
   write: u8.write,
   read: (reader, protocol = Infinity) => (protocol < 3 ? protocol : reader.u8()),
@@ -62,7 +65,11 @@ export const membershipMessages = declared({
     carries: "no-state",
     ...fields({ name: string, instance: u48, zone: string, weight: uvarint, protocol: latestProtocol }),
   }),
-  /** Accepts a new member. Contains what never changes (cluster id, secret, Q, N, the key by which members know each other) and all current facts, as encoded gossip. */
+  /**
+   * Accepts a new member. It contains the cluster's permanent settings: its id and secret, the numbers of partitions
+   * (Q) and replicas (N), and the key with which members authenticate each other. It also contains all current facts,
+   * as encoded gossip.
+   */
   welcome: unserved({
     number: 16,
     size: "any",
@@ -77,15 +84,18 @@ export const membershipMessages = declared({
       memberKey: keyUnlessEmpty,
     }),
   }),
-  /** The answer of a node that belongs to no cluster either and is still asking its seeds. */
+  /** The response to `join` from a node that has no cluster yet either, and is still asking its own seeds. */
   waiting: unserved({
     number: 27,
     size: "list",
     ...fields({
       instance: u48,
-      /** The instance that it found at the first of its seeds; 0 if none answered. */
+      /**
+       * The instance id of the node that the responding node found at its first seed address; 0 if no node responded
+       * there.
+       */
       first: u48,
-      /** Sorted, without repetitions. */
+      /** The responding node's seed addresses, sorted and without duplicates. */
       seeds: list(string),
     }),
   }),

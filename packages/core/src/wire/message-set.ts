@@ -1,9 +1,15 @@
-/** The messages that a program knows, and what follows from their descriptors. docs/formats/frame.md describes the layouts. */
+/**
+ * The set of message kinds that a program knows. It encodes and decodes them by their descriptors, and tells which of
+ * them each side of a connection may send. docs/formats/frame.md describes the layouts.
+ */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import type { Descriptor, Sender, Size } from "./descriptor.js";
 
-/** The largest frame of each message kind, by its number, header included; 0 or undefined for a kind that is refused. */
+/**
+ * The maximum frame size, including the header, indexed by the number of the message kind. It is 0 or undefined for a
+ * kind that is not allowed.
+ */
 export type AllowedFrames = readonly (number | undefined)[];
 
 const bytesMax: Readonly<Record<Size, number>> = {
@@ -14,11 +20,14 @@ const bytesMax: Readonly<Record<Size, number>> = {
 
 export class MessageSet<Message extends { readonly kind: string }> {
   readonly #byKind: Readonly<Record<string, Descriptor<Message>>>;
-  /** An array, because it is read for every frame. */
+  /**
+   * The descriptors, indexed by the number of their kind. This is an array rather than a map for speed, because it is
+   * read for every frame.
+   */
   readonly #byNumber: (Descriptor<Message> | undefined)[] = [];
   readonly #allowed = new Map<Sender, AllowedFrames>();
 
-  /** `descriptors`: by kind. A message of another kind must not be encoded. */
+  /** `descriptors` maps each message kind to its descriptor. Only messages of these kinds may be encoded. */
   constructor(descriptors: Readonly<Record<string, Descriptor<Message>>>) {
     this.#byKind = descriptors;
     for (const descriptor of Object.values(descriptors)) this.#byNumber[descriptor.number] = descriptor;
@@ -40,14 +49,19 @@ export class MessageSet<Message extends { readonly kind: string }> {
     return descriptor.number;
   }
 
-  /** `protocol`: the sender's, if it is an earlier one.  */
+  /**
+   * Decodes a message of the kind with this `number`. `protocol` is the version in its frame, by default the latest.
+   */
   decode(number: number, reader: Reader, protocol = Infinity): Message {
     const descriptor = this.#byNumber[number];
     if (descriptor === undefined) throw new MalformedError(`message kind ${number}: unknown to this version`);
     return descriptor.read(reader, protocol);
   }
 
-  /** What one side of a connection may send. Any other frame is refused by its header, before its payload is buffered or decoded. */
+  /**
+   * The frames that a side with the role `sender` may send, with their maximum sizes. Any other frame is rejected by
+   * its header, before its payload is buffered or decoded.
+   */
   framesFrom(sender: Sender): AllowedFrames {
     const known = this.#allowed.get(sender);
     if (known !== undefined) return known;

@@ -1,4 +1,7 @@
-/** The topics with messages that a client sends or gets. A program that only talks to a cluster loads no others. */
+/**
+ * The groups of messages that a client sends or receives. A client program imports only these, and so does not load the
+ * codecs of the other messages between members.
+ */
 import { clientMessages } from "./client-messages.js";
 import { failureMessages } from "./failure-messages.js";
 import { getMessages } from "./get-messages.js";

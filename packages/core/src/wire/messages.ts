@@ -82,13 +82,19 @@ const topics = {
   ...subscriptionMessages,
 };
 
-/** A type without a descriptor is no message: code that sends or handles it does not compile. */
+/**
+ * Every message that has a descriptor. A type without a descriptor is not part of this union, so code that sends or
+ * handles it does not compile.
+ */
 export type Message = Described<typeof topics>;
 export type MessageKind = Message["kind"];
 export type MessageOf<K extends MessageKind> = Extract<Message, { readonly kind: K }>;
 export type MessageFor<T extends Taker> = Described<typeof topics, T>;
 
-/** By kind. Does not compile if a descriptor stands under another name than the kind that it reads. */
+/**
+ * All descriptors, by message kind. This does not compile if a descriptor is listed under a name other than the kind
+ * that it decodes.
+ */
 export const descriptors = topics satisfies {
   readonly [K in MessageKind]: Descriptor<MessageOf<K>>;
 } as Readonly<Record<MessageKind, Descriptor<Message>>>;
@@ -97,7 +103,7 @@ export const allMessages = new MessageSet<Message>(descriptors);
 
 /**
  * A message with its request id. `deadlineMs` is the time left for the request when the message is sent, rather than a
- * point in time, because clocks of machines differ; 0 means that no reply is expected.
+ * point in time, because the clocks of machines differ. A deadline of 0 means that no response is expected.
  */
 export interface Envelope {
   readonly requestId: number;

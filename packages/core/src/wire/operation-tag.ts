@@ -21,12 +21,16 @@ type Write = Pick<
 
 const NO_KEY = new Uint8Array();
 const NO_CONTEXT = new Uint8Array();
-/** Larger values are hashed in a buffer of their own, so that the shared one stays small. */
+/**
+ * A write with a larger value than this is encoded for hashing in a buffer of its own, so that the shared scratch
+ * buffer stays small.
+ */
 const SCRATCH_VALUE_BYTES = 16 * 1024;
 
 /**
- * `attempt`: 1 for the first attempt, so that owners need not be asked about earlier ones; undefined if there may have
- * been some.
+ * Returns the tag that identifies a write with this idempotency key. `attempt` is 1 for a first attempt, which saves
+ * asking the owners about earlier attempts. Any other number, or undefined, means that there may have been earlier
+ * ones.
  */
 export function operationTag(
   primitives: Primitives,
@@ -43,7 +47,7 @@ export function operationIdOf(primitives: Primitives, idempotencyKey: string): U
   return primitives.keyedHash(NO_KEY, writer.view()).slice(0, 16);
 }
 
-/** The tag of a write with a random id of 16 bytes. */
+/** Like {@link operationTag}, for a write that already has an operation id of 16 bytes, such as a random one. */
 export function operationTagOf(
   primitives: Primitives,
   id: Uint8Array,
@@ -53,20 +57,28 @@ export function operationTagOf(
   return { id, check: checkOf(primitives, write), maybeRetry: attempt !== 1 };
 }
 
-/** The name under which a counter remembers the increments of this write. */
+/**
+ * An 8-byte hash of a write's tag. A counter stores it with the write's increments, so that a retry does not apply them
+ * twice.
+ */
 export function receiptOf(primitives: Primitives, { id, check }: Pick<OperationTag, "id" | "check">): Uint8Array {
   const writer = new Writer(primitives.text, 8);
   writer.u64(primitives.hash64(id, check));
   return writer.take();
 }
 
-/** A hash of everything that distinguishes two writes. */
+/**
+ * Hashes everything that distinguishes two writes, so that reusing an idempotency key for a different write can be
+ * detected.
+ */
 function checkOf(primitives: Primitives, write: Write): bigint {
   const { id, value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const writer = (value?.length ?? 0) > SCRATCH_VALUE_BYTES ? new Writer(primitives.text) : scratchFor(primitives.text);
-  // A client does not know whether a bucket is ordered, and there a key alone means the empty sort key.
+  // In an ordered bucket, a key without a sort key means the item with the empty sort key. A client does not know
+  // whether the bucket is ordered, so both forms of the id must give the same hash.
   writer.blob(keyAloneOf(id));
-  // A register takes no context but `current`, which means the same there as none.
+  // A register accepts only the context `current`, which there means the same as no context. So its context is not
+  // hashed.
   writer.blob(isRegister(id) ? NO_CONTEXT : context);
   writer.string(contentType);
   writer.u8(Number(value !== undefined));

@@ -1,12 +1,20 @@
-/** Messages by which an owner that has lost votes ends the terms in which it may have given them. */
+/**
+ * Messages for an owner that has lost data, and with it the consensus votes that it gave. It makes the other owners
+ * promise a higher term, which ends all terms in which it may have voted.
+ */
 import { declared, reply, request } from "./descriptor.js";
 import { fields, flag, u16, u32, type ValueOf } from "./fields.js";
 
-/** A term, as in consensus/ballot.ts. */
+/**
+ * A consensus term, as in consensus/ballot.ts: the epoch of the partition's assignment, and a round within that epoch.
+ */
 const term = { epoch: u32, round: u32 };
 
 export const outbidMessages = declared({
-  /** Asks an owner with this epoch to raise its promise to the given round of it. With round 0 it only tells its promise. */
+  /**
+   * Asks an owner whose assignment has this `epoch` to raise its promise (the lowest consensus term that it still
+   * accepts) to the given `round`. With round 0, the owner only reports its current promise.
+   */
   outbid: request({
     number: 128,
     size: "small",
@@ -14,13 +22,16 @@ export const outbidMessages = declared({
     ...fields({ partition: u16, ...term }),
     check: ({ partition }, valid) => valid.partition(partition),
   }),
-  /** The owner's promise, which is on its disk. */
+  /** The owner's current promise: the lowest consensus term that it still accepts. The promise is on its disk. */
   "outbid-said": reply({
     number: 129,
     size: "small",
     ...fields({
       ...term,
-      /** Whether it has lost its copy of the partition, and is not filled yet. */
+      /**
+       * Whether the responding owner has itself lost its copy of the partition, and has not yet copied it back from the
+       * others.
+       */
       isEmptied: flag,
     }),
   }),

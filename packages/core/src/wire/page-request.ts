@@ -1,10 +1,13 @@
-/** A client's request for a page of a bucket. Keys, states and entries are asked for with the same bytes. */
+/**
+ * The fields of a client's request for a page of a bucket. The requests for keys, for states and for entries all have
+ * these fields.
+ */
 import { fields, string, uvarint } from "./fields.js";
 
 export const pageRequest = fields({
   bucket: string,
   prefix: string,
   limit: uvarint,
-  /** Empty for the first page. */
+  /** The cursor from the previous page, or empty for the first page. */
   cursor: string,
 });

@@ -1,9 +1,15 @@
-/** Messages by which the owners of a partition let one of them at a time write its documents (decision 84). */
+/**
+ * Messages by which the owners of a partition pass its permit between them, so that only one of them at a time writes
+ * the partition's documents (decision 84).
+ */
 import { declared, reply, request } from "./descriptor.js";
 import { fields, u16, u48, type ValueOf } from "./fields.js";
 
 export const permitMessages = declared({
-  /** Answered when the receiver has ended its writes of the partition's documents. It begins no further one until it has asked in turn. */
+  /**
+   * Asks another owner for the partition's permit. The receiver responds when it has finished its current writes of the
+   * partition's documents. It then starts no further write until it has asked for the permit back.
+   */
   "ask-permit": request({
     number: 217,
     protocol: 4,
@@ -11,7 +17,10 @@ export const permitMessages = declared({
     carries: "no-state",
     ...fields({
       partition: u16,
-      /** Of two members that ask each other, the one with the lower ticket goes first. */
+      /**
+       * A Lamport clock value. If two members ask each other for the permit at the same time, the one with the lower
+       * ticket goes first.
+       */
       ticket: u48,
     }),
     check: ({ partition }, valid) => valid.partition(partition),

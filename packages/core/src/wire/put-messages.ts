@@ -1,4 +1,4 @@
-/** A client's write of one key on its way to a coordinator, and the answer. */
+/** A client's request to write one key, which goes to a coordinator, and the response. */
 import { assert } from "../base/assert.js";
 import { equalBytes, MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { documentActions, type DocumentAction, type OlderRelease } from "../base/document-action.js";
@@ -24,20 +24,34 @@ export interface OperationTag {
   readonly id: Uint8Array;
   /** A hash of the write's kind, key, context and value. The same id with another `check` is an error of the client. */
   readonly check: bigint;
-  /** False if the client marked this as its first attempt: then owners need not be asked about an earlier one. */
+  /**
+   * False if the client marked this as its first attempt. The coordinator then need not ask the owners whether an
+   * earlier attempt took effect.
+   */
   readonly maybeRetry: boolean;
-  /** Of a retry: how many milliseconds ago the first attempt began. Without it, consistent buckets assume ten minutes. */
+  /**
+   * For a retry: how many milliseconds ago the first attempt began. If it is missing, strongly consistent buckets
+   * assume ten minutes.
+   */
   readonly ageMs?: number | undefined;
-  /** The write's name on the other side of the upgrade from 0.2. Only a node sets it. */
+  /**
+   * A second tag for the same write. Release 0.2 derives tags differently, so a retry that spans the upgrade from 0.2
+   * must be looked up under both. Only a node sets this, never a client.
+   */
   readonly alias?: Pick<OperationTag, "id" | "check"> | undefined;
 }
 
-/** As `changes` of a write: the version gets no change record, not even from the coordinator. */
+/**
+ * A value for `PutCommand.changes`. It means that the new version gets no change record, and that the coordinator must
+ * not compute one either.
+ */
 export const NO_CHANGES = new Uint8Array();
 
 /**
- * As `read` of a document's write: the client has that state, and sends it only if the owner refuses with `not-found`. It has the
- * written value too, so that may be left empty in `after`. These bytes are no state, so earlier releases ignore them.
+ * A value for `DocumentWrite.read` that saves bandwidth. It means that the client has the state that it read, and sends
+ * it only if the owner needs it and fails the write with `not-found`. The client also has the value that it writes, so
+ * the response may leave that value empty in `after`. These bytes do not decode as a state, so earlier releases ignore
+ * them.
  */
 export const READ_ON_REQUEST = /* @__PURE__ */ Uint8Array.of(0xff);
 
@@ -47,34 +61,63 @@ export function isReadOnRequest(read: Uint8Array | undefined): boolean {
 
 export interface DocumentWrite {
   readonly action: DocumentAction;
-  /** How many replicas are read first. */
+  /** The read quorum: how many replicas the owner reads before it writes. */
   readonly r?: QuorumArg | undefined;
-  /** The body of the answer that gave the context. Without it, the owner looks among the states that it remembers. */
+  /**
+   * The encoded state that the writer has read, from the same response as the write's causal context. Without it, the
+   * owner looks for that state among those that it remembers.
+   */
   readonly read?: Uint8Array | undefined;
-  /** Whether an update's read had a `lostForMs` above 0. */
+  /**
+   * Whether this update has already lost a race against a concurrent write, so that its read had a `lostForMs` above 0.
+   * The owner then runs it even while other updates are queued for the key.
+   */
   readonly hasLost?: boolean | undefined;
-  /** The dot of the one version to change, from a client whose schema refuses the merge. The others stay beside it. */
+  /**
+   * The dot of the one sibling to change. A client sends this if its schema rejects the merged value. The other
+   * siblings stay as concurrent versions.
+   */
   readonly only?: string | undefined;
-  /** Of an update whose client has not waited for anything since its read. So no write that the program has seen end came after that read. */
+  /**
+   * True for an update whose client has not awaited anything between its read and this write. So the program cannot
+   * have seen any other write complete after that read, and the owner may skip reading the replicas again.
+   */
   readonly isImmediate?: boolean | undefined;
-  /** Of an update that has not read: its client, of release 0.3, has the context from an earlier call. The answer may be {@link PutDone.declined}. */
+  /**
+   * True for an update that did not read the key first. Its client, of release 0.3, reuses the causal context from an
+   * earlier call. The owner may reject the update with {@link PutDone.declined}.
+   */
   readonly isRemembered?: boolean | undefined;
-  /** The initial value, as JSON. The owner records an update against it, or patches it, if the key has no value. */
+  /**
+   * The initial value, as JSON. If the key has no value, the owner computes an update's changes relative to this value,
+   * or applies a patch to it.
+   */
   readonly initial?: Uint8Array | undefined;
-  /** Of a put or an update: what a schema has made of the value that was read, or of `initial`, as the JSON of a `Start`. */
+  /**
+   * For a put or an update from a client with a schema, which may show the program another value than the stored one
+   * (or than `initial`). It is a JSON list of the stored value and the shown value, which the writer started from.
+   */
   readonly start?: Uint8Array | undefined;
-  /** The writer is a client of this release, and has merged its read as that does (I927). Only decoding sets it. */
+  /**
+   * Set if the writer is a client of an older release, and names that release. Such a client merged the siblings that
+   * it read by that release's rules, so its value must be compared with that merge (I927). Only the decoder sets this.
+   */
   readonly olderRelease?: OlderRelease | undefined;
 }
 
 /**
- * Why an update from a remembered value was not applied.
- * - `stale`: no attempt has taken effect, and none will. The change runs again, on the state in the answer.
- * - `unconfirmed`: an earlier attempt may take effect. The write is retried as one that has read.
+ * Why the owner did not apply an update that reused an earlier read (`isRemembered`).
+ * - `stale`: no attempt has taken effect, and none will. The client runs its change again, on the state in the
+ *   response.
+ * - `unconfirmed`: an earlier attempt may still take effect. The client retries the same write, as an ordinary update
+ *   that has read the key.
  */
 export type Declined = "stale" | "unconfirmed";
 
-/** A client's write as it travels; its coordinator decodes it into a `WritePlan`. `value: undefined` deletes the key. With an empty context the write replaces no existing version. */
+/**
+ * A client's write, as it is sent over the network. Its coordinator decodes it into a `WritePlan`. An undefined `value`
+ * deletes the key. With an empty `context`, the write replaces no existing version.
+ */
 export interface PutCommand {
   readonly kind: "put";
   readonly id: Uint8Array;
@@ -84,43 +127,69 @@ export interface PutCommand {
   readonly ttlSeconds?: number | undefined;
   /** When the value expires, in milliseconds since the epoch; instead of `ttlSeconds`. */
   readonly expiresAtMs?: number | undefined;
-  /** Empty: the write replaces nothing. `CURRENT_CONTEXT`: it replaces what a quorum sees now. */
+  /**
+   * The causal context, which says which versions the write replaces. If it is empty, the write replaces nothing. With
+   * `CURRENT_CONTEXT`, the write replaces whatever a quorum read finds now.
+   */
   readonly context: Uint8Array;
-  /** Also replaces earlier writes of the same client: those whose operation id has the same client part, and a lower count. */
+  /**
+   * If true, the write also replaces earlier writes of the same client. An operation id consists of a random client
+   * part and a counter, so these are the writes with the same client part and a lower counter.
+   */
   readonly replacesOwn?: boolean | undefined;
   readonly w: QuorumArg | undefined;
   readonly sloppy: boolean;
   readonly ifAbsent: boolean;
-  /** The key must have a value, of any version or of one of these. An available bucket takes only `any`, for a patch or a document's update. */
+  /**
+   * A condition: the key must have a value, either of `any` version or of one of the listed versions. An eventually
+   * consistent bucket accepts only `any`, and only for a patch or a document update.
+   */
   readonly ifMatch?: "any" | readonly string[] | undefined;
-  /** In a consistent bucket: the key must not have a value of one of these versions. */
+  /** A condition for strongly consistent buckets: the key's current value must not have any of these versions. */
   readonly ifNoneMatch?: readonly string[] | undefined;
-  /** In a consistent bucket: the key keeps its value, and only gets the new expiry. `value` must be empty. */
+  /**
+   * Only in a strongly consistent bucket: the key keeps its value, and only gets the new expiry. `value` must be empty.
+   */
   readonly keepsValue?: boolean | undefined;
   readonly operation: OperationTag | undefined;
   /** The client's name, to be stored with the version. */
   readonly writer?: string | undefined;
-  /** The change record, or {@link NO_CHANGES}. If it is undefined, the coordinator makes one where it can. */
+  /**
+   * The change record, which says what this write changed, or {@link NO_CHANGES}. If it is undefined, the coordinator
+   * computes one where it can.
+   */
   readonly changes?: Uint8Array | undefined;
-  /** Marks the write as a touch, over which a concurrent delete wins; made by `touchOf`. */
+  /**
+   * Set if the write is a *touch*: it repeats the value only to change its expiry, so a concurrent delete wins over it.
+   * `touchOf` creates these bytes.
+   */
   readonly touch?: Uint8Array | undefined;
-  /** Set if `value` is a patch of the media type `contentType`. It has no context, but reads `r` replicas first. */
+  /**
+   * Set if `value` is a patch, whose media type is `contentType`. A patch has no causal context: it is applied to the
+   * value that a read of `r` replicas finds.
+   */
   readonly patch?: { readonly r: QuorumArg | undefined } | undefined;
-  /** Set for a write of a document (decision 84). It has no `patch`, `changes`, `touch` or `replacesOwn`. */
+  /** Set for a write of a document (decision 84). Such a write has no `patch`, `changes`, `touch` or `replacesOwn`. */
   readonly document?: DocumentWrite | undefined;
-  /** Of a patch: the `valueBytes` of its sender's grant. Only a node sets it. */
+  /**
+   * For a patch: the maximum size of the patched value, which is the `valueBytes` of the client's grant. Only a node
+   * sets this, never a client.
+   */
   readonly resultBytesMax?: number | undefined;
   readonly hops: number;
-  /** Whether the answer must include the request's trace. */
+  /** Whether the response must include the request's trace. */
   readonly explain?: boolean | undefined;
 }
 
-/** The name of a write in logs and metrics. */
+/** The kind of a write, as logs and metrics label it. */
 export function writeKindOf({ value, patch, document }: PutCommand): "put" | "patch" | "delete" {
   return patch !== undefined || document?.action === "patch" ? "patch" : value === undefined ? "delete" : "put";
 }
 
-/** Patches and writes of documents are answered with the new value, so they need the right to read that. */
+/**
+ * The permissions that a write needs. The response to a patch or a document write contains the new value, so these also
+ * need the read permission.
+ */
 export function rightsFor({ patch, document }: PutCommand): "write" | readonly ["read", "write"] {
   return (patch ?? document) === undefined ? "write" : ["read", "write"];
 }
@@ -130,44 +199,58 @@ function isBeyondProtocol1({ patch, ifMatch, ifNoneMatch, keepsValue }: Partial<
   return patch !== undefined || ifMatch !== undefined || ifNoneMatch !== undefined || keepsValue === true;
 }
 
-/** Sent as the context of such a write, so that release 0.1 refuses it as malformed. */
+/**
+ * Sent in place of the causal context of a write that release 0.1 would misunderstand (a patch or a conditional write).
+ * It is not a valid context, so that release rejects the write as malformed.
+ */
 const REFUSED_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xff);
-/** The same for a document and release 0.2. The document's fields and its context end the message. */
+/**
+ * Sent in place of the causal context of a document write. It is not a valid context, so release 0.2, which has no
+ * documents, rejects the write. The document's fields and the real context follow at the end of the message.
+ */
 const DOCUMENT_CONTEXT = /* @__PURE__ */ Uint8Array.of(0xff, 0xfe);
 /**
- * A document has no `changes`, so its fields of protocol 4 stand in that place, behind these bytes. At the message's end they would need
- * a frame on which release 0.2 closes the connection. Release 0.3 passes them on, and ignores them.
+ * The prefix that marks the document fields of protocol 4 (`initial` and `isImmediate`). They travel in the slot for
+ * `changes`, which a document write does not use. Appending them to the message would need a newer frame version, on
+ * which release 0.2 closes the connection. Release 0.3 forwards the slot, and otherwise ignores it.
  */
 const DOCUMENT_FIELDS = /* @__PURE__ */ Uint8Array.of(0xff, 0xfd);
-/** The same, with a `start` in the place of `initial`. Release 0.4 would refuse a further flag, but passes these bytes on. */
+/**
+ * Like the prefix `DOCUMENT_FIELDS`, but the value that follows is the write's `start` instead of its `initial`. It is
+ * a second prefix because release 0.4 would reject an unknown flag, but forwards these bytes.
+ */
 const FIELDS_WITH_START = /* @__PURE__ */ Uint8Array.of(0xff, 0xfc);
 /**
- * A document has no `touch` either. These bytes in its place say that the writer has release 0.5 or a later one. Earlier releases check
- * that they are a touch, pass them on, and ignore them. So they are the touch of a version that no member can have written.
+ * Marks a document write as coming from a client of release 0.5 or later. It travels in the slot for `touch`, which a
+ * document write does not use. Earlier releases check that the slot holds a valid touch, forward it, and otherwise
+ * ignore it. So these bytes encode a valid touch, of a version that no member can have written.
  */
 const MERGE_MARK = /* @__PURE__ */ Uint8Array.of(0, 1, 0, 0, 0, 0, 0, 0, 1, 0, 0, 1, 1, 1);
-/** The flags of the fields that release 0.1 would misunderstand. */
+/**
+ * A mask for the second flags byte of a put. It selects the fields that release 0.1 would misunderstand: `patch`,
+ * `ifMatch`, `ifNoneMatch` and `keepsValue`.
+ */
 const BEYOND_PROTOCOL_1 = 0b0111_1100;
 const NO_CONTEXT = /* @__PURE__ */ new Uint8Array();
 
 export interface PutDone {
   readonly kind: "put-done";
   readonly context: Uint8Array;
-  /** Values that the coordinator now holds of the key. */
+  /** The number of values that the coordinator holds for the key after the write. */
   readonly siblings: number;
   /** After a patch: the new value, and when it expires. */
   readonly value?: Uint8Array | undefined;
   readonly expiresAtMs?: number | undefined;
-  /** In a consistent bucket, the version of the value that was written. The context is then empty. */
+  /** In a strongly consistent bucket, the version of the value that was written. `context` is then empty. */
   readonly version?: string | undefined;
   /** After a write of a document: the key as a read at its coordinator would show it. */
   readonly after?: Got | undefined;
-  /** Set if nothing was written. The context is then empty. */
+  /** Set if an update was not applied, and says why. Nothing was written, and `context` is empty. */
   readonly declined?: Declined | undefined;
   readonly needed: number;
   readonly received: number;
   readonly fallbacks: number;
-  /** Present if the request asked for it. */
+  /** The request's trace, if the request asked for it with `explain`. */
   readonly trace?: Trace;
 }
 
@@ -251,7 +334,8 @@ export const putMessages = {
       const isCurrent = isMarked && hasFlag(bits, 7);
       const release = isCurrent ? undefined : isMarked ? "0.5" : later === undefined ? "0.3" : "0.4";
       const document = isDocument ? readDocument(reader, later, release) : undefined;
-      // Always the same fields: a command that has some of them only at times is slow to make and to read.
+      // Always create the same properties, even if they are undefined. Objects of varying shapes are slower to create
+      // and to read.
       const put = {
         kind: "put" as const,
         id,
@@ -361,19 +445,26 @@ function writeDocument(writer: Writer, document: DocumentWrite, context: Uint8Ar
 }
 
 /**
- * Such an update has read no version, so its `start` stands in the place of `only`. Earlier releases ignore a text there that is
- * no dot, and would refuse a further field.
+ * Whether this is an update of a key that had no value, so that it began from `initial`. Such an update has read no
+ * version and never has `only`, so its `start` is encoded in the slot for `only`. Earlier releases ignore a text there
+ * that is not a dot, but would reject an additional field.
  */
 function isUpdateOfInitial(action: DocumentAction, initial: Uint8Array | undefined): boolean {
   return action === "update" && initial !== undefined;
 }
 
-/** Release 0.3 would start it from `{}`. So it has the flag of a remembered value, for which that release refuses a patch. */
+/**
+ * Whether this is a patch with an initial value. Release 0.3 would ignore that value, and patch `{}` instead. So the
+ * encoder sets the flag for `isRemembered`, with which that release rejects any patch.
+ */
 function isPatchOfInitial({ action, initial }: DocumentWrite): boolean {
   return action === "patch" && initial !== undefined;
 }
 
-/** Patches and touches work on the owner's merge, so it does not matter how their writer merges. */
+/**
+ * Whether the action builds on the client's own merge of the siblings, so that the client's release matters. Patches
+ * and touches do not: the owner applies them to its own merge.
+ */
 function followsMerge(action: DocumentAction): boolean {
   return action !== "patch" && action !== "touch";
 }
@@ -383,8 +474,9 @@ export function mergeMarkOf({ action, olderRelease }: DocumentWrite): Uint8Array
 }
 
 /**
- * Such a write also has the flag `replacesOwn`, which means nothing else for a document. A new mark would not do, because a
- * member of release 0.5 would take its writer for a client of 0.4. That member passes the flag on.
+ * Whether the write builds on a merge by this release's rules. On the wire, such a write has `MERGE_MARK` and also the
+ * flag `replacesOwn`, which has no other meaning for a document. A new marker in place of `MERGE_MARK` would not work,
+ * because a member of release 0.5 would then treat the writer as a client of 0.4. That member does forward the flag.
  */
 export function hasCurrentMerge({ action, olderRelease }: DocumentWrite): boolean {
   return olderRelease === undefined && followsMerge(action);
@@ -392,7 +484,11 @@ export function hasCurrentMerge({ action, olderRelease }: DocumentWrite): boolea
 
 type LaterFields = Pick<DocumentWrite, "initial" | "start" | "isImmediate">;
 
-/** Flags (initial, immediate), and the initial value up to the end. Their presence says that the writer has release 0.4 or a later one. */
+/**
+ * Encodes the document fields that travel in the slot for `changes`: a prefix, a byte of flags (has a value, is
+ * immediate), and then `initial` or `start` up to the end. Their presence also tells the owner that the client has
+ * release 0.4 or later.
+ */
 export function laterFieldsOf(document: DocumentWrite): Uint8Array | undefined {
   const { action, initial, start, isImmediate, olderRelease } = document;
   const value = initial ?? start;
@@ -421,7 +517,7 @@ function laterFieldsIn(changes: Uint8Array | undefined): LaterFields | undefined
   };
 }
 
-/** The context follows. */
+/** Reads the document's fields at the end of a put. The causal context follows them, and the caller reads it. */
 function readDocument(
   reader: Reader,
   later: LaterFields | undefined,
@@ -457,7 +553,10 @@ function readVersions(reader: Reader): string[] {
   return readList(reader, () => reader.string());
 }
 
-/** `id` must have 16 bytes: another length would shift all fields behind it. */
+/**
+ * Writes an operation tag. Its `id` must have 16 bytes, because no length is written, and another size would shift all
+ * later fields.
+ */
 export function writeOperation(writer: Writer, operation: OperationTag): void {
   assert(operation.id.length === OPERATION_ID_BYTES, "an operation id has 16 bytes");
   writer.raw(operation.id);

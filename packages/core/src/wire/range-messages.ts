@@ -1,4 +1,7 @@
-/** Reading many items at once: what a client asks of any node, and what that node asks of the owners. */
+/**
+ * Messages for range queries, scans and index queries: the requests of a client to any node, and of that node to the
+ * owners.
+ */
 import type { Keys } from "../base/names.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import type { QuorumArg } from "../base/quorum-arg.js";
@@ -39,7 +42,7 @@ export interface ClientRangeSaid {
 }
 
 const pageMessages = declared({
-  /** Asks for a page of a bucket's keys, or of its items, with their values. */
+  /** Asks for a page of a bucket's keys with their values. In an ordered bucket, the page has items. */
   "client-entries": clientRequest({ number: 150, size: "small", needs: ["list", "read"], ...pageRequest }),
 });
 export type ClientEntries = ValueOf<(typeof pageMessages)["client-entries"]>;
@@ -62,7 +65,7 @@ export interface ClientFind {
   readonly kind: "client-find";
   readonly bucket: string;
   readonly index: string;
-  /** For a local index. */
+  /** The key whose items are searched. Set only for a local index, which covers the items of one key. */
   readonly key: string | undefined;
   /** A JSON object with `equal`, `prefix`, `start` and `end`. */
   readonly filter: string;
@@ -74,13 +77,16 @@ export interface ClientFind {
 
 export interface ClientFindSaid {
   readonly kind: "client-find-said";
-  /** With an item's cursor, the search continues behind it. */
+  /** The matching documents. Each has its own cursor, with which the search continues after that document. */
   readonly items: readonly (ListedValue & { readonly cursor: string })[];
   /** The cursor of the next page; empty if this was the last one. */
   readonly cursor: string;
 }
 
-/** A search with a key shows only that key's items, as a range does. The node refuses a key for an index that is not local. */
+/**
+ * The permissions that an index query needs. A query with a `key` returns only that key's items, like a range query, so
+ * it does not need `list`. That is safe because the node rejects a `key` for an index that is not local.
+ */
 export function rightsToFind({ key }: { readonly key?: string | undefined }): readonly ("list" | "read")[] {
   return key === undefined ? ["list", "read"] : ["read"];
 }
@@ -89,7 +95,10 @@ export function keysToFind({ key }: { readonly key?: string | undefined }): Keys
   return key === undefined ? { prefix: "" } : { key };
 }
 
-/** The first `limit` positions from `from` up to `to`, or in reverse (docs/formats/range.md). */
+/**
+ * A request for the first `limit` entries of the sorted index from position `from` (included) to `to` (excluded), or
+ * for the last ones if `reverse` is set (docs/formats/range.md).
+ */
 interface Asked {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
@@ -97,32 +106,43 @@ interface Asked {
   readonly limit: number;
 }
 
-/** Asks an owner for its items in some partitions, in the order of these. */
+/** Asks an owner for its items in the partitions listed in `parts`, in that order. */
 export interface AskRange extends Asked {
   readonly kind: "range";
-  /** What the ids begin with: at least bucket and kind. */
+  /** The prefix that all requested ids share. It contains at least the bucket's name and kind. */
   readonly prefix: Uint8Array;
   readonly bytesMax: number;
   readonly parts: readonly { readonly partition: number; readonly epoch: number; readonly withStates: boolean }[];
 }
 
-/** The same for a list. The size of values does not count, and a `value` in the answer has not expired. */
+/**
+ * Like {@link AskRange}, but for listing keys without their values. The size of values does not count against the byte
+ * limit, and the response reports an item as a `value` only if it has not expired.
+ */
 export interface AskNames extends Omit<AskRange, "kind"> {
   readonly kind: "names";
-  /** Of each key, the owner names the items up to the first that is no tombstone. */
+  /**
+   * If true, the owner lists each key's items only up to the first one that is not a tombstone, and then skips to the
+   * next key.
+   */
   readonly jumps: boolean;
 }
 
-/** The same for those items of the span that have one of these ids. */
+/** Like {@link AskRange}, but only for those items in the range that have one of these `ids`. */
 export interface AskItems extends Omit<AskRange, "kind"> {
   readonly kind: "items";
   readonly ids: readonly Uint8Array[];
 }
 
-/** What *range-said* answers. */
+/** The requests whose response is `range-said`. */
 export type AskPage = AskRange | AskNames | AskItems;
 
-/** `unknown`: the owner may lack items. `sorting`: it is building its order. `too-large`: only from release 0.2. */
+/**
+ * Why an owner cannot serve a range query for a partition.
+ * - `unknown`: it may lack items.
+ * - `sorting`: it is still building its sorted index.
+ * - `too-large`: only members of release 0.2 send this.
+ */
 export const rangeRefusals = ["unknown", "sorting", "too-large"] as const;
 const rangeStatuses = ["ok", "fenced", ...rangeRefusals] as const;
 
@@ -136,18 +156,28 @@ export type PartSaid =
   | { readonly status: "fenced"; readonly records: Uint8Array }
   | { readonly status: (typeof rangeRefusals)[number] };
 
-/** In the order of the partitions. It ends early when the limits are reached, but not before the first. */
+/**
+ * An owner's response to a range request, with one part for each requested partition, in the same order. The list ends
+ * early when a limit is reached, but always has the first partition.
+ */
 export interface RangeSaid {
   readonly kind: "range-said";
   readonly parts: readonly PartSaid[];
 }
 
-/** Asks a member for positions in its index. */
+/**
+ * Asks a member for the entries of its secondary index in a range of positions. They are only candidates, which the
+ * requester then verifies.
+ */
 export interface AskCandidates extends Asked {
   readonly kind: "candidates";
   readonly bucket: string;
   readonly index: string;
-  /** Asks for a `witness` of this group of hashes. Members of protocol 2 ignore it. */
+  /**
+   * A group of keys, given as the upper 16 bits of their hashes. If it is set, the response should include a `witness`,
+   * by which the requester can tell whether the member's copy of that group is up to date. Members of protocol 2 ignore
+   * it.
+   */
   readonly group?: number | undefined;
 }
 
@@ -158,8 +188,10 @@ export interface CandidatesSaid {
   readonly positions: readonly Uint8Array[];
   readonly more: boolean;
   /**
-   * The member has a vote in the group's partition at this epoch, and the positions are those of flushed records. `sum`:
-   * that of the group in its hash tree, unless it has changed meanwhile.
+   * Evidence that the member's index entries for the requested group of key hashes can be trusted. It is present only
+   * if the member may vote in the group's partition in this `epoch`, and all returned positions belong to records that
+   * are on disk. `sum` is the group's hash in the member's Merkle tree, by which the requester compares owners. It is
+   * undefined if the group changed during the read.
    */
   readonly witness?: { readonly epoch: number; readonly sum: bigint | undefined } | undefined;
 }
@@ -260,7 +292,7 @@ export const rangeMessages = {
   "client-find": clientRequest<ClientFind>({
     number: 152,
     protocol: 4,
-    // A cursor has the key of an ordered bucket twice.
+    // This needs more than the size class `small`, because in an ordered bucket a cursor contains the key twice.
     size: "list",
     needs: ["list", "read"],
     write(writer, message) {
@@ -344,7 +376,7 @@ export const rangeMessages = {
   range: request<AskRange>({
     number: 162,
     size: "list",
-    // The states in the answer are shown, but never stored.
+    // The states in the response are returned to a client but never stored, so they need not be tracked as in flight.
     carries: "no-state",
     check: checkRange,
     write: writeRange,

@@ -33,22 +33,28 @@ const expiries: typeof times = {
 const quiescenceScope = fields({
   /** Identifies the set of members that have left the cluster; 0 if none has. */
   departures: uvarint,
-  /** Each with the epoch of the assignment that the sender knows. */
+  /** The partitions to check, each with the epoch of the assignment that the sender knows. */
   partitions: list(fields({ partition: u16, epoch: uvarint })),
 });
 export type QuiescenceScope = ValueOf<typeof quiescenceScope>;
 
-/** See `PartitionReply` in replication/quiescence-check.ts. */
+/**
+ * What a member reports about one partition in a quiescence check, the proof that no older state is still in flight.
+ * `PartitionReply` in replication/quiescence-check.ts explains the fields.
+ */
 const partitionSaid = joined(
   joined(fields({ partition: u16 }), packed({ isHeld: flag, isProven: flag })),
   fields({ noted: list(string) }),
 );
 
 export const reapMessages = declared({
-  /** One step of reaping, sent to each other owner of the partition. Owners compare each record by its digest. */
+  /**
+   * Asks for one step in the garbage collection of some tombstones. It is sent to each other owner of the partition,
+   * which compares each record with its own by the digest.
+   */
   reap: request({
     number: 70,
-    // A full batch of the longest ids of items has over 6 MB.
+    // This needs the largest size class, because a full batch of the longest possible ids has over 6 MB.
     size: "any",
     carries: "no-state",
     ...fields({
@@ -58,8 +64,9 @@ export const reapMessages = declared({
       epoch: uvarint,
       records: list(fields({ id: blob, digest: u64 })),
       /**
-       * For each record: it stays, and the step concerns only its values that had expired by this time. This needs a frame of
-       * protocol 5. A member of protocol 4 ignores the field, and one of protocol 3 would close the connection.
+       * If present, one time for each record. The record is then not removed: the step concerns only those of its
+       * values that had expired by that time. The field needs a frame of protocol 5. A member of protocol 4 ignores it,
+       * and one of protocol 3 would close the connection.
        */
       expiredByMs: trailing(expiries),
     }),
@@ -70,11 +77,15 @@ export const reapMessages = declared({
         : "not one expiry for each record",
   }),
   /**
-   * An answer for each record, in their order. Empty if the partition's owners differ from those that the sender knows,
-   * or are changing.
+   * The result for each record of the `reap` request, in the same order. The list is empty if the partition's owners
+   * differ from those that the requester knows, or are changing.
    */
   reaped: reply({ number: 71, size: "list", ...fields({ answers: list(oneOf(reapAnswers)) }) }),
-  /** The quiescence check: asks whether one of the member's in-flight epochs has drained. (0, 0) begins a new epoch. */
+  /**
+   * A request of the quiescence check, which proves that no older state is in flight before tombstones are removed. A
+   * member groups its requests and messages in flight into numbered epochs. This asks whether all those of the given
+   * `boot` and `epoch` have finished. If both are 0, it asks the member to begin a new epoch.
+   */
   quiescence: request({
     number: 72,
     size: "list",
@@ -82,12 +93,18 @@ export const reapMessages = declared({
     ...fields({
       boot: uvarint,
       epoch: uvarint,
-      /** Undefined while members of protocol 1 are in the cluster: the question is then about all partitions at once. */
+      /**
+       * The partitions that the check is about. Undefined while the cluster has members of protocol 1, in which case
+       * the check covers all partitions at once.
+       */
       about: since(2, optional(quiescenceScope), undefined),
     }),
     check: ({ about }, valid) => valid.each(about?.partitions ?? [], ({ partition }) => valid.partition(partition)),
   }),
-  /** The epoch asked about, or the one begun. */
+  /**
+   * The response to `quiescence`. It names the epoch of in-flight requests that was asked about or has just begun, and
+   * says in `isDrained` whether all of them have finished.
+   */
   "quiescence-said": reply({
     number: 73,
     size: "any",
@@ -95,9 +112,9 @@ export const reapMessages = declared({
       boot: uvarint,
       epoch: uvarint,
       isDrained: flag,
-      /** What keeps it from draining, for people; empty if it has drained. */
+      /** What the member is still waiting for, as a text for operators. Empty if `isDrained` is true. */
       waitsFor: string,
-      /** Only in the answer to a question `about` some. */
+      /** The member's reports on single partitions. Present only if the request named partitions in `about`. */
       partitions: since(2, optional(list(partitionSaid)), undefined),
     }),
   }),

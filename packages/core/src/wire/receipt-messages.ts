@@ -20,11 +20,19 @@ import {
   type ValueOf,
 } from "./fields.js";
 
-/** Of a write to an available key, of an operation on a register, and a result that is too long for the latter. */
+/**
+ * The kinds of receipt.
+ * - `dot`: records a write to an eventually consistent key.
+ * - `ballot`: records an operation on a register.
+ * - `answer`: holds the result of an operation on a register that is too long to fit into its `ballot` receipt.
+ */
 export const receiptKinds = ["dot", "ballot", "answer"] as const;
 export type ReceiptKind = (typeof receiptKinds)[number];
 
-/** A moment in the past: by the sender's wall clock, and how long ago it was at least. */
+/**
+ * A moment in the past, given in two ways: `atMs` by the sender's wall clock, and `ageMs` as a lower bound of how long
+ * ago it was.
+ */
 const aged = fields({ atMs: u48, ageMs: u48 });
 export type Aged = ValueOf<typeof aged>;
 
@@ -32,7 +40,7 @@ const horizon = joined(fields({ of: oneOf(receiptKinds) }), aged);
 const page = joined(horizon, fields({ entries: blob }));
 export type ExcerptPage = ValueOf<typeof page>;
 
-/** Some of a partition's receipts. */
+/** A part of one partition's journal of receipts, as it is copied between members. */
 const excerpt = fields({
   pages: list(page),
   horizons: list(horizon, receiptKinds.length),
@@ -51,11 +59,17 @@ const deletion: Field<Stamp> = {
   },
 };
 
-/** More than the operations of one round. */
+/**
+ * The maximum number of operation ids in one `find-receipts` request. It exceeds the number of operations in one
+ * consensus round.
+ */
 const IDS_MAX = 4_096;
 
 export const receiptMessages = declared({
-  /** Asks for a key's receipts with these ids, from its state and from the journal. */
+  /**
+   * Asks a member for the receipts of a key's operations with these `ids`. It searches both the key's state and its
+   * journal.
+   */
   "find-receipts": request({
     number: 202,
     size: "list",
@@ -64,7 +78,10 @@ export const receiptMessages = declared({
       id: blob,
       of: oneOf(receiptKinds),
       ids: list(blob, IDS_MAX),
-      /** Only from members of release 0.4: the deletion of a register's bucket. A later state is not searched, so that each receipt in the reply is final. */
+      /**
+       * The timestamp at which the register's bucket was deleted. Only members of release 0.4 send it. The receiver
+       * does not search a state that is newer than the deletion, so that each receipt in the response is final.
+       */
       deletedAt: trailing(deletion),
     }),
     protocol: ({ deletedAt }) => (deletedAt === undefined ? 3 : 4),
@@ -77,9 +94,15 @@ export const receiptMessages = declared({
     ...joined(
       fields({ receipts: list(blob) }),
       packed({
-        /** The sender may lack receipts that were made until then. */
+        /**
+         * The responding member may lack receipts that were created up to this moment. So a missing receipt proves
+         * nothing about an attempt that old.
+         */
         horizon: optional(aged),
-        /** For registers: the sender is no owner that may vote, at least for now, so it counts for no majority. */
+        /**
+         * Only for registers: the responding member is not an owner that may vote at present, so its response does not
+         * count towards a majority.
+         */
         abstains: optionalFlag,
       }),
     ),
@@ -93,7 +116,7 @@ export const receiptMessages = declared({
     check: ({ partition }, valid) => valid.partition(partition),
   }),
   "excerpt-reply": reply({ number: 205, protocol: 3, size: "any", ...excerpt }),
-  /** Answered by `stored`. */
+  /** Sends a part of a partition's journal for the receiver to store. The response is `stored`. */
   "store-excerpt": request({
     number: 206,
     protocol: 3,

@@ -1,35 +1,49 @@
 /**
- * Why a connection is refused. Released members and clients send only a text, so its first words are part of the protocol.
- * This file is the one place that reads them. All other code decides by the kind.
+ * The reasons for refusing a connection. Released members and clients send a reason only as text, so its first words
+ * are part of the protocol. Only this file interprets those words. All other code uses the `RefusalKind` that it
+ * derives.
  */
 
-/** `other`: nothing follows from the text, and a later attempt may succeed. */
+/**
+ * The category of a refused connection. `other` means that the text has no known meaning, and that a later attempt may
+ * succeed.
+ */
 export type RefusalKind = keyof typeof refusalWords | "other";
 
-/** Names a certificate that TLS has refused, over HTTP too. */
+/** The words that report a certificate which TLS has rejected. They are also used for HTTP. */
 export const DISTRUSTED = "TLS refuses the certificate";
 
-/** Before a text that came from a process which has not proven to be a member. */
+/**
+ * The prefix that is added to a refusal from a process that has not proven to be a member, so that the refusal is not
+ * acted on.
+ */
 export const UNPROVEN = "unproven: ";
 
-/** How the text of each kind begins. Where one beginning continues another, the longer one stands first. */
+/**
+ * The prefix of the refusal text for each kind. The first match counts, so a prefix that extends another one must be
+ * listed before it.
+ */
 export const refusalWords = {
-  /** A node has connected to itself. That says nothing about other processes. */
+  /** The node has connected to itself. This is no evidence that any other process exists. */
   "own-process": "itself: this address leads back to the node that dialled it",
   "foreign-cluster": "cluster ",
   distrusted: "unauthorized: TLS refuses the certificate",
   /** The other side has not proven who it is. */
   unauthorized: "unauthorized: ",
-  /** Two members have each admitted a node under this name, before one knew of the other's. */
+  /**
+   * Two members have each admitted a node under the same name, before either knew of the other's. The other node joined
+   * first.
+   */
   "name-taken": "replaced: another node has joined first",
   replaced: "replaced: ",
   removed: "removed: ",
-  /** Another process runs as the same instance, so one of the two data folders is a copy. */
+  /** Another process runs as the same instance, so one of the two data directories is a copy. */
   copied: "copied: ",
 } as const;
 
 export function refusalKindOf(text: string): RefusalKind {
-  // A refused certificate only goes into the log, so it is believed without a proof.
+  // A refusal about a certificate is only logged, so it is safe to accept it from a process that has not proven its
+  // identity.
   if (text.startsWith(UNPROVEN + refusalWords.distrusted)) return "distrusted";
   const kinds = Object.keys(refusalWords) as (keyof typeof refusalWords)[];
   return kinds.find((kind) => text.startsWith(refusalWords[kind])) ?? "other";

@@ -1,4 +1,7 @@
-/** What a proposer or a reader asks the owners of registers, and how an operation reaches the proposer (decision 68). */
+/**
+ * The consensus messages for registers: the requests of a proposer or a reader to the owners, and the request that
+ * brings an operation to the proposer (decision 68).
+ */
 import { unreachable } from "../base/assert.js";
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Failure } from "../base/failure.js";
@@ -8,19 +11,25 @@ import { declared, reply, request } from "./descriptor.js";
 import { readFailure, writeFailure } from "./failure-codec.js";
 import { blob, fields, optional, uvarint, type Field, type ValueOf } from "./fields.js";
 
-/** Asks for a promise. */
+/**
+ * Phase 1 of Paxos for a whole partition: asks an owner to promise that it will accept nothing from a term lower than
+ * `term`.
+ */
 export interface Prepare {
   readonly kind: "prepare";
   readonly partition: number;
   readonly term: Term;
 }
 
-/** Asks what an owner has of a key. */
+/** Asks an owner for its state of one register. */
 export interface Survey {
   readonly id: Uint8Array;
-  /** The proposer's, in a read round. A plain read has the round 0: it needs no promise, and makes none. */
+  /**
+   * The proposer's consensus term, if the proposer reads in order to write. A plain read sends a term with round 0,
+   * which neither requires a promise from the owner nor creates one.
+   */
   readonly term: Term;
-  /** The ballot of the state that the asker has, and need not be sent. */
+  /** The ballot of the state that the requester already has. If the owner has the same state, it does not send it. */
   readonly known: Ballot;
 }
 
@@ -29,13 +38,19 @@ export interface Surveys {
   readonly keys: readonly Survey[];
 }
 
-/** The result of the operation with this ballot, if it is too long for a receipt. */
+/**
+ * The result of the operation with this ballot. It is sent and stored separately because it is too long to fit into a
+ * receipt.
+ */
 export interface LongResult {
   readonly ballot: Ballot;
   readonly result: Uint8Array;
 }
 
-/** Asks for a vote. The state contains its ballot. */
+/**
+ * Phase 2 of Paxos: asks an owner to vote for a register's new state, `body`, by storing it. The state contains its own
+ * ballot.
+ */
 export interface Accept {
   readonly id: Uint8Array;
   readonly body: Uint8Array;
@@ -48,12 +63,16 @@ export interface Accepts {
 }
 
 /**
- * An owner's answer to a prepare, a survey or an accept.
- * - `agreed`: the promise or the vote is on its disk.
- * - `vote`, `copy`, `nothing`: what it has (consensus/reading.ts). `body` is empty if the asker knows the state.
- * - `outranked`: it has promised `promise`; to `proposer`, unless that is empty.
- * - `fenced`: it has another assignment.
- * - `abstains`: it may have lost promises or votes. `full`: its disk has no space. `again`: the reply had none.
+ * An owner's response to a prepare, a survey (a read) or an accept.
+ * - `agreed`: the requested promise or vote is on its disk.
+ * - `vote`, `copy`, `nothing`: it has a state that it voted for, a state that does not count as a vote, or no state
+ *   (consensus/reading.ts). `body` is empty if the requester already has that state.
+ * - `outranked`: it has promised the higher term `promise`. `proposer` names the member that got the promise, or is
+ *   empty.
+ * - `fenced`: it has a different assignment for the partition, which is in `records`.
+ * - `abstains`: it may have lost promises or votes, so it takes no part.
+ * - `full`: its disk is full.
+ * - `again`: the state did not fit into this response, so the requester must ask again.
  */
 export type OwnerSaid =
   | { readonly kind: "agreed" | "nothing" | "abstains" | "full" | "again" }
@@ -63,13 +82,16 @@ export type OwnerSaid =
 
 const saidKinds = ["agreed", "nothing", "abstains", "full", "again", "vote", "copy", "outranked", "fenced"] as const;
 
-/** In the order of the questions. */
+/**
+ * An owner's response to `prepare`, `surveys` or `accepts`. It has one entry for each item of the request, in the same
+ * order.
+ */
 export interface OwnersSaid {
   readonly kind: "owner-said";
   readonly answers: readonly OwnerSaid[];
 }
 
-/** An operation, for the member that the sender takes for the proposer. */
+/** Asks the member that the sender believes to be the proposer to run an operation on a register. */
 export interface Propose {
   readonly kind: "propose";
   readonly id: Uint8Array;
@@ -78,17 +100,26 @@ export interface Propose {
   readonly name: { readonly id: bigint; readonly check: number } | undefined;
   readonly isRetry: boolean;
   readonly ageMs: number;
-  /** The sender has found no other proposer, so the receiver shall become one. */
+  /**
+   * The sender has found no other proposer, so the receiver should become the proposer instead of redirecting the
+   * request.
+   */
   readonly insists: boolean;
-  /** If the key's table has a stream: the revision of its definition at the sender. */
+  /**
+   * If the key belongs to a DynamoDB table with a stream: the revision of the table's definition that the sender knows.
+   */
   readonly revision: number | undefined;
 }
 
 /**
- * What has become of the operation. `seen` is a register without receipts, or empty.
- * - `done`, `refused`, `blocked`, `shown`: see consensus/operation.ts.
- * - `elsewhere`: nothing, because another member proposes.
- * - `failed attempt`, `outranked`: no state with it is known to be chosen. The failure's effect tells whether one was proposed.
+ * The outcome of an operation on a register. `seen` is the encoded register without its receipts, or empty.
+ * - `done`: the operation ran, and `result` is for the caller.
+ * - `refused`: it changed nothing, for example because its condition failed.
+ * - `blocked`: it changed nothing, and must run again when a transaction's intent on the key is resolved.
+ * - `shown`: it changed nothing, and only returns the content. consensus/operation.ts has more on these four.
+ * - `elsewhere`: nothing was done, because another member is the proposer.
+ * - `failed`, `outranked`: no state that includes the operation is known to have been chosen. The failure's `effect`
+ *   tells whether such a state was proposed, and so may still be chosen.
  */
 export type Ending =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Uint8Array }
@@ -106,7 +137,10 @@ export interface Proposed {
 const ballot: Field<Ballot> = { write: writeBallot, read: readBallot };
 
 const rareMessages = declared({
-  /** Asks for the receipts that a key has dropped, up to the one with this ballot. Only earlier releases ask and answer. */
+  /**
+   * Asks for the older receipts that are no longer in a register's state, up to the one with the ballot `upTo`. Only
+   * earlier releases send and serve this request.
+   */
   archive: request({
     number: 126,
     size: "small",
@@ -118,9 +152,9 @@ const rareMessages = declared({
     number: 127,
     size: "any",
     ...fields({
-      /** Empty if the owner has none that lead there. */
+      /** The encoded receipts. Empty if the owner has none that lead up to the requested ballot. */
       receipts: blob,
-      /** The newest receipt that it has forgotten, which was made at least `agoMs` ago. */
+      /** The newest receipt that the owner has discarded. It was created at least `agoMs` ago. */
       horizon: optional(fields({ ballot, atSeconds: uvarint, agoMs: uvarint })),
     }),
   }),
@@ -132,7 +166,7 @@ const rareMessages = declared({
     ...fields({ id: blob, ballot }),
     check: ({ id }, valid) => valid.id(id),
   }),
-  /** `result`: empty if the owner does not remember it. */
+  /** The response to `result`. Its `result` is empty if the owner no longer has it. */
   "result-said": reply({ number: 139, size: "any", ...fields({ result: blob }) }),
 });
 

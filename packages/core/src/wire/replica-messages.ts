@@ -1,4 +1,7 @@
-/** What a coordinator asks of a replica about one key: its state or digest, to store a state, or what it remembers of a write. */
+/**
+ * A coordinator's requests to a replica about one key: to send its state or digest, to store a state, or to look up an
+ * earlier write.
+ */
 import { MalformedError } from "../base/bytes.js";
 import { OPERATION_ID_BYTES, readFlags, readOneOf, writeFlags, writeOneOf } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
@@ -15,14 +18,20 @@ export interface Fetch extends ByAssignment {
 export interface Fetched {
   readonly kind: "fetched";
   readonly status: ReplicaStatus;
-  /** The encoded state: always present with `state`, and with `unknown` if the replica holds an incomplete one. */
+  /**
+   * The encoded state. It is always present with the status `state`. With `unknown`, it is present if the replica has a
+   * state that may lack writes.
+   */
   readonly body: Uint8Array | undefined;
   /**
-   * With `unknown`: the key's record is damaged, though its partition is synced. `body`, if present, is all that this
-   * replica can still read of it.
+   * Only with the status `unknown`: the key's record is damaged, although its partition is fully copied. `body`, if
+   * present, is all that this replica can still read of it.
    */
   readonly isDamaged?: boolean;
-  /** The state is a register's, and this replica has voted for it. Only shown to people: it may not be on disk yet. */
+  /**
+   * True if the key is a register, and this replica has voted for the state. This is only for display: the vote may not
+   * be on disk yet, so consensus must not count it.
+   */
   readonly isVote?: boolean;
 }
 
@@ -43,9 +52,15 @@ export interface Store extends ByAssignment {
   readonly kind: "store";
   readonly id: Uint8Array;
   readonly body: Uint8Array;
-  /** The state contains those of all other owners, so a record that may lack writes is complete after merging it. */
+  /**
+   * True if `body` is the merge of the states of all other owners. A replica whose record may lack writes can then
+   * treat it as complete after merging.
+   */
   readonly complete: boolean;
-  /** Replaced writes that the state does not name, encoded by versions/past-operation.ts. Never empty. */
+  /**
+   * Receipts of replaced writes that the sender remembers, and that `body` does not mention. They are encoded by
+   * versions/past-operation.ts. If there are none, the field is absent rather than empty.
+   */
   readonly remembered?: Uint8Array;
 }
 
@@ -141,8 +156,8 @@ export const replicaMessages = {
   }),
   ...declared({
     /**
-     * Asks a replica what it remembers of a write whose version was replaced. Sent for a retry of a write that the key's
-     * state shows no trace of. Only earlier releases ask and answer.
+     * Asks a replica whether it remembers a write whose version has since been replaced. It is sent for a retry if the
+     * key's state has no trace of an earlier attempt. Only earlier releases send and serve this request.
      */
     recall: request({
       number: 28,
@@ -152,9 +167,15 @@ export const replicaMessages = {
       check: ({ id, operationId }, valid) =>
         operationId.length === OPERATION_ID_BYTES ? valid.id(id) : "no id of an operation",
     }),
-    /** `operations`: encoded by versions/past-operation.ts; empty if it remembers nothing. */
+    /**
+     * The response to `recall`. `operations` is encoded by versions/past-operation.ts, and is empty if the replica
+     * remembers nothing.
+     */
     recalled: reply({ number: 29, size: "list", ...fields({ operations: blob }) }),
-    /** Asks a member to remember the receipts in its state of a key, which may be dropped next. Answered like `peek`. */
+    /**
+     * Asks a member for its state of a key. A coordinator sends this to find out which writes every owner has, so that
+     * it can drop their receipts from the state. The response is the same as for `peek`.
+     */
     settle: request({
       number: 113,
       size: "small",

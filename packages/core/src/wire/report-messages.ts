@@ -1,4 +1,7 @@
-/** Messages by which a member collects the others' parts of a report: on risks, or on what their APIs know. */
+/**
+ * Messages by which a member collects the other members' parts of a cluster-wide report: the risk report, or a report
+ * of their APIs.
+ */
 import { faultKinds } from "../base/failure.js";
 import { withSort, writeSort } from "./codec-parts.js";
 import { declared, reply, request } from "./descriptor.js";
@@ -18,7 +21,7 @@ import {
   type ValueOf,
 } from "./fields.js";
 
-/** Ages are in milliseconds, `since` in milliseconds since the epoch. */
+/** One member's part of the risk report. Ages are in milliseconds, and `since` is in milliseconds since the epoch. */
 const risks = fields({
   upMs: uvarint,
   filling: list(u16),
@@ -31,15 +34,25 @@ const risks = fields({
   ),
   compared: list(fields({ name: string, agoMs: uvarint })),
   faults: list(fields({ kind: oneOf(faultKinds), count: uvarint, agoMs: uvarint, id: string, isLasting: flag })),
-  /** Those of `filling` in which it may lack writes that it has voted for. */
+  /**
+   * `filling` lists the partitions that the member is still copying from other owners. These are the ones among them in
+   * which it may have lost writes that it had voted for.
+   */
   emptied: since(2, list(u16), []),
-  /** How many keys it has that are not of their bucket's kind. */
+  /**
+   * For each bucket, how many keys the member stores that do not match the bucket's kind, such as eventually consistent
+   * keys in a strongly consistent bucket.
+   */
   strays: since(2, list(fields({ bucket: string, keys: uvarint })), []),
-  /** Its keys with the most items. */
+  /** The member's keys that have the most items, in ordered buckets. */
   collections: since(2, list(fields({ bucket: string, key: string, items: uvarint })), []),
 });
 
-/** The tombstone's sort key follows these, where release 0.1 does not look. In that release, every filling partition counts as emptied. */
+/**
+ * Encodes `risks`, followed by the sort key of the oldest tombstone. The sort key comes last because release 0.1 does
+ * not know it. That release does not send `emptied` either, so all partitions in its `filling` are assumed to have lost
+ * votes.
+ */
 const risksWithSort: typeof risks = {
   write(writer, said) {
     risks.write(writer, said);
@@ -53,9 +66,12 @@ const risksWithSort: typeof risks = {
 };
 
 const progress = packed({
-  /** Whether too few members have confirmed its start, so that it has no vote. */
+  /**
+   * Whether too few other members have confirmed that this member did not start from an old copy of its data. Until
+   * they have, it may not vote.
+   */
   isUnconfirmed: flag,
-  /** Whether it is building an index. */
+  /** Whether the member is building an index. */
   isIndexing: flag,
 });
 
@@ -72,7 +88,7 @@ export const reportMessages = declared({
   }),
   /** Asks for what a member's APIs know about a topic, such as their clients' requests. */
   report: request({ number: 78, size: "small", carries: "no-state", ...fields({ topic: string }) }),
-  /** `json`: empty if the member's APIs make no such report. */
+  /** The response to `report`. `json` is empty if the member's APIs have no report on that topic. */
   "report-said": reply({ number: 79, size: "any", ...fields({ json: string }) }),
 });
 

@@ -3,7 +3,7 @@ import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { declared, reply, request } from "./descriptor.js";
 import { blob, fields, flag, list, mapped, since, string, u16, u64, uvarint, type ValueOf } from "./fields.js";
 
-/** The assignment by which the sender chose the replicas of a request. */
+/** Identifies the assignment that the sender used to choose the replicas for a request. */
 export interface ByAssignment {
   readonly epoch: number;
   readonly phase: 1 | 2 | 3;
@@ -21,10 +21,13 @@ export function readByAssignment(reader: Reader): ByAssignment {
   return { epoch, phase };
 }
 
-/** In a request about a whole partition: the epoch of the sender's assignment of it. */
+/**
+ * The field in a request about a whole partition that gives the epoch of the partition's assignment, as the sender
+ * knows it.
+ */
 export const senderEpoch = since(2, uvarint, 0);
 
-/** Without proposals, the blob is empty. */
+/** Encoded assignments that are proposed but not yet in effect. If there are none, an empty blob is sent. */
 const proposals = mapped(
   since(2, blob, new Uint8Array()),
   (proposed: Uint8Array | undefined) => proposed ?? new Uint8Array(),
@@ -41,9 +44,15 @@ export const ringMessages = declared({
       /** The version of the sender's membership log. */
       ring: string,
       records: blob,
-      /** Partitions among them whose assignment all participants have stored: their new owners must start to merge them now. */
+      /**
+       * The partitions in `records` whose assignment all old and new owners have stored. Their new owners must start
+       * copying the data now.
+       */
       begin: list(u16),
-      /** Assignments that shall follow some of them. The receiver stores them as proposals if it has the same `ring`. */
+      /**
+       * The proposed next assignments for some of the partitions in `records`. The receiver stores them as proposals,
+       * provided that its membership log has the same version as `ring`.
+       */
       proposed: proposals,
     }),
     check: ({ begin, records, proposed }, valid) =>
@@ -52,8 +61,8 @@ export const ringMessages = declared({
       (proposed && valid.assignments(proposed)),
   }),
   /**
-   * The assignments that a member has on disk: the answer to `owners`. A new owner also sends it unasked (request id 0)
-   * when it has merged a partition.
+   * The assignments that a member has on disk. This is the response to `owners`. A new owner also sends it on its own
+   * initiative (with request id 0) when it has finished copying a partition.
    */
   "owners-seen": request({
     number: 51,
@@ -63,9 +72,12 @@ export const ringMessages = declared({
     ...fields({
       ring: string,
       seen: list(fields({ partition: u16, epoch: uvarint, confirmed: flag })),
-      /** Assignments newer than those it received. */
+      /** The member's own assignments, encoded, where they are newer than those in the request. */
       newer: blob,
-      /** The proposals that it has for the assignments in `seen`. Release 0.1 stores none, and leaves this out. */
+      /**
+       * The proposed next assignments that the member has stored for the partitions in `seen`. Release 0.1 stores none,
+       * and omits this field.
+       */
       proposed: proposals,
     }),
     check: ({ seen, newer, proposed }, valid) =>
@@ -73,14 +85,20 @@ export const ringMessages = declared({
       valid.assignments(newer) ??
       (proposed && valid.assignments(proposed)),
   }),
-  /** A replica's refusal of a request made under an assignment that is not its own; it sends its own. */
+  /**
+   * A replica rejects a request because the sender used a different assignment than the replica has. `records` contains
+   * the replica's assignment.
+   */
   fenced: reply({
     number: 52,
     size: "list",
     ...fields({ records: blob }),
     check: ({ records }, valid) => valid.assignments(records),
   }),
-  /** Asks for the assignments of those blocks of partitions whose digest differs. */
+  /**
+   * Sends one digest for each block of partitions, and asks for the receiver's assignments in the blocks whose digest
+   * differs from its own.
+   */
   "owners-sync": request({ number: 53, size: "list", carries: "no-state", ...fields({ digests: list(u64) }) }),
   "owners-synced": reply({
     number: 54,

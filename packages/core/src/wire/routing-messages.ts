@@ -1,10 +1,16 @@
-/** How a client finds the owners of a key, learns whether one of them is alive, and shows that it still waits. */
+/**
+ * Messages by which a client finds the owners of a key, checks that a node is alive, and proves that it is still
+ * waiting for a request.
+ */
 import { BASE_PROTOCOL, clientRequest, declared, reply, request, unserved } from "./descriptor.js";
 import { fields, flag, list, string, trailing, u32, uvarint, type ValueOf } from "./fields.js";
 
-/** A moment at a member. Only that member can interpret it. */
+/**
+ * A point in time at one member: a reading of its monotonic clock, and the number of bucket deletions that it had heard
+ * of by then. A client only echoes it, because only that member can interpret it.
+ */
 const moment = fields({
-  /** On its monotonic clock; 0 if the time does not matter. */
+  /** The member's monotonic clock, or 0 if the time does not matter. */
   atMs: uvarint,
   deletionsHeard: uvarint,
 });
@@ -26,13 +32,16 @@ export const routingMessages = declared({
     ...fields({
       version: string,
       members: list(fields({ name: string, address: string })),
-      /** By partition, its owners as indexes into `members`. */
+      /** For each partition, its owners as indexes into `members`. */
       owners: list(list(uvarint)),
       /** The maximum size of a value in bytes. */
       valueBytesMax: uvarint,
     }),
   }),
-  /** Is answered at once. Clients that wait at a member send it several times a second, so it must cost nearly nothing. */
+  /**
+   * A liveness check, to which the node responds at once. A client that is waiting for a response sends it several
+   * times a second, so it must cost nearly nothing.
+   */
   ping: clientRequest({
     number: 200,
     size: "small",
@@ -53,19 +62,22 @@ export const routingMessages = declared({
     }),
     protocol: ({ lastRead }) => (lastRead === undefined ? BASE_PROTOCOL : 4),
   }),
-  /** The answer to a ping, for peers of protocol 6 (decision 99). */
+  /** The response to a ping, for peers of protocol 6. It tells them whether the member is slow (decision 99). */
   status: reply({
     number: 207,
     protocol: 6,
     size: "small",
     ...fields({
-      /** How long the member's disk takes at present. */
+      /** The current latency of the member's disk. */
       diskMs: uvarint,
       /** Whether most other members find it slow. */
       isSlow: flag,
     }),
   }),
-  /** Needs no answer. The member that it names counts it as a verdict, and any other as a reason to ping that member. */
+  /**
+   * Reports that the member `name` seems slow to the sender. It has no response. If the receiver is that member, it
+   * counts the report towards its own `isSlow` status. Any other receiver pings that member to judge for itself.
+   */
   "seems-slow": request({
     number: 208,
     protocol: 6,
@@ -74,9 +86,16 @@ export const routingMessages = declared({
     ...fields({ name: string }),
     check: ({ name }, valid) => valid.member(name),
   }),
-  /** Nothing was done, because the request may be older than it looks (decision 89). Only for clients of protocol 5. */
+  /**
+   * Tells a client that its request was not executed, because it may have been delayed for so long that the client has
+   * given up on it (decision 89). A client that is still waiting echoes this message's fields in `sending-again`, and
+   * repeats the request. Only clients of protocol 5 or later get it.
+   */
   "send-again": unserved({ number: 114, protocol: 5, size: "small", ...moment }),
-  /** The client's reaction, which needs no answer: all its further frames on this connection were sent after that moment. */
+  /**
+   * A client's reaction to `send-again`. It echoes the moment that the node gave there, which proves that all further
+   * frames on this connection were sent after that moment. It needs no response.
+   */
   "sending-again": clientRequest({
     number: 115,
     protocol: 5,

@@ -1,46 +1,70 @@
-/** Messages by which a member learns whether its data folder is an old copy (decision 25). */
+/**
+ * Messages by which a member learns whether its data directory is an old copy, such as a restored snapshot (decision
+ * 25).
+ */
 import { declared, reply, request } from "./descriptor.js";
 import { announcedBy, blob, fields, list, oneOf, u48, u64, uvarint, type ValueOf } from "./fields.js";
 
 export const startAnswers = ["fine", "later", "unknown"] as const;
 export type StartAnswer = (typeof startAnswers)[number];
 
-/** One start of an instance: its number, and 48 random bits drawn at that start. */
+/**
+ * Identifies one start of a node. `boot` counts the node's starts, and `start` is 48 random bits drawn at that start.
+ */
 const startMark = fields({ boot: uvarint, start: u48 });
 export type StartMark = ValueOf<typeof startMark>;
 
 export const tickMark = fields({
   boot: uvarint,
   tick: uvarint,
-  /** Only a holder of the data folder's key can make or verify it. */
+  /**
+   * Signs `boot` and `tick`. Only a process that has the secret key in the node's data directory can create or verify
+   * it.
+   */
   signature: u64,
 });
 export type TickMark = ValueOf<typeof tickMark>;
 
-/** How far the disk of an instance has come in the start with the number `boot`. */
+/**
+ * How far a node's disk has progressed. `boot` counts the node's starts, and `tick` is a counter that rises within that
+ * start as its data changes. An old copy of the data directory has a lower tick than other members remember.
+ */
 export type Tick = Omit<TickMark, "signature">;
 
-/** A member keeps the marks of so many starts of another. */
+/**
+ * A member stores the latest signed tick (progress counter) of another member for at most this many of that member's
+ * starts.
+ */
 export const TICK_MARKS_MAX = 4;
 
-/** What members tell each other in `Hello.marks` (decision 104). */
+/**
+ * The contents of `Hello.marks`: what members tell each other in their greetings to detect a node that runs on a copy
+ * of a data directory (decision 104).
+ */
 export const greetingMarks = fields({
   /**
-   * In an answer, what speaks against the opener. `knows-copy`: it knows a start of another copy of the answering member's
-   * folder. `second-process`: another process of its instance is connected.
+   * Set by the side that accepted the connection: the problem that it has found with the side that opened it.
+   * - `knows-copy`: the opener knows of a start that another copy of the accepting member's data directory has made.
+   * - `second-process`: another process with the opener's instance id is already connected.
    */
   finding: oneOf(["none", "knows-copy", "second-process"] as const),
-  /** The signed marks of the last starts that the sender knows: in an answer the opener's, otherwise those of many members. */
+  /**
+   * Signed records of the latest node starts that the sender knows of. The side that opens the connection sends those
+   * of many members. The accepting side sends only the opener's.
+   */
   starts: list(blob),
-  /** In an answer, the marks of the opener's ticks. */
+  /**
+   * Sent by the accepting side: the signed ticks (progress counters) that it has stored for the member that opened the
+   * connection.
+   */
   ticks: list(tickMark),
 });
 export type GreetingMarks = ValueOf<typeof greetingMarks>;
 
 export const startMessages = declared({
   /**
-   * Asks whether the member knows of a later start of this instance than `starts`, the last of which is the current one:
-   * then the data folder is an old copy.
+   * A starting node asks whether the receiver knows of a later start of this instance than those in `starts`, the last
+   * of which is the current one. If the receiver does, the sender's data directory is an old copy.
    */
   start: request({
     number: 76,
@@ -54,12 +78,18 @@ export const startMessages = declared({
     size: "small",
     ...fields({
       answer: oneOf(startAnswers),
-      /** The marks that the asking instance has sent to this member. */
+      /**
+       * The signed ticks (progress counters) that the requesting node has earlier sent to this member. If one is ahead
+       * of the requester's disk, its data directory is an old copy.
+       */
       ticks: announcedBy(5, list(tickMark)),
     }),
     protocol: ({ ticks }) => (ticks === undefined ? 2 : 5),
   }),
-  /** Asks the member to store a mark of the sender. The response is `fine` if it has. */
+  /**
+   * Asks the receiver to store the sender's latest signed tick, a counter of how far the sender's disk has progressed.
+   * The response is `start-said`, with `fine` once the tick is stored.
+   */
   tick: request({ number: 247, protocol: 5, size: "small", carries: "no-state", ...fields({ mark: tickMark }) }),
 });
 

@@ -1,4 +1,7 @@
-/** How the proposers of items bring their changes to the member that appends to a stream's shard (decision 77). */
+/**
+ * Messages by which the proposer of a table's item sends the item's changes to the member that appends to the stream's
+ * shard (decision 77).
+ */
 import { sharedLimits } from "../base/limits.js";
 import { declared, reply, request } from "./descriptor.js";
 import { blob, fields, flag, string, uvarint, type ValueOf } from "./fields.js";
@@ -10,9 +13,15 @@ export const streamMessages = declared({
     carries: "no-state",
     ...fields({
       shard: string,
-      /** None of the changes is in a page up to this one. */
+      /**
+       * A page number of the shard. The sender knows that none of these changes is in that page or an earlier one, so
+       * only later pages need to be checked for duplicates.
+       */
       floor: uvarint,
-      /** As in a page (docs/formats/stream.md). Without any, the sender only asks for the shard's length. */
+      /**
+       * The changes to append, encoded as in a page of the shard (docs/formats/stream.md). If there are none, the
+       * sender only asks for the shard's length.
+       */
       entries: blob,
     }),
     check: ({ shard }) =>
@@ -22,9 +31,12 @@ export const streamMessages = declared({
     number: 191,
     size: "small",
     ...fields({
-      /** If false, nothing was done: the sender must first look for its changes in the pages up to `length`. */
+      /**
+       * If false, nothing was appended, because the appending member cannot rule out duplicates. The requester must
+       * first look for its changes in the shard's pages up to `length`.
+       */
       isDone: flag,
-      /** The shard has at least this length. */
+      /** A lower bound of the shard's length, in pages. */
       length: uvarint,
     }),
   }),

@@ -1,23 +1,36 @@
-/** A serving node subscribes to the changes of its watched keys at each member (decision 98). Members of protocol 4 are asked with `changes`. */
+/**
+ * Messages by which a node that serves watchers subscribes to the changes of their keys at each member (decision 98).
+ * Members of protocol 4 have no subscriptions, and are polled with `changes` instead.
+ */
 import { declared, reply, request } from "./descriptor.js";
 import { fields, flag, list, oneOf, optional, string, u48, uvarint, type ValueOf } from "./fields.js";
 import { notice } from "./watch-messages.js";
 
-/** How many topics one question adds, and how many it removes. */
+/**
+ * The maximum number of topics (watched keys or prefixes) that one `subscribe` request adds, and also the maximum that
+ * it removes.
+ */
 export const TOPICS_MAX = 4_096;
 
-/** A topic is a number that stands for a key or a prefix (node/watch/topics.ts). */
+/**
+ * A topic to add to a subscription. A topic is a number that stands for a watched key or prefix (node/watch/topics.ts).
+ */
 const topicWish = fields({
   topic: u48,
-  /** Also asks for the topic's earlier notices: those above `after`, up to `upTo`. */
+  /** If set, also asks for the topic's past change notices: those with a number above `after`, up to `upTo`. */
   earlier: optional(fields({ after: uvarint, upTo: uvarint })),
 });
 export type TopicWish = ValueOf<typeof topicWish>;
 
 const topicReach = fields({
-  /** With this answer, the node has been told all notices of the topic above this number. */
+  /**
+   * After this response, the subscriber has received all of the topic's change notices with a number above this one.
+   */
   from: uvarint,
-  /** Whether the member has no earlier ones. */
+  /**
+   * True if the member has kept no change notices of the topic up to `from`, so that asking for earlier ones is
+   * useless.
+   */
   isFloor: flag,
 });
 export type TopicReach = ValueOf<typeof topicReach>;
@@ -30,16 +43,28 @@ export const subscriptionMessages = declared({
     carries: "no-state",
     ...fields({
       bucket: string,
-      /** `begin` replaces the node's subscription. `end` needs no answer. */
+      /**
+       * `begin` replaces any subscription that the sender has, `continue` updates it, and `end` cancels it. `end` needs
+       * no response.
+       */
       step: oneOf(["begin", "continue", "end"]),
-      /** The serving node's start, and a number that grows with each question. A question that was overtaken has no effect. */
+      /**
+       * `ownBoot` counts the subscriber's starts, and `turn` increases with each of its requests. So the member can
+       * ignore a request that arrives after a newer one.
+       */
       ownBoot: uvarint,
       turn: uvarint,
-      /** As in `changes`. */
+      /**
+       * As in the request `changes`: asks for the change notices with a number above `after`, which belongs to the
+       * member's start `boot`. The member may wait up to `waitMs` for one.
+       */
       boot: uvarint,
       after: uvarint,
       waitMs: uvarint,
-      /** Both are repeated until they are answered. The removal comes first. */
+      /**
+       * `removed` and `added` are the topics to unsubscribe from and to subscribe to. The subscriber repeats them in
+       * each request until it gets a response. The member applies the removals first.
+       */
       removed: list(u48, TOPICS_MAX),
       added: list(topicWish, TOPICS_MAX),
     }),
@@ -52,12 +77,23 @@ export const subscriptionMessages = declared({
     ...fields({
       boot: uvarint,
       deletedAt: uvarint,
-      /** The notices are all that the member has of the subscribed topics up to `upTo`, and the earlier ones that `reached` says. */
+      /**
+       * `notices` has all the member's change notices for the subscribed topics up to this number. For newly added
+       * topics, `reached` says how far back they go.
+       */
       upTo: uvarint,
       notices: list(notice),
-      /** One for each added topic. */
+      /**
+       * For each topic that the request added, in the same order: how far back the subscriber now has its change
+       * notices.
+       */
       reached: list(topicReach, TOPICS_MAX),
-      /** `more`: it has further notices. `ask`: it expects a question that waits. `rest`: it will send `changes-due`. */
+      /**
+       * What the subscriber should do next.
+       * - `more`: ask again at once, because the member has further notices.
+       * - `ask`: send a request that waits for the next change (a long poll).
+       * - `rest`: send nothing, because the member will announce the next change with `changes-due`.
+       */
       next: oneOf(["more", "ask", "rest"]),
     }),
     check: ({ notices }, valid) => valid.ids(notices),
@@ -69,7 +105,10 @@ export const subscriptionMessages = declared({
     // `lost`: the member does not know the subscription, or has dropped notices of it. `full`: it has no room for the topics.
     ...fields({ why: oneOf(["lost", "full"]) }),
   }),
-  /** Needs no answer. It is repeated until the next `subscribe` comes. */
+  /**
+   * Tells an idle subscriber that the member has new change notices for it. It has no response. The member repeats it
+   * until the subscriber's next `subscribe` request arrives.
+   */
   "changes-due": request({
     number: 177,
     protocol: 5,

@@ -1,4 +1,4 @@
-/** Encodes the trace of a request, which follows the answer if the client asked for it (docs/formats/frame.md). */
+/** Encodes the trace of a request, which is part of the response if the client asked for it (docs/formats/frame.md). */
 import type { Reader, Writer } from "../base/bytes.js";
 import { tracedAnswers, tracedQuestions, type Trace, type TracedCall } from "../base/trace.js";
 import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } from "./codec-parts.js";
@@ -73,8 +73,8 @@ function readMs(reader: Reader): number {
 }
 
 /**
- * The highest bit in the last byte of a command (its hops) asks for a trace; in the last byte of an answer (its
- * fallbacks) it says that a trace follows.
+ * The highest bit of a byte that otherwise holds a small count. In a request's count of hops, it asks for a trace. In a
+ * response's count of fallbacks, it says that a trace follows.
  */
 const TRACED = 0x80;
 

@@ -1,4 +1,7 @@
-/** A client's transaction and its answer (decision 70). Between members, a transaction consists of operations on registers. */
+/**
+ * A client's transaction request and its response (decision 70). Between members, a transaction consists of operations
+ * on registers, and has no messages of its own.
+ */
 import type { Reader, Writer } from "../base/bytes.js";
 import { sharedLimits } from "../base/limits.js";
 import { operationKinds, type Operation, type OperationResult } from "../base/transaction.js";
@@ -6,18 +9,23 @@ import { readFlags, readList, readOneOf, writeFlags, writeList, writeOneOf } fro
 import { clientRequest, unserved } from "./descriptor.js";
 
 /**
- * For a client that has lost to another. `make`: the transaction only reads, and its keys stay claimed for a moment. `use`: it
- * has the idempotency key of such a one, and takes its keys over. `remake`: like `make`, but at the head of the line, for a client that has
- * lost in its turn. No guarantee depends on a reservation.
+ * A client whose transaction has lost a race can reserve its keys, so that its next attempt is likely to win. No
+ * guarantee depends on a reservation.
+ * - `make`: the transaction only reads, and its keys stay reserved for a moment.
+ * - `use`: the transaction has the idempotency key of an earlier `make`, and takes over the reserved keys.
+ * - `remake`: like `make`, but it goes to the front of the queue. It is for a client that has lost although it had a
+ *   reservation.
  */
 const reservations = ["make", "use", "remake"] as const;
 
 export interface Transact {
   readonly kind: "transact";
   readonly operations: readonly Operation[];
-  /** For ten minutes, a transaction with the same key gets the answer of the first. */
+  /**
+   * For ten minutes, another transaction with the same idempotency key is not run, and gets the response of the first.
+   */
   readonly idempotencyKey?: string | undefined;
-  /** The name that is stored with the values. */
+  /** The client's name, to be stored with the values that the transaction writes. */
   readonly writer?: string | undefined;
   readonly reservation?: (typeof reservations)[number] | undefined;
 }
@@ -26,7 +34,7 @@ export interface Transacted {
   readonly kind: "transacted";
   /** The indexes of the operations whose condition has failed. If there are any, nothing was written. */
   readonly failed: readonly number[];
-  /** One for each operation if none has failed; otherwise empty. */
+  /** One result for each operation if no condition has failed; otherwise empty. */
   readonly results: readonly OperationResult[];
 }
 
@@ -82,7 +90,8 @@ export const transactionMessages = {
   transact: /* @__PURE__ */ clientRequest<Transact>({
     number: 140,
     size: "any",
-    // And for each operation the rights on its bucket (access/rights.ts, `refusalOfTransaction`).
+    // In addition, each operation needs the permissions for its own bucket (`refusalOfTransaction` in
+    // access/rights.ts).
     needs: "credential",
     write(writer, { operations, idempotencyKey, writer: name, reservation }) {
       writeList(writer, operations, (operation) => writeOperation(writer, operation));

@@ -21,19 +21,25 @@ export const transferMessages = declared({
       /** The number of keys in the whole partition, as far as they have been counted. */
       total: uvarint,
       entries: list(fields({ hash: u64, digest: u64 })),
-      /** With the last page of a member of 0.2: the replaced writes that it remembers, each with its key's hash (I13). */
+      /**
+       * Only on the last page from a member of release 0.2: the receipts of replaced writes that it remembers, each
+       * with its key's hash. The new owner needs them to recognise retries (I13).
+       */
       remembered: since(2, list(fields({ hash: u64, past: blob })), []),
     }),
     check: ({ entries, more }) => indexProblem(entries, more),
   }),
-  /** Asks for the states of some keys of a partition, by their hashes. Sent by a replica that syncs the partition. */
+  /**
+   * Asks for the states of some keys of a partition, by their hashes. A replica sends this while it copies the
+   * partition.
+   */
   pull: request({
     number: 23,
     size: "list",
     carries: "no-state",
     ...fields({
       partition: u16,
-      /** In ascending order. */
+      /** The hashes of the requested keys, in ascending order. */
       hashes: list(u64),
       bytesMax: uvarint,
       epoch: senderEpoch,
@@ -44,13 +50,19 @@ export const transferMessages = declared({
     number: 24,
     size: "any",
     ...fields({
-      /** Not all states fitted. Ask again for the hashes above the last one in `states`. */
+      /**
+       * True if not all requested states fitted into this response. The requester must ask again for the hashes above
+       * that of the last state.
+       */
       more: flag,
       states: list(fields({ id: blob, body: blob })),
     }),
     check: ({ states }, valid) => valid.ids(states),
   }),
-  /** Asks an owner whether it can read these very states from its disk. The sender wants to delete its own copies. */
+  /**
+   * Asks an owner whether it can read exactly these states, identified by their digests, from its disk. The sender
+   * checks this before it deletes its own copies.
+   */
   verify: request({
     number: 220,
     size: "any",
@@ -64,7 +76,10 @@ export const transferMessages = declared({
     check: ({ partition, records }, valid) =>
       valid.count(records.length, "verifyRecordsMax") ?? valid.each(records, ({ id }) => valid.idIn(partition, id)),
   }),
-  /** An answer for each record, in their order. Empty if the owner's disk has refused a write meanwhile. */
+  /**
+   * For each record of the `verify` request, in the same order: whether the owner has it on disk. The list is empty if
+   * the owner's disk has refused a write meanwhile.
+   */
   "verify-reply": reply({ number: 221, size: "list", ...fields({ held: list(flag) }) }),
   /** Asks how much data a member holds of each partition, to forecast what a change of the membership would transfer. */
   weigh: request({ number: 57, size: "small", carries: "no-state", ...fields({}) }),
@@ -79,7 +94,10 @@ export const transferMessages = declared({
 export type Pull = ValueOf<typeof transferMessages.pull>;
 export type Pulled = ValueOf<typeof transferMessages.pulled>;
 
-/** A page that goes backwards, or that is empty but announces more, would make this node ask forever. */
+/**
+ * Rejects a page of a partition's index whose hashes are out of order, or that is empty but announces more entries.
+ * Either would make this node request pages forever.
+ */
 function indexProblem(entries: readonly { readonly hash: bigint }[], more: boolean): string | undefined {
   if (entries.some(({ hash }, at) => hash < (entries[at - 1]?.hash ?? 0n)))
     return "a page of an index that is out of order";

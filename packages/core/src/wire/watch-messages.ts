@@ -1,4 +1,7 @@
-/** Watching a bucket (decision 74): the serving node asks each member for its changes, and a client asks the serving node for a page. */
+/**
+ * Messages for watching a bucket (decision 74). A client asks one node, the *serving node*, for a page of changes. The
+ * serving node asks each member which keys have changed there.
+ */
 import type { Keys } from "../base/names.js";
 import { readBallot, writeBallot } from "../consensus/ballot.js";
 import { clientRequest, declared, reply, request, unserved } from "./descriptor.js";
@@ -18,19 +21,22 @@ import {
 } from "./fields.js";
 import { getMessages } from "./get-messages.js";
 
-/** Says that a member's copy of a key has changed. It has no value: the serving node reads the key. */
+/**
+ * A *notice* says that a member's copy of a key has changed. It does not contain the value: the node that serves the
+ * watcher reads the key itself.
+ */
 export const notice = joined(
   fields({
-    /** Grows with each notice of the member, until it restarts. */
+    /** A sequence number that grows with each change notice of the member. It starts again when the member restarts. */
     number: uvarint,
     id: blob,
     /** The size of the member's state. */
     bytes: uvarint,
   }),
   packed({
-    /** Of a state with siblings: its digest. */
+    /** The digest of the key's state, if the key is eventually consistent. */
     digest: optional(u64),
-    /** Of a register: its version, and whether that is a delete. */
+    /** If the key is a register: its version. `isDeleted` says whether that version is a delete. */
     version: optional({ write: writeBallot, read: readBallot }),
     isDeleted: optionalFlag,
     /** Set if nothing was written, but a value has expired at this time. */
@@ -41,7 +47,7 @@ export type Notice = ValueOf<typeof notice>;
 
 const keyChange = fields({
   key: string,
-  /** In an ordered bucket. */
+  /** The item's sort key, if the bucket is ordered. */
   sort: optional(string),
   /** The key as a read shows it. It has no value if it was deleted. */
   got: getMessages.got,
@@ -55,7 +61,10 @@ export const watchMessages = declared({
     carries: "no-state",
     ...fields({
       bucket: string,
-      /** The start of the member to which `after` belongs. 0 asks for no notices, only for the newest number. */
+      /**
+       * The member's start count at the time when it issued the number `after`, since the numbers of change notices
+       * begin anew at each start. With 0, the member sends no notices, only its newest number.
+       */
       boot: uvarint,
       after: uvarint,
       /** How long the member may wait for a change. */
@@ -68,11 +77,14 @@ export const watchMessages = declared({
     size: "list",
     ...fields({
       boot: uvarint,
-      /** The member has all notices above this number. */
+      /** The member still has all change notices with a number above this one. It may have dropped earlier ones. */
       floor: uvarint,
-      /** The number at which it learned that the bucket was deleted; 0 if it has not. */
+      /**
+       * The position in the member's sequence of change notices at which it learned that the bucket was deleted; 0 if
+       * it has not.
+       */
       deletedAt: uvarint,
-      /** The notices are all that it has above `after`, up to `upTo`. */
+      /** `notices` has all the member's change notices with a number above `after`, up to `upTo`. */
       after: uvarint,
       upTo: uvarint,
       notices: list(notice),
@@ -83,15 +95,18 @@ export const watchMessages = declared({
   "client-watch": clientRequest({
     number: 172,
     size: "small",
-    // And `list` without a key (`rightsToWatch`).
+    // A watch without a `key` also needs the permission `list` (`rightsToWatch`).
     needs: "read",
     ...fields({
       bucket: string,
       key: string,
       prefix: string,
-      /** Of the last page. Empty to begin: the page then has only the cursor. */
+      /**
+       * The cursor from the previous page. An empty cursor begins a watch, and the first page then has only a cursor
+       * and no changes.
+       */
       cursor: string,
-      /** After this time without a change, the page is empty. */
+      /** How long the node waits for a change. If none comes, it responds with an empty page. */
       waitMs: uvarint,
     }),
   }),
@@ -99,7 +114,7 @@ export const watchMessages = declared({
     number: 173,
     size: "any",
     ...fields({
-      /** Whether changes may be missing before `cursor`. The page then has none. */
+      /** True if the watcher may have missed changes before `cursor`. The page then contains no changes. */
       isReset: flag,
       changes: list(keyChange),
       cursor: string,
@@ -115,7 +130,7 @@ export type ClientWatched = ValueOf<(typeof watchMessages)["client-watched"]>;
 /** Which keys are watched. An empty text stands for no condition. With `key`, the prefix is that of sort keys. */
 export type WatchScope = Pick<ClientWatch, "bucket" | "key" | "prefix">;
 
-/** What a caller needs to watch. Without a key it learns which keys there are. */
+/** The permissions that a watch needs. A watch without a `key` reveals which keys exist, so it also needs `list`. */
 export function rightsToWatch({ key }: Pick<WatchScope, "key">): readonly ("read" | "list")[] {
   return key === "" ? ["read", "list"] : ["read"];
 }

@@ -1,4 +1,7 @@
-/** A forwarded write with its second name, for which `put` has no place. */
+/**
+ * A forwarded write together with its `alias`, the second operation tag by which a retry is recognised across the
+ * upgrade from release 0.2. It is a separate message because `put` has no field for the alias.
+ */
 import { declared, request } from "../descriptor.js";
 import { fields, u64, type Field, type ValueOf } from "../fields.js";
 import { putMessages, type PutCommand } from "../put-messages.js";

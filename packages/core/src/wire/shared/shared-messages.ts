@@ -1,32 +1,35 @@
 /**
- * Combined calls: what several requests ask of one owner at the same time, in one message and one reply (decision 36).
- * The replica only answers what is in memory. For the rest, the coordinator sends `digest`, `fetch` or `store`.
+ * Batched calls: what several concurrent requests ask of the same owner is sent in one message, and gets one response
+ * (decision 36). The replica serves only what it has in memory. For the other keys, the coordinator sends a separate
+ * `digest`, `fetch` or `store`.
  */
 import { readList, readOneOf, writeList, writeOneOf } from "../codec-parts.js";
 import { reply, request, type Described } from "../descriptor.js";
 import { readByAssignment, writeByAssignment, type ByAssignment } from "../ring-messages.js";
 import { replicaStatuses, storedStatuses, type ReplicaStatus, type StoredStatus } from "./statuses.js";
 
-/** A key, with the epoch of the assignment when its request began. */
+/**
+ * A key in a batched call, with the epoch and phase that its partition's assignment had when the key's request began.
+ */
 export interface KeyAsked extends ByAssignment {
   /** `bucket/key` in UTF-8. */
   readonly id: Uint8Array;
 }
 
-/** Replaces one `digest` message for each key. */
+/** Asks a replica for the digests of several keys at once, instead of one `digest` message for each key. */
 export interface Digests {
   readonly kind: "digests";
   readonly keys: readonly KeyAsked[];
 }
 
-/** What a replica has of one of the keys. */
+/** A replica's result for one key of a `digests` request. */
 export interface DigestSaid {
-  /** `unknown` also means that the replica would have to read its disk. */
+  /** As in `digested`, except that the replica also reports `unknown` if it would have to read its disk. */
   readonly status: ReplicaStatus;
   readonly digest: bigint;
 }
 
-/** The answers in the order of the keys. */
+/** The response to `digests`, with one entry for each key, in the same order. */
 export interface DigestsSaid {
   readonly kind: "digests-said";
   readonly digests: readonly DigestSaid[];
@@ -36,13 +39,16 @@ export interface StateGiven extends KeyAsked {
   readonly body: Uint8Array;
 }
 
-/** Replaces one `store` message for each state. */
+/** Asks a replica to store several states at once, instead of one `store` message for each state. */
 export interface Stores {
   readonly kind: "stores";
   readonly states: readonly StateGiven[];
 }
 
-/** The result for each state, in their order, sent when all are on disk or refused. */
+/**
+ * The response to `stores`, with one status for each state, in the same order. It is sent once every state is on disk
+ * or has been refused.
+ */
 export interface StoresSaid {
   readonly kind: "stores-said";
   readonly statuses: readonly StoredStatus[];

@@ -1,8 +1,11 @@
-/** The possible results of replicas. Messages encode a result as its index in this list. */
+/**
+ * The statuses with which a replica responds to a read or a write. Messages encode a status as its index in its list.
+ */
 
 /**
- * What a replica knows of a key. `unknown`: it may lack writes, because its record is damaged or its partition is not
- * synced yet. Never treat that as `absent`.
+ * What a replica knows of a key: it has a `state`, the key is `absent`, or the result is `unknown`. `unknown` means
+ * that the replica may lack writes, because its record is damaged or it has not finished copying the partition. Never
+ * treat that as `absent`.
  */
 export const replicaStatuses = ["state", "absent", "unknown"] as const;
 export type ReplicaStatus = (typeof replicaStatuses)[number];
