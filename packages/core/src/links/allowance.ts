@@ -1,4 +1,4 @@
-/** How often another site may cause some work: a token bucket (I665). */
+/** A token bucket that limits how often another site may cause some work at this one (I665). */
 
 export interface Rate {
   readonly atOnce: number;
@@ -11,7 +11,7 @@ export class Allowance {
 
   constructor(readonly rate: Rate) {}
 
-  /** False if it is used up. `nowMs` is monotonic. */
+  /** Takes one token, and returns false if none is left. `nowMs` is from the monotonic clock. */
   take(nowMs: number): boolean {
     this.#used = Math.max(0, this.#used - ((nowMs - this.#atMs) * this.rate.perSecond) / 1000);
     this.#atMs = nowMs;

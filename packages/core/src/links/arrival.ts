@@ -1,7 +1,10 @@
 /**
- * Which states a site takes from another (I664). That site has acknowledged them, so this one's limits for clients do not apply.
- * Neither is anything refused that a client can store, or that a restore leaves: a change record that can't be read counts
- * as no record, APIs replace a content type that suits no header, and unknown dots of a member only end its actor.
+ * Decides which states a site accepts from another site (I664). The other site has already acknowledged these writes,
+ * so this site's limits for clients do not apply, and the bounds here are much wider.
+ *
+ * Nothing is refused that a client could store, or that a restore could leave behind. Such flaws are harmless: an
+ * unreadable change record is treated as missing, the APIs replace a content type that is not valid in an HTTP header,
+ * and a member that finds dots of its own which it does not know just stops using that actor.
  */
 import { MalformedError, Reader, type TextCodec } from "../base/bytes.js";
 import { factStampMax } from "../base/hlc.js";
@@ -14,9 +17,15 @@ import { linkLimits } from "./limits.js";
 
 const REFUSED = "the state is refused: ";
 const ADVICE = "resolve or delete the key";
-/** Above all bounds of siblings and runs. */
+/**
+ * Measuring a state stops at this count of siblings or clock entries. It is higher than all limits on them, so a state
+ * that reaches it is refused anyway.
+ */
 const COUNTED_MAX = 2 ** 19;
-/** A write keeps a receipt of each sibling that it replaces. */
+/**
+ * The space allowed for receipts, for each sibling that a state may have. A write keeps a receipt of every sibling that
+ * it replaces.
+ */
 const RECEIPT_BYTES = 64;
 
 const MEASURES = Object.entries({
@@ -33,7 +42,10 @@ const MEASURES = Object.entries({
 export class ArrivalRules {
   readonly #most: StateSize;
 
-  /** `siblingsMax`: this site's limit, which each owner of a key may reach by itself. */
+  /**
+   * `siblingsMax` is this site's limit on siblings. Each owner of a key may reach it independently, so a merged state
+   * may have three times as many.
+   */
   constructor(
     readonly text: TextCodec,
     siblingsMax: number,
@@ -43,7 +55,7 @@ export class ArrivalRules {
     this.#most = { ...stateMax, siblings, receiptBytes: Math.max(stateMax.receiptBytes, RECEIPT_BYTES * siblings) };
   }
 
-  /** Why the state is refused. */
+  /** Returns why an encoded state from the other site is refused, or undefined if it is acceptable. */
   problemOf(body: Uint8Array, wallMs: number): string | undefined {
     try {
       const size = sizeOfState(body, COUNTED_MAX);
@@ -62,7 +74,11 @@ export class ArrivalRules {
     }
   }
 
-  /** Why an owner does not replace its state by the merge. A write that resolves siblings adds its own dot, so it gets more room. */
+  /**
+   * Returns why an owner must not replace its state `held` with `merged`, or undefined if it may. A merge is refused if
+   * it grows beyond a limit. If the merge reduces the number of siblings, the limits are doubled: a write that resolves
+   * siblings adds its own dot, and must not be refused for that.
+   */
   growthProblem(held: Uint8Array, merged: Uint8Array): string | undefined {
     const before = sizeOfState(held);
     const after = sizeOfState(merged);
@@ -72,12 +88,18 @@ export class ArrivalRules {
   }
 }
 
-/** The sender does not even read such a state. */
+/**
+ * Returns why a state of this size is too large to replicate, or undefined. The sending site checks this without even
+ * reading the state.
+ */
 export function sizeProblem(bytes: number): string | undefined {
   return bytes > linkLimits.stateMax.bytes ? excessText("it has", linkLimits.stateMax.bytes, "bytes") : undefined;
 }
 
-/** Whether the same state would fail again. */
+/**
+ * Whether the text `problem` says that the state itself was refused, so that sending the same state again would fail
+ * again.
+ */
 export function isRefusal(problem: string): boolean {
   return problem.includes(REFUSED);
 }
@@ -86,11 +108,12 @@ function siblingProblem(
   { stamp, touch, expiresAtMs = 0, value, changes, origin }: Sibling,
   wallMs: number,
 ): string | undefined {
-  // A later write must be able to win. The bound rises with the time, so that write crosses too.
+  // Refuse a timestamp so far in the future that no later write could win against it. The bound rises with the wall
+  // clock, so a write that follows an accepted one is accepted too.
   if (stamp > factStampMax(wallMs) || (touch?.stamp ?? 0) > stamp) return "it has a timestamp that no clock gives";
   if (expiresAtMs > limits.expiresAtMsMax) return "it has an expiry that no write can set";
   if (value.length > limits.valueBytesCeiling) return `a value has more than ${limits.valueBytesCeiling} bytes`;
-  // The record of an imported version may be larger than that of a write.
+  // The factor allows for imported versions, whose change record may be larger than that of an ordinary write.
   if ((changes?.length ?? 0) > 4 * (value.length + limits.changesBytesBeyondValue))
     return "a change record is too large for its value";
   return memberProblem(origin.node) ?? (origin.writer === undefined ? undefined : writerProblem(origin.writer));

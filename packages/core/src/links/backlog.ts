@@ -1,6 +1,7 @@
 /**
- * The keys that a sender has read from the feeds, until the other site has them. They cross in any order, but a feed's
- * cursor passes a page only when all keys of that page and of the earlier ones have (I647).
+ * The keys that the sending site has read from its members' change feeds, and that the other site has not confirmed
+ * yet. A key has *crossed* once the other site has stored it. Keys cross in any order, but a feed's cursor moves past a
+ * page of entries only when all keys of that page and of all earlier pages have crossed (I647).
  */
 import { isRefusal } from "./arrival.js";
 import { hasPassed, type Cursor, type FeedEntry, type FeedNumber } from "./feed.js";
@@ -10,21 +11,26 @@ import { without, type Span } from "./spans.js";
 
 interface Page {
   readonly cursor: Cursor;
-  /** When the feed had no further entries; 0 if it had. */
+  /**
+   * If this page reached the end of the feed: the time at which it was read. It is 0 if the feed had further entries.
+   */
   completeMs: number;
+  /**
+   * The number of this page's keys that the other site has not confirmed yet, plus one while the page is being added.
+   */
   open: number;
 }
 
-/** One member's feed of one bucket. */
+/** Tracks how far one member's change feed of one bucket has been read, and how far the other site has confirmed it. */
 export class FeedReading {
   #pages: Page[] = [];
-  /** All that the feed had at this time has crossed. */
+  /** The other site has confirmed everything that the feed contained at this time. */
   completeMs = 0;
 
-  /** The other site has all up to here. */
+  /** The cursor up to which the other site has confirmed all entries. */
   crossed: Cursor;
 
-  /** `resumed`: what the other site has saved. */
+  /** `resumed` is the cursor that the other site has saved, from which reading continues. */
   constructor(readonly resumed: Cursor) {
     this.crossed = resumed.spans === undefined ? resumed : { ...resumed, spans: undefined };
   }
@@ -43,7 +49,8 @@ export class FeedReading {
     if (--page.open > 0) return;
     const left: Page[] = [];
     for (const each of this.#pages) {
-      // Finished pages behind a key that fails would pile up.
+      // Merge adjacent finished pages into one. Otherwise they would pile up behind a page with a key that keeps
+      // failing.
       if (each.open === 0 && left.at(-1)?.open === 0)
         each.completeMs = Math.max(each.completeMs, (left.pop() as Page).completeMs);
       left.push(each);
@@ -54,21 +61,30 @@ export class FeedReading {
     this.completeMs = Math.max(this.completeMs, first?.completeMs ?? 0);
   }
 
-  /** Whether both pages are unfinished, and `a` is not the later one. */
+  /** Whether both pages are still tracked by this feed, and `a` is the same page as `b` or an earlier one. */
   isBefore(a: Page, b: Page): boolean {
     return this.#pages.includes(a) && this.#pages.includes(b, this.#pages.indexOf(a));
   }
 
-  /** The member did not show a state that it had named. Its unfinished pages are read again when it answers. */
+  /**
+   * Forgets the pages that are not fully confirmed, so that they are read again. This is needed when the member did not
+   * deliver a state that its feed had listed.
+   */
   rewind(): void {
     this.#pages = [];
   }
 }
 
+/**
+ * Says that one member's change feed has listed a waiting key: on which page, under which number, and with which
+ * digest.
+ */
 export interface Naming {
   readonly feed: FeedReading;
   readonly page: Page;
-  /** Of the feed's last entry for the key, and of the entry before that one. */
+  /**
+   * `number` is the feed number of the feed's last entry for the key, and `after` is that of the entry just before it.
+   */
   number: FeedNumber;
   after: FeedNumber;
   digest: bigint;
@@ -81,36 +97,50 @@ export interface WaitingKey {
   namings: Naming[];
   failures: number;
   problem: string;
-  /** Whether the same state would fail again. */
+  /** Whether the key's state was refused, so that sending the same state again would fail again. */
   isRefused: boolean;
   dueMs: number;
-  /** Whether its offer only asks if the other site lacks it, and whether that site has said so. */
+  /**
+   * `isAsked` is true if the key's current offer only asks whether the other site lacks the state, without sending it
+   * in this batch. `isWanted` is true once the other site has said that it lacks the state.
+   */
   isAsked: boolean;
   isWanted: boolean;
 }
 
 export interface BatchRule {
-  /** Of the keys and their states. One key may exceed it. */
+  /** The maximum size of the batch's keys and states together. A batch with a single key may exceed it. */
   readonly bytes: number;
-  /** Larger states are sent alone. */
+  /** A state larger than this is not put into a batch with others, but sent by itself. */
   readonly stateBytes: number;
-  /** Of the further keys that the offer only asks about. */
+  /**
+   * How many bytes the offer may spend on additional keys, for which it only asks whether the other site lacks them.
+   */
   readonly askedBytes: number;
 }
 
-/** What a key takes in an offer, beside its id. */
+/** The bytes that a key takes in an offer, in addition to its id. */
 const OFFERED_BYTES = 12;
-/** For each key that may wait. */
+/**
+ * For each key that the backlog may hold, each generation of `#known` remembers this many digests of states that the
+ * other site has.
+ */
 const REMEMBERED_DIGESTS = 4;
 const RETRY_MS = { first: 100, last: 10_000 };
-/** A refused state waits a millisecond for each byte, unless it changes. */
+/**
+ * The longest delay before a refused state is offered again. The delay grows by a millisecond for each byte of the
+ * state, and ends early if the state changes.
+ */
 const REFUSED_MS_MAX = 6 * 3_600_000;
 
 export class Backlog {
   readonly #waiting = new Map<string, WaitingKey>();
   readonly #crossing = new Set<WaitingKey>();
   readonly #crossingDigests = new Set<bigint>();
-  /** States that the other site has, in two generations. Each owner names a state, and it should be offered once. */
+  /**
+   * The digests of states that the other site is known to have, in a newer and an older generation. Every owner of a
+   * key lists the same state in its feed, and this avoids offering it more than once.
+   */
   #known = [new Set<bigint>(), new Set<bigint>()] as const;
   keysMax: number = linkLimits.backlogKeys.most;
 
@@ -126,7 +156,10 @@ export class Backlog {
     return [...this.#crossing, ...this.#waiting.values()];
   }
 
-  /** For each feed its cursor, with the spans beyond it: all that was read, except the entries of the keys here. */
+  /**
+   * Returns each feed's confirmed cursor, with the spans beyond it that the other site has also confirmed. Those spans
+   * cover all entries that were read, except the entries of keys that are still in the backlog.
+   */
   progress(feeds: readonly FeedReading[]): Cursor[] {
     const holes = new Map(feeds.map((feed) => [feed, [] as Span[]]));
     for (const { namings } of this.keys)
@@ -160,7 +193,7 @@ export class Backlog {
     feed.end(page);
   }
 
-  /** The next batch. Each of its keys must be given to {@link crossed} or {@link retry}. */
+  /** Takes the keys for the next batch. The caller must later pass each of them to {@link crossed} or {@link retry}. */
   take(nowMs: number, rule: BatchRule): WaitingKey[] {
     const keys: WaitingKey[] = [];
     let bytes = 0;
@@ -193,7 +226,10 @@ export class Backlog {
     return key;
   }
 
-  /** On the way, it ends the wait of the keys that the other site has meanwhile. */
+  /**
+   * Yields the waiting keys that may be offered now. While iterating, it also removes the keys whose states the other
+   * site has got in the meantime.
+   */
   *#due(nowMs: number): Generator<WaitingKey> {
     for (const key of this.#waiting.values()) {
       if (key.namings.every(({ digest }) => this.#isKnown(digest))) {
@@ -209,13 +245,13 @@ export class Backlog {
     for (const { digest } of key.namings) this.#crossingDigests.add(digest);
   }
 
-  /** A majority of the other site's owners has the states with these digests, or later ones. */
+  /** Remembers that a majority of the other site's owners have the states with these digests, or newer states. */
   know(digests: readonly bigint[]): void {
     if (this.#known[0].size >= REMEMBERED_DIGESTS * this.keysMax) this.age();
     for (const digest of digests) this.#known[0].add(digest);
   }
 
-  /** Forgets the older half of what the other site is known to have. */
+  /** Forgets the older of the two generations of digests that the other site is known to have. */
   age(): void {
     this.#known = [new Set(), this.#known[0]];
   }
@@ -226,12 +262,16 @@ export class Backlog {
     for (const { feed, page } of key.namings) feed.end(page);
   }
 
-  /** Without a problem, the key was only left out of its batch. */
+  /**
+   * Puts a key back into the backlog. With a `problem`, the key is retried after a delay that grows with each failure.
+   * Without one, it was only left out of its batch, and is not delayed.
+   */
   retry(key: WaitingKey, nowMs: number, problem?: string): void {
     this.#land(key);
     if (problem !== undefined) {
       key.dueMs = nowMs + Math.min(RETRY_MS.last, RETRY_MS.first * 2 ** key.failures++);
-      // The other site and the owners send only a text for each key. This is the one place that reads it.
+      // The other site and the owners report a problem only as a text for each key. This is the only place that
+      // interprets it.
       key.isRefused = isRefusal(problem);
       if (key.isRefused) key.dueMs = nowMs + Math.min(REFUSED_MS_MAX, RETRY_MS.last + key.bytes);
       key.problem = problem;
@@ -244,7 +284,8 @@ export class Backlog {
   #put(key: WaitingKey): void {
     const known = this.#waiting.get(key.name);
     if (known === undefined) return void this.#waiting.set(key.name, key);
-    // The merge of the copies may be larger than the last one that was named. A key that is refused or named anew may have shrunk.
+    // Normally keep the largest size, because the merge of the owners' copies may be larger than the copy that was
+    // listed last. But take the new size if the key has failed or was written again, since it may have shrunk.
     const isNewer = key.namings.some((a) => known.namings.some((b) => a.feed === b.feed && a.number > b.number));
     known.bytes = known.failures > 0 || isNewer ? key.bytes : Math.max(known.bytes, key.bytes);
     for (const naming of key.namings) {
@@ -252,7 +293,8 @@ export class Backlog {
       const other = known.namings.find(({ feed, page }) => feed === naming.feed && feed.isBefore(page, naming.page));
       if (other === undefined) known.namings.push(naming);
       else {
-        // The earlier page holds the cursor back for both.
+        // This feed already lists the key on an earlier page. That page holds the feed's cursor back until the key is
+        // confirmed, so the later page need not wait for it too.
         if (naming.number > other.number) {
           other.number = naming.number;
           other.after = naming.after;
@@ -273,7 +315,10 @@ export class Backlog {
   }
 }
 
-/** A single failure is usual while owners change. */
+/**
+ * Whether the key should be reported as failing. One or two failures are not, because they are normal while a
+ * partition's owners change.
+ */
 export function isFailing({ failures, isRefused }: WaitingKey): boolean {
   return failures > 2 || isRefused;
 }

@@ -1,10 +1,11 @@
 /**
- * What a link has learnt from the ends of its connections: with which window to begin, and which states are too large for one
- * connection. Those wait, instead of using up each connection in vain (I1062).
+ * What a link has learnt from its lost connections: the send window with which to begin the next one, and which states
+ * are too large to arrive before a connection breaks. Such states wait for a better connection, instead of using up
+ * each one in vain (I1062).
  */
 import { WINDOW_BYTES, type Pace } from "./pace.js";
 
-/** A state above the window, on its way. */
+/** A state that is larger than the send window, and is being sent. */
 export interface LargeState {
   readonly name: string;
   readonly bytes: number;
@@ -12,28 +13,38 @@ export interface LargeState {
   confirmedBytes: number;
 }
 
-/** A connection, as far as it is known. */
+/** What has been measured of a connection: its send window, its round-trip time, and how long it has lasted. */
 export interface Quality extends Pick<Pace, "windowBytes" | "roundTripMs"> {
   readonly ageMs: number;
 }
 
-/** An idle connection does not show that it has become faster, so a waiting state is tried from time to time. */
+/**
+ * The delay before a state that was too large is tried again, which doubles from `first` to `last`. Such trials are
+ * needed because an idle connection does not show that it has become faster.
+ */
 const TRIAL_MS = { first: 60_000, last: 600_000 };
 
 export class Cuts {
   windowBytes: number = WINDOW_BYTES.first;
   #lastName: string | undefined;
-  /** States of this size did not fit into a connection of this quality. */
+  /**
+   * If set, a state of `bytes` did not arrive over a connection of this quality. States of that size or more wait for a
+   * better connection, or until the time `trialMs`.
+   */
   #limit: (Quality & { readonly bytes: number; readonly trialMs: number }) | undefined;
   #trials = 0;
 
-  /** `endMs`: when the other site was last heard. */
+  /**
+   * Learns from a connection that has ended. `endMs` is when the other site was last heard from, `wasBusy` says whether
+   * batches were unconfirmed, and `large` is the large state that was being sent, if any.
+   */
   ended(quality: Quality, endMs: number, wasBusy: boolean, large: LargeState | undefined): void {
     const windowBytes = Math.floor(quality.windowBytes / (wasBusy ? 2 : 1));
     this.windowBytes = Math.max(WINDOW_BYTES.least, Math.min(2 * WINDOW_BYTES.first, windowBytes));
     if (large === undefined) return;
     const neededMs = ((endMs - large.beganMs) * large.bytes) / Math.max(large.confirmedBytes, quality.windowBytes);
-    // Otherwise it may only have begun late.
+    // Hold such states back only if this one needed longer than the whole connection lasted, or has now failed twice in
+    // a row. Otherwise its transfer may just have begun shortly before the end.
     if (neededMs > quality.ageMs || large.name === this.#lastName) {
       const trialMs = endMs + Math.min(TRIAL_MS.last, TRIAL_MS.first * 2 ** this.#trials++);
       this.#limit = { ...quality, bytes: Math.min(large.bytes, this.#limit?.bytes ?? Infinity), trialMs };
@@ -57,7 +68,10 @@ export class Cuts {
     return this.#limit !== undefined && bytes >= this.#limit.bytes;
   }
 
-  /** The large state to send now. Trials take turns, because one state may compress far better than another. */
+  /**
+   * Chooses which of the waiting large states to send now, if any. When a retry of the states that were too large is
+   * due, they are tried in rotation, because one may compress far better than another.
+   */
   choose<T extends { readonly bytes: number }>(waiting: readonly T[], now: Quality, nowMs: number): T | undefined {
     if (this.#limit !== undefined && isBetter(now, this.#limit)) this.#limit = undefined;
     const fitting = waiting.find(({ bytes }) => !this.isTooLarge(bytes));

@@ -1,4 +1,7 @@
-/** How far a member has shown its feed in each start. A cursor beyond that proves that the folder is an old copy (I649). */
+/**
+ * Records how far a member has served its change feed during each of its starts. If another site has a cursor beyond
+ * that, the member's data directory must be an old copy (I649).
+ */
 import type { Reader, Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
 import { bootOf, feedNumber, type Cursor } from "./feed.js";
@@ -6,7 +9,7 @@ import { bootOf, feedNumber, type Cursor } from "./feed.js";
 type Shown = Pick<Cursor, "end" | "mark">;
 
 export interface FeedHistory {
-  /** Earlier starts are forgotten, so their cursors are believed. */
+  /** The first start that is still remembered. Cursors from earlier starts cannot be checked, and are accepted. */
   readonly fromBoot: number;
   readonly starts: readonly Shown[];
 }

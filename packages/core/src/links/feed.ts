@@ -1,11 +1,15 @@
 /**
- * Each member numbers the changes of its records in linked buckets. Its *feed* lists each key once, under the number of
- * its last change. Another site's *position* has a cursor for each member and bucket (decision 85).
+ * Each member numbers the changes of its records in linked buckets. Its change *feed* lists each key once, under the
+ * number of the key's last change. Another site's *position* says how far it has replicated: it has one cursor for each
+ * member and bucket (decision 85).
  */
 import { fields, mapped, string, u32, u48, unsent, type Field, type ValueOf } from "../wire/fields.js";
 import { covers, united, type Span } from "./spans.js";
 
-/** The member's start in the upper 32 bits, and a count in the lower 48. */
+/**
+ * The sequence number of a change in a member's feed. The upper 32 bits count the member's starts, and the lower 48
+ * bits are a counter within that start.
+ */
 export type FeedNumber = bigint;
 
 export const feedNumber: Field<FeedNumber> = {
@@ -20,22 +24,31 @@ export interface FeedEntry {
   readonly number: FeedNumber;
   readonly id: Uint8Array;
   readonly digest: bigint;
-  /** The size of the state. */
+  /** The size of the key's state in bytes. */
   readonly bytes: number;
 }
 
 export const feedCursor = fields({
   instance: u48,
   bucket: string,
-  /** Rises when an operator asks to read everything again. */
+  /**
+   * Counts the times that the feed was read again from its beginning. It rises when an operator asks for a resync, or
+   * when the reading site has lost data.
+   */
   pass: u32,
   reached: feedNumber,
-  /** The feed's last number at that reading, and the random mark of that start. An old copy of the folder lacks them. */
+  /**
+   * `end` is the feed's last number when this cursor was read, and `mark` is the random number that the member drew at
+   * that start. A member that runs on an old copy of its data directory does not know them, and is detected by that.
+   */
   end: feedNumber,
   mark: u48,
-  /** How many entries this pass has read. */
+  /** How many entries have been read since the feed was last read from its beginning. */
   count: mapped(u48, (count: number) => Math.min(count, 2 ** 47), Number),
-  /** What has crossed beyond `reached`. Then `end` and `mark` are of the reading that reached furthest. */
+  /**
+   * The ranges of feed numbers beyond `reached` that were already replicated. If there are any, `end` and `mark` come
+   * from the read that got furthest.
+   */
   spans: unsent<readonly Span[]>(),
 });
 export type Cursor = ValueOf<typeof feedCursor>;
@@ -52,7 +65,10 @@ export function feedName({ instance, bucket }: Pick<Cursor, "instance" | "bucket
   return `${instance}/${bucket}`;
 }
 
-/** The furthest cursor of each feed. Two connections of one link may both save positions. */
+/**
+ * Keeps the furthest cursor of each feed. There can be several for one feed, because two connections of the same link
+ * may both save positions.
+ */
 export function furthest(cursors: Iterable<Cursor>): Cursor[] {
   const found = new Map<string, Cursor>();
   for (const cursor of cursors) {

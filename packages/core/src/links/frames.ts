@@ -1,10 +1,16 @@
-/** Cuts messages into frames, and joins them again. The first frame tells the length, so too long a message takes no memory. */
+/**
+ * Splits the messages between sites into frames, and joins them again. The first frame gives the message's length, so a
+ * message that is too long is rejected before memory is allocated for it.
+ */
 import { MalformedError, Reader, Writer, type TextCodec } from "../base/bytes.js";
 import { linkLimits } from "./limits.js";
 import { readLinkMessage, writeLinkMessage, type LinkMessage } from "./messages.js";
 
 const LENGTH_BYTES = 4;
-/** Of one message. More would look like a flood. */
+/**
+ * The most frames that one message is split into when short frames are requested. More would exceed the receiver's rate
+ * limit for frames.
+ */
 const SHORT_FRAMES_MAX = linkLimits.frameRate.atOnce / 10;
 
 export function encodeMessage(text: TextCodec, message: LinkMessage): Uint8Array {
@@ -17,7 +23,10 @@ export function encodeMessage(text: TextCodec, message: LinkMessage): Uint8Array
   return bytes;
 }
 
-/** Release 0.3 and some proxies notice only whole frames, so a slow line gets short ones. */
+/**
+ * Splits a message into frames of about `frameBytes`. A slow connection needs short frames, because release 0.3 and
+ * some proxies count only a complete frame as a sign of life.
+ */
 export function framesOf(text: TextCodec, message: LinkMessage, frameBytes = Infinity): Uint8Array[] {
   const bytes = encodeMessage(text, message);
   const size = Math.min(linkLimits.frameBytesMax, Math.max(frameBytes, Math.ceil(bytes.length / SHORT_FRAMES_MAX)));
@@ -30,7 +39,10 @@ export class FrameJoiner {
 
   constructor(readonly text: TextCodec) {}
 
-  /** Returns the message that this frame ends. An empty frame only shows that its sender lives. @throws MalformedError */
+  /**
+   * Adds a frame, and returns the message if the frame completes it. An empty frame is only a keep-alive.
+   * @throws MalformedError
+   */
   take(frame: Uint8Array, bytesMax: number): LinkMessage | undefined {
     if (frame.length === 0) return undefined;
     const reader = new Reader(this.text, frame);

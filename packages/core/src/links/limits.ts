@@ -1,36 +1,54 @@
-/** The limits and times of links between clusters. Both sites must agree on those that bound a message. */
+/** The limits and timeouts of links between clusters. Both sites must agree on the limits that bound a message. */
 const KIB = 1024;
 const MIB = 1024 * 1024;
 
 export const linkLimits = {
   linksMax: 1_000,
   bucketsMax: 32,
-  /** The addresses with the prefix must fit into a fact, and so must the certificates. */
+  /**
+   * A link's settings are gossiped as facts of limited size. The key prefix and the addresses (`toCharsMax`) must fit
+   * into one fact together, and the CA certificates (`caCharsMax`) into another.
+   */
   prefixBytesMax: 256,
   toCharsMax: 1_000,
   caCharsMax: 3_900,
   keepDeletesMs: 2 * 24 * 3_600_000,
   keepDeletesMinMs: 10 * 60_000,
 
-  /** A message crosses in frames, so that a slow line shows progress, and a transport buffers little. */
+  /**
+   * A message is sent in frames of at most this size, so that a slow connection shows progress, and a transport buffers
+   * little.
+   */
   frameBytesMax: 64 * KIB,
-  /** Of all messages but those with states, whose size an offer announces. */
+  /**
+   * The maximum size of a message. One that contains states may be larger, because their size was announced in the
+   * offer.
+   */
   messageBytesMax: 2 * MIB,
-  /** A batch has this many keys and bytes at most, or one larger state. */
+  /** A batch has at most `batchKeysMax` keys and `batchBytesMax` bytes, unless it consists of a single larger state. */
   batchKeysMax: 512,
   batchBytesMax: MIB,
-  /** What may be unanswered in each direction. */
+  /** In each direction, at most `batchesMax` batches and `windowBytesMax` bytes may be unconfirmed. */
   batchesMax: 16,
   windowBytesMax: 4 * MIB,
-  /** A sender reads no further pages while this many keys wait. Many links share `ofAllLinks`. */
+  /**
+   * A sender stops reading the change feeds while this many keys are waiting to be sent. The links of a member divide
+   * `ofAllLinks` between them, and each gets between `least` and `most`.
+   */
   backlogKeys: { most: 4_096, least: 256, ofAllLinks: 32_768 },
-  /** Buckets times members. */
+  /** The maximum number of cursors in a position, which has one for each bucket and member. */
   cursorsMax: 8_192,
-  /** Of all cursors of a position. The keys of further ones are offered again. */
+  /**
+   * The maximum number of spans (replicated ranges beyond a cursor) in all cursors of a position. Further spans are not
+   * saved, so their keys are offered again after a reconnect.
+   */
   spansMax: 16_384,
   failedKeysShown: 5,
 
-  /** Of a state that arrives, and of its merge (versions/state-size.ts). Two of them fit into a frame between members. */
+  /**
+   * Limits on a state that arrives from another site, and on its merge with the local state (versions/state-size.ts).
+   * Two states of the maximum size fit into one frame between members.
+   */
   stateMax: {
     bytes: 60 * MIB,
     siblings: 4_096,
@@ -41,7 +59,10 @@ export const linkLimits = {
     receiptBytes: MIB,
     textBytes: 8 * KIB,
   },
-  /** Far more than a correct site causes. Full frames are not counted, and each call may make a new pairing. */
+  /**
+   * Rate limits on the other site's frames, checkpoints and connection attempts, far above what a correct site causes.
+   * Frames of the maximum size are not counted. Connection attempts are limited because each may store a new pairing.
+   */
   frameRate: { atOnce: 10_000, perSecond: 2_000 },
   checkpointRate: { atOnce: 50, perSecond: 10 },
   callRate: { atOnce: 30, perSecond: 2 },
@@ -49,8 +70,11 @@ export const linkLimits = {
   heartbeatMs: 2_000,
   /** A connection ends after this long without a byte. */
   silenceMs: 15_000,
-  /** While a response is due, the connection ends after this long with nothing but heartbeats. */
+  /** While this site waits for a response, it ends the connection if nothing but heartbeats arrives for this long. */
   batchMs: 60_000,
-  /** A site that sends more slowly only drags a batch out. */
+  /**
+   * The slowest transfer rate that timeouts allow for. A site that sends more slowly is assumed to be stalling, and
+   * loses its connection.
+   */
   slowestBytesPerMs: 0.05,
 } as const;

@@ -1,21 +1,33 @@
-/** What a site knows of one of its links. Each part is a fact of its own, of which the newest counts. */
+/**
+ * What a site knows about one of its links. Each part (terms, pairing, certificates and so on) is gossiped as a
+ * separate fact, and the newest version of each part wins.
+ */
 import { advice } from "../base/advice.js";
 import { bucketProblem, isTableBucket, memberProblem, quote, SYSTEM_BUCKET } from "../base/names.js";
 import { linkLimits } from "./limits.js";
 import { isWithin, narrowingText, WIDE, type Narrowing } from "./narrowing.js";
 
-/** What the operator has asked for. */
+/** The settings of a link, as the operator has given them. */
 export interface LinkTerms extends Narrowing {
   readonly name: string;
   readonly buckets: readonly string[];
-  /** The other site's addresses, with commas between them. Empty at the site that has invited it. */
+  /**
+   * The other site's addresses, separated by commas. Only the calling site, which opens the connections, has them. At
+   * the inviting site, this is empty.
+   */
   readonly to: string;
-  /** Whether they may be on other machines without TLS. */
+  /** Whether the other site's addresses may be on other machines without using TLS. */
   readonly insecure: boolean;
-  /** The token's hash at the inviting site, and the sealed token at the calling one. */
+  /**
+   * At the inviting site, the hash of the link's token. At the calling site, the token itself, encrypted
+   * (sealed-token.ts).
+   */
   readonly secret: string;
   readonly keepDeletesMs: number;
-  /** The stamps of the last token, and of the last `--merge` or 0. */
+  /**
+   * `tokenAt` is the timestamp at which the link's token was last set. `mergeAt` is that of the last `--merge`, or 0 if
+   * there was none.
+   */
   readonly tokenAt: number;
   readonly mergeAt: number;
   readonly resyncs: number;
@@ -28,24 +40,30 @@ export interface LinkSide {
   readonly mergeAt: number;
 }
 
-/** The two ends that have found each other. Positions and releases hold for one pairing. */
+/**
+ * Records which two clusters a link connects, as they identified themselves when they first connected. Saved
+ * replication positions and the release of tombstones are valid only for one pairing.
+ */
 export interface Pairing {
   readonly own: LinkSide;
   readonly other: LinkSide;
-  /** That of the token with which the caller came. */
+  /** The timestamp (`LinkTerms.tokenAt`) of the token that the calling site used to connect. */
   readonly tokenAt: number;
 }
 
 export interface LinkParts {
   readonly terms: LinkTerms;
   readonly pairing: Pairing;
-  /** Certificates in PEM, or empty. */
+  /** The CA certificates to trust for the other site, in PEM, or empty. */
   readonly ca: string;
-  /** At the caller, once it has reached the other site: for each bucket, where its settings come from (sources.ts). */
+  /**
+   * Set at the calling site once it has reached the other site: for each bucket, the chain of sites that its settings
+   * come from (sources.ts).
+   */
   readonly sources: readonly string[];
   /** How often members of this site have lost records. */
   readonly losses: number;
-  /** Final. A link that is made again has another id. */
+  /** Whether the link was removed. That is permanent: a link that is created again gets a new id. */
   readonly removed: boolean;
 }
 
@@ -54,10 +72,16 @@ export interface SiteLink extends Partial<LinkParts> {
   readonly terms: LinkTerms;
 }
 
-/** The `mergeAt` of a link that a program has made of buckets in use. It is below all stamps. */
+/**
+ * The `mergeAt` of a link that an application, rather than an operator, has created for buckets that already contain
+ * data. It is lower than any real timestamp, so it never replaces an existing pairing.
+ */
 export const FIRST_MERGE = 1;
 
-/** A read-only link can't merge, because the inviting site would never get what only the caller has. */
+/**
+ * The advice for a read-only link that has diverged: copy the calling site again. Such a link can't merge the two
+ * sites, because the inviting site would never get the data that only the caller has.
+ */
 export const COPY_ANEW = advice.copySiteAnew("calling");
 
 export const ANY_SIDE: LinkSide = { cluster: "", link: "", mergeAt: 0 };
@@ -86,19 +110,26 @@ export function isCalling({ terms }: SiteLink): boolean {
   return terms.to !== "";
 }
 
-/** Whether this site only receives. */
+/** Whether this site is the calling end of a read-only link, and so only receives changes. */
 export function isReadOnlyCaller(link: SiteLink): boolean {
   return link.terms.readOnly && isCalling(link);
 }
 
-/** Empty unless the bucket takes its settings from this link. */
+/**
+ * Returns the chain of sites that the bucket's settings come from. It is empty unless the bucket takes its settings
+ * from this link.
+ */
 export function sourcesOf({ terms, sources }: SiteLink, bucket: string): string {
   return sources?.[terms.buckets.indexOf(bucket)] ?? "";
 }
 
 type Named = Narrowing & Pick<LinkTerms, "name">;
 
-/** What a wider link brings to a narrow caller could not go on to the site that it calls (I1074). */
+/**
+ * Checks a bucket that has two links at this site: `invited`, to which another site connects, and `called`, which this
+ * site opens. `invited` must be at least as narrow (in prefix and direction) as `called`. Otherwise it could bring
+ * changes here that can't be passed on over `called` (I1074).
+ */
 export function widerProblem(bucket: string, invited: Named, called: Named): string | undefined {
   if (isWithin(invited, called)) return undefined;
   return `the link ${invited.name} must be at least as narrow as ${called.name} (${narrowingText(called)}), because both have the bucket ${bucket}`;

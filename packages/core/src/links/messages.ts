@@ -1,4 +1,4 @@
-/** What two sites say to each other. Both ends send and receive in the same way (docs/formats/link.md). */
+/** The messages between two linked sites. Both ends send and receive in the same way (docs/formats/link.md). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
 import {
@@ -20,16 +20,22 @@ import { linkLimits } from "./limits.js";
 import { EMPTY_GREETING, GREETING_DEFAULTS, haltStates, type Greeting } from "./pairing.js";
 import { parseLike } from "./shapes.js";
 
-/** Transports agree on this name before the first frame. */
+/** The name of the WebSocket subprotocol, on which both transports agree before the first frame. */
 export const LINK_PROTOCOL = "kvorum-link.1";
 
-/** What a site knows of the messages. 1 is release 0.3, and 2 adds pieces, spans and `held`. */
+/**
+ * The revision of the link protocol, which each site states in its greeting. Revision 1 is release 0.3. Revision 2 adds
+ * the messages `piece`, `got` and `held`, and the spans of cursors.
+ */
 export const LINK_REVISION = 2;
 
 const TEXT_CHARS_MAX = 500;
 const { batchKeysMax, cursorsMax, failedKeysShown } = linkLimits;
 
-/** The digest is 0 if members have named different states. A size of 0 only asks whether the state is wanted. */
+/**
+ * One key in an offer. `digest` is that of its state, or 0 if the sender's members have listed different states. If
+ * `bytes` is 0, the offer only asks whether the other site lacks the state, and the state is not sent in this batch.
+ */
 const offered = fields({ id: blob, digest: u64, bytes: uvarint });
 export type Offered = ValueOf<typeof offered>;
 
@@ -48,50 +54,76 @@ const hello: Field<{ greeting: Greeting; wallMs: number; revision?: number }> = 
   },
 };
 
-/** Append only: a message begins with its kind's place here. */
+/**
+ * The messages by kind. A message begins with the index of its kind in this table, so new kinds may only be appended.
+ */
 const messages = {
-  /** The caller's comes first. One with an empty `side.link` only asks for the other's. */
+  /**
+   * The greeting. The calling site sends its greeting first. One with an empty `side.link` is a probe, which only asks
+   * for the other site's greeting.
+   */
   hello,
-  /** The position that the sender has saved of the receiver's feeds. */
+  /** Says where to resume: the cursors in the receiver's change feeds that the sender has saved. */
   resume: endingWithSpans(fields({ cursors: cursorList })),
-  /** That position fits the feeds. States flow when both have said so. */
+  /**
+   * Says that the cursors from the other site's `resume` are valid for this site's change feeds. Replication begins
+   * when both sites have sent this.
+   */
   ready: fields({}),
   halt: fields({ state: oneOf(haltStates), reason: text }),
   offer: fields({ batch: uvarint, keys: list(offered, batchKeysMax) }),
-  /** The places in the offer of the states that a majority of the owners lacks. */
+  /**
+   * The response to an `offer`: the indexes of the offered keys whose state is not yet on a majority of this site's
+   * owners.
+   */
   wanted: fields({ batch: uvarint, places: list(uvarint, batchKeysMax) }),
   states: fields({
     batch: uvarint,
-    /** One for each of those places; empty where there is nothing to store. */
+    /** One state for each index in the `wanted` message. It is empty if there is nothing to store. */
     bodies: list(blob, batchKeysMax),
-    /** The digests of those that a majority of the sender's owners has on disk. They need not be offered back. */
+    /**
+     * The digests of the sent states that a majority of the sender's owners have on disk. The receiver need not offer
+     * these back.
+     */
     kept: mapped(
       list(u64, batchKeysMax),
       (kept: readonly bigint[] | undefined) => kept ?? [],
       (kept) => kept,
     ),
   }),
-  /** One for each of those places; empty where all went well. */
+  /** The response to `states`. For each state, it says why it was not stored, or has an empty text if it was. */
   stored: fields({ batch: uvarint, problems: list(text, batchKeysMax) }),
-  /** Also the heartbeat. */
+  /** Asks the other site to save its position in the sender's change feeds. It also serves as the heartbeat. */
   checkpoint: endingWithSpans(
     fields({
-      /** Those that have moved. */
+      /** The cursors that have moved since the last checkpoint. */
       cursors: cursorList,
-      /** The instances that are members no more. */
+      /** The instance ids of nodes that are no longer members of the sending site. Their cursors can be dropped. */
       gone: list(u48, cursorsMax),
-      /** On the sender's monotonic clock, until when its writes have crossed, or 0. */
+      /**
+       * All writes that the sending site acknowledged before this time have been replicated. It is on the sender's
+       * monotonic clock, or 0 if unknown.
+       */
       completeMs: u48,
       keysLeft: u48,
     }),
   ),
   saved: fields({ wallMs: u48, monotonicMs: u48 }),
-  /** All at first, and then those that are new. */
+  /**
+   * Tells which site each node instance belongs to (directory.ts). The first such message has all known instances, and
+   * later ones only the new instances.
+   */
   sites: fields({ instances: list({ write: writeTold, read: readTold }, directoryLimits.ofLinkMax) }),
-  /** The next bytes of a large `states`, so that other messages can pass it. `batch` counts the pieces. */
+  /**
+   * The next bytes of a large `states` message, which is split so that other messages can be sent in between. Here
+   * `batch` is the number of the piece.
+   */
   piece: fields({ batch: uvarint, bytes: blob }),
   got: fields({ batch: uvarint }),
-  /** The first keys that the sender holds back as too large for the connection, for the receiver's status. Sent when they change. */
+  /**
+   * The first few keys that the sender is holding back because they are too large for the connection. The receiver only
+   * shows them in its status. The message is sent whenever these keys change.
+   */
   held: fields({ keys: list(offered, failedKeysShown) }),
 };
 
@@ -117,7 +149,7 @@ export function readLinkMessage(reader: Reader): LinkMessage {
   return message as LinkMessage;
 }
 
-/** Adds the spans of the cursors behind all other fields. */
+/** Extends the encoding of a value with `cursors`, so that the cursors' spans are written after all other fields. */
 export function endingWithSpans<T extends { readonly cursors: readonly Cursor[] }>(field: Field<T>): Field<T> {
   return {
     write(writer, value) {
@@ -131,7 +163,10 @@ export function endingWithSpans<T extends { readonly cursors: readonly Cursor[] 
   };
 }
 
-/** The last field behind cursors, where release 0.3 does not look. Each bound is its distance from the one before. */
+/**
+ * Writes the spans of all cursors. They come last in a message, because release 0.3 does not know them and does not
+ * look there. Each bound is encoded as its distance from the previous bound, or as 0 and the full number.
+ */
 function writeSpans(writer: Writer, cursors: readonly Cursor[]): void {
   if (cursors.every(({ spans }) => spans === undefined)) return;
   let left: number = linkLimits.spansMax;
@@ -164,13 +199,19 @@ function withSpans(reader: Reader, cursors: readonly Cursor[]): readonly Cursor[
   });
 }
 
-/** The room that the states of these keys get. They may have grown since they were offered. One that is too large gets no room. */
+/**
+ * The bytes of memory to reserve for the states of these offered keys. It includes a margin, because the states may
+ * have grown since the offer. A state above the size limit is never sent, and so is not counted.
+ */
 export function roomFor(keys: readonly Offered[]): number {
   const bytes = keys.reduce((sum, each) => sum + (each.bytes > linkLimits.stateMax.bytes ? 0 : each.bytes), 0);
   return bytes + Math.ceil(bytes / 4) + 4_096;
 }
 
-/** Another site's words reach terminals and logs. */
+/**
+ * Truncates a text from another site, and replaces its control characters, because it will be shown in terminals and
+ * logs.
+ */
 export function plainText(text: string, charsMax = TEXT_CHARS_MAX): string {
   return text.slice(0, charsMax).replace(/[\p{Cc}\p{Cs}]/gu, " ");
 }

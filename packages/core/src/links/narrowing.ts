@@ -1,22 +1,25 @@
-/** What a narrow link leaves out: the keys outside a prefix, or all changes of the calling site (I1070). */
+/**
+ * A *narrow* link replicates only part of its buckets. It leaves out the keys outside a prefix, or all changes made at
+ * the calling site, or both (I1070).
+ */
 import { keyPrefixProblem, quote, utf8Length } from "../base/names.js";
 import { linkLimits } from "./limits.js";
 
-/** The inviting site sets it, and it never changes. */
+/** The restrictions of a link. The inviting site sets them, and they never change. */
 export interface Narrowing {
-  /** Only keys that begin with it are replicated, with all their items. */
+  /** Only keys that begin with this prefix are replicated, with all their items. */
   readonly prefix: string;
-  /** Changes go only to the calling site. */
+  /** If true, changes are replicated only from the inviting site to the calling site. */
   readonly readOnly: boolean;
 }
 
-/** As an order or a status gives it. */
+/** A link's restrictions as they appear in an operator's command or in a status report, where they may be missing. */
 export interface GivenNarrowing {
   readonly prefix?: string | null | undefined;
   readonly readOnly?: boolean | undefined;
 }
 
-/** Also that of all links of release 0.3. */
+/** No restrictions: all keys are replicated, in both directions. All links of release 0.3 are like this. */
 export const WIDE: Narrowing = { prefix: "", readOnly: false };
 
 export function narrowingOf({ prefix, readOnly }: GivenNarrowing): Narrowing {
@@ -27,7 +30,7 @@ export function isNarrow({ prefix, readOnly }: Narrowing): boolean {
   return prefix !== "" || readOnly;
 }
 
-/** Whether `inner` is at least as narrow as `outer`. */
+/** Whether the restrictions `inner` are at least as strict as `outer`. */
 export function isWithin(inner: Narrowing, outer: Narrowing): boolean {
   return inner.prefix.startsWith(outer.prefix) && (inner.readOnly || !outer.readOnly);
 }
@@ -42,7 +45,10 @@ export function linkPrefixProblem(prefix: string): string | undefined {
   return `a link's prefix has at most ${linkLimits.prefixBytesMax} bytes of UTF-8, not ${bytes}`;
 }
 
-/** Such as `prefix "shop7/", read-only`; empty for a link that is not narrow. */
+/**
+ * Describes a link's restrictions, such as `prefix "shop7/", read-only`. The text is empty for a link without
+ * restrictions.
+ */
 export function narrowingText({ prefix, readOnly }: GivenNarrowing): string {
   return [prefix && `prefix ${quote(prefix)}`, readOnly && "read-only"].filter(Boolean).join(", ");
 }

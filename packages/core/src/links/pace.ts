@@ -1,23 +1,31 @@
 /**
- * How much a sender may have unconfirmed: what the connection has delivered in a few round trips (I1060). Buffers of the kernel
- * or of a proxy take megabytes, so only the other site's responses tell the rate.
+ * Congestion control for a link. The sender's *window*, the number of bytes that it may have unconfirmed, is what the
+ * connection has delivered in a few round trips (I1060). The buffers of the kernel or of a proxy accept megabytes at
+ * once, so only the other site's responses show the real rate.
  */
 import { linkLimits } from "./limits.js";
 
 export const WINDOW_BYTES = { least: 1_024, first: 8_192 } as const;
-/** The window lasts so many round trips, and this time. A response needs the other site's disk, and may wait behind that site's states. */
+/**
+ * The window is sized to the bytes that the connection delivers in `roundTrips` round trips plus `ms`. The extra time
+ * is there because a response waits for the other site's disk, and may be queued behind the states that that site
+ * sends.
+ */
 const SPAN = { roundTrips: 3, ms: 1_500 };
 
 export class Pace {
   #confirmedBytes = 0;
-  /** The shortest on this connection. */
+  /** The shortest round-trip time measured on this connection. */
   roundTripMs = Infinity;
-  /** For the status. It is 0 until bytes have had to wait, since only then the connection shows its limit. */
+  /**
+   * The measured throughput, which is only used for the link's status. It is 0 until data has had to queue, because
+   * only then does the connection show its limit.
+   */
   bytesPerSecond = 0;
 
   constructor(public windowBytes: number) {}
 
-  /** Of a batch, a piece or a frame. */
+  /** The target size of a batch, of a piece of a large state, or of a frame: a quarter of the window. */
   get batchBytes(): number {
     return Math.ceil(this.windowBytes / 4);
   }
@@ -26,7 +34,10 @@ export class Pace {
     this.roundTripMs = Math.min(this.roundTripMs, afterMs);
   }
 
-  /** Call the result when the other site has confirmed what is sent now. */
+  /**
+   * Call this when sending data. Call the returned function when the other site has confirmed that data; it adjusts the
+   * window.
+   */
   begin(sentMs: number): (bytes: number, nowMs: number) => void {
     const before = this.#confirmedBytes;
     return (bytes, nowMs) => {
@@ -34,12 +45,14 @@ export class Pace {
       const tookMs = Math.max(1, nowMs - sentMs);
       this.responded(tookMs);
       this.#confirmedBytes += bytes;
-      // The least window causes no queue. So the way has become longer, or a disk slower, and less data would not help.
+      // The smallest window cannot cause a queue. So a slow response now means that the network path has become longer
+      // or a disk slower, and sending less would not help. Raise the round-trip estimate instead.
       if (window === WINDOW_BYTES.least) this.roundTripMs = Math.max(this.roundTripMs, tookMs / 2);
       const rate = (this.#confirmedBytes - before) / tookMs;
       const spanMs = SPAN.roundTrips * this.roundTripMs + SPAN.ms;
       if (tookMs > 0.7 * spanMs) this.bytesPerSecond = 1_000 * rate;
-      // A quick response to little data says nothing against the window. Growth is gradual, since a line may allow bursts.
+      // Only a slow response shrinks the window: a low rate with a quick response just means that little was sent. The
+      // window grows gradually, because a connection may allow short bursts above its sustained rate.
       const next =
         tookMs > spanMs
           ? Math.min(window, Math.max(rate * spanMs, window - bytes / 2))

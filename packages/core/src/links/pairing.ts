@@ -1,21 +1,27 @@
-/** Decides from two greetings whether the sites may exchange states. Each side decides alone, by what it has stored (I649). */
+/**
+ * Decides from the two sites' greetings whether they may exchange states. Each site decides independently, by comparing
+ * the other's greeting with the pairing that it has stored (I649).
+ */
 import { ANY_SIDE, FIRST_MERGE, isCalling, type LinkSide, type Pairing, type SiteLink } from "./link.js";
 import { WIDE, type Narrowing } from "./narrowing.js";
 
 export interface Greeting extends Narrowing {
   readonly side: LinkSide;
-  /** The name that the sender has for the link, and so for the receiving site. */
+  /** The sender's name for the link, which is also its name for the receiving site. */
   readonly name: string;
   readonly isPaired: boolean;
   readonly resyncs: number;
   readonly keepDeletesMs: number;
-  /** Release 0.3 would take a narrow link for a wide one. */
+  /**
+   * Whether the sender understands prefixes and read-only links. Release 0.3 does not, and would replicate everything
+   * over such a link.
+   */
   readonly knowsNarrowing: boolean;
-  /** `settings`: as JSON, those that a link shares. */
+  /** The link's buckets. `settings` has, as JSON, those settings of the bucket that linked sites share. */
   readonly buckets: readonly { readonly name: string; readonly settings: string }[];
 }
 
-/** For the fields that a greeting of release 0.3 lacks. */
+/** The values of the fields that a greeting of release 0.3 lacks. */
 export const GREETING_DEFAULTS = { ...WIDE, knowsNarrowing: false };
 
 export const EMPTY_GREETING: Greeting = {
@@ -29,7 +35,10 @@ export const EMPTY_GREETING: Greeting = {
   buckets: [{ name: "", settings: "" }],
 };
 
-/** Why no state flows. `offline` and `blocked` may end by themselves; `diverged` needs an operator. */
+/**
+ * Why a link is not replicating. The states `offline` and `blocked` may end by themselves; `diverged` needs an
+ * operator.
+ */
 export interface Halt {
   readonly state: (typeof haltStates)[number];
   readonly reason: string;
@@ -41,7 +50,11 @@ export function sideOf({ id, terms }: SiteLink, cluster: string): LinkSide {
   return { cluster, link: id, mergeAt: terms.mergeAt };
 }
 
-/** The pairing under which the link goes on: the stored one itself, or a new one, which reads all feeds from their start. */
+/**
+ * Decides under which pairing the link continues with the site that sent this greeting. It returns the stored pairing,
+ * or a new one, for which all change feeds are read from their beginning. It returns a `Halt` if the sites must not
+ * exchange states.
+ */
 export function pair(link: SiteLink, cluster: string, { side: other, isPaired }: Greeting): Pairing | Halt {
   const { pairing: known, terms } = link;
   const fresh = { own: sideOf(link, cluster), other, tokenAt: terms.tokenAt };
@@ -55,10 +68,12 @@ export function pair(link: SiteLink, cluster: string, { side: other, isPaired }:
     return fresh;
 
   const isSameCluster = other.cluster === known.other.cluster;
-  // A program also makes its link anew on a folder from before the link. No person has asked for that merge (I656).
+  // An application that starts on a data directory from before the link existed creates the link again, with an
+  // automatic merge. No person has asked to merge that old data, so it must not replace the pairing (I656).
   if (isSameCluster && other.link !== known.other.link && other.mergeAt === FIRST_MERGE)
     return diverged("the calling site has made the link again with keys in its buckets, as on an old copy of its data");
-  // A new link of the caller began with empty buckets.
+  // The calling site has created a new link, which requires empty buckets there. So it has no old data, and pairing
+  // again is safe.
   if (!isCalling(link) && !isPaired && other.link !== known.other.link) return fresh;
   if (known.own.cluster !== cluster) return diverged(`${siteText(link, true)} was restored from a backup`);
   if (!isSameCluster) return diverged(`${siteText(link, false)} was restored from a backup, or is another cluster`);
@@ -74,14 +89,21 @@ export const TOKEN_TAKEN: Halt = {
     "another cluster uses this token; invite each site under its own name, or repeat the invitation to replace that cluster",
 };
 
-/** Another cluster needs a new token, or it would push out the first. A restored caller has kept its link. */
+/**
+ * Whether a different cluster is calling with a token that is already in use. It needs a new token, or it would
+ * displace the cluster that is paired. A caller that was restored from a backup has a new cluster id but the same link
+ * id, and is not treated as a different cluster.
+ */
 export function isTokenTaken(link: SiteLink, { side, isPaired }: Pick<Greeting, "side" | "isPaired">): boolean {
   const { pairing: known, terms } = link;
   if (isCalling(link) || known === undefined || isPaired || terms.tokenAt > known.tokenAt) return false;
   return side.cluster !== known.other.cluster && side.link !== known.other.link;
 }
 
-/** A restored site can tell without calling. So a rehearsed restore never reaches the other site. */
+/**
+ * Returns the `diverged` halt if this site was restored from a backup since the link was paired. A site can tell that
+ * from its new cluster id without connecting, so a test restore never contacts the other site.
+ */
 export function restoredHalt(link: SiteLink, cluster: string): Halt | undefined {
   const own = link.pairing?.own;
   if (own === undefined || own.cluster === cluster || link.terms.mergeAt > own.mergeAt) return undefined;
@@ -96,7 +118,10 @@ export function pairingText({ own, other }: Pairing): string {
   return [own, other].map(({ cluster, link, mergeAt }) => `${cluster} ${link} ${mergeAt}`).join(" ");
 }
 
-/** Both sites show a reason, so it cannot say "this site". */
+/**
+ * Names this site (`isOwn`) or the other one by its role in the link. The reason for a halt is shown at both sites, so
+ * it cannot say "this site".
+ */
 export function siteText(link: SiteLink, isOwn: boolean): string {
   return isCalling(link) === isOwn ? "the calling site" : "the inviting site";
 }

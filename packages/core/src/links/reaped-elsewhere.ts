@@ -1,14 +1,20 @@
 /**
- * Each site reaps at its own time, so a key that is written again at one may meet its old tombstone at the other. A
- * read-only caller can neither resolve that conflict nor send it back, so its tombstone must give way (I1076).
+ * Handles a key that the inviting site of a read-only link has deleted, reaped and then written again. Each site reaps
+ * tombstones at its own time, so the new value may meet the old tombstone at the calling site, and would look
+ * concurrent with it. The calling site can neither resolve that conflict nor send it back, so its tombstone must give
+ * way (I1076).
  */
 import { isDead, type ConflictMode, type KeyState } from "../versions/key-state.js";
 import { merge } from "../versions/merge.js";
 import { isExpired } from "../versions/sibling.js";
 
-/** The state that has arrived, with a vector that also covers the dead versions which its site has forgotten. */
+/**
+ * Returns the state that has `arrived`, with its version vector extended to cover the tombstones and expired versions
+ * in `held` that the sending site has already reaped. Merging the result then removes them.
+ */
 export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number): KeyState {
-  // A state without a new version may only have been overtaken by a later one.
+  // If the arrived state has no version that is new here, it may just be an old state that a later one has overtaken.
+  // The tombstones must then stay.
   if (arrived.siblings.every(({ dot }) => held.vector.covers(dot))) return arrived;
   const reaped = held.siblings.filter(
     (each) => (each.deleted || isExpired(each, nowMs)) && !arrived.vector.covers(each.dot),
@@ -17,7 +23,10 @@ export function replacingReaped(arrived: KeyState, held: KeyState, nowMs: number
   return { siblings: arrived.siblings, vector: reaped.reduce((vector, { dot }) => vector.with(dot), arrived.vector) };
 }
 
-/** No vector helps against a tombstone that covers the value, as after another link's `--merge`, or that wins by its stamp. */
+/**
+ * Whether the tombstone in `held` would hide the live value in `arrived` after a merge. Extending the version vector
+ * cannot prevent that if the tombstone covers the value (as after another link's `--merge`), or wins by its timestamp.
+ */
 export function isHiddenBy(held: KeyState, arrived: KeyState, mode: ConflictMode, nowMs: number): boolean {
   return !isDead(arrived, nowMs) && isDead(merge(held, arrived, mode), nowMs);
 }

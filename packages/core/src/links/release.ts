@@ -1,6 +1,7 @@
 /**
- * Up to which number a link has *released* one feed, so that its tombstones may go (I648). The other site must have
- * confirmed the number twice, `keepDeletes` apart. So nothing is released while that site is away, or after it has lost data.
+ * Tracks up to which sequence number a link has *released* one change feed, which allows the tombstones up to that
+ * number to be reaped (I648). The other site must have confirmed the number twice, `keepDeletes` apart. So nothing is
+ * released while that site is unreachable, or after it has lost data.
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { readList, writeList } from "../wire/codec-parts.js";
@@ -8,28 +9,37 @@ import { feedNumber, type Cursor, type FeedNumber } from "./feed.js";
 
 interface Confirmed {
   readonly number: FeedNumber;
-  /** Milliseconds since the epoch. */
+  /** When the other site confirmed `number`, in milliseconds since the epoch. */
   readonly atMs: number;
 }
 
 export interface Release {
   readonly pass: number;
   readonly released: Confirmed;
-  /** Oldest first. */
+  /**
+   * The numbers that the other site has confirmed once, and that wait for their second confirmation. The oldest is
+   * first.
+   */
   readonly pending: readonly Confirmed[];
 }
 
 export const NO_RELEASE: Release = { pass: 0, released: { number: 0n, atMs: 0 }, pending: [] };
 
-/** Confirmations are noted so often within `keepDeletes`. */
+/** At most this many confirmations are recorded during one `keepDeletes` period. */
 export const STEPS = 8;
 
-/** Whether the other site lacks changes whose tombstones may be gone. */
+/**
+ * Whether the other site's `saved` cursor is before the released number. That site then lacks changes whose tombstones
+ * may already have been reaped here.
+ */
 export function isBehind({ pass, released }: Release, saved: Cursor): boolean {
   return saved.pass <= pass && (saved.pass < pass ? 0n : saved.reached) < released.number;
 }
 
-/** Returns `release` itself if nothing changes. */
+/**
+ * Updates a feed's release after the other site has confirmed the cursor `saved`. A number that was first confirmed at
+ * least `keepMs` ago becomes released. Returns `release` itself if nothing changes.
+ */
 export function afterConfirming(release: Release, saved: Cursor, nowMs: number, keepMs: number): Release {
   if (saved.pass < release.pass) return release;
   const known = saved.pass > release.pass ? { ...NO_RELEASE, pass: saved.pass } : release;

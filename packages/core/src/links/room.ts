@@ -1,35 +1,45 @@
 /**
- * Bytes that the batches of all links of a node share. A slow link holds its bytes for long, so the room has lanes by that time,
- * like a multilevel feedback queue: a batch never waits for those of much slower links (I1063).
+ * The memory budget that the batches of all links of a node share. A slow link holds its memory for a long time. So the
+ * budget is divided into lanes by how long batches hold their memory, like a multilevel feedback queue. A batch then
+ * never waits for the batches of much slower links (I1063).
  */
 
+/** A batch's request for memory. */
 export interface Claim {
   readonly link: string;
   readonly bytes: number;
-  /** Called when the bytes are there. */
+  /** Called when the memory has been granted. */
   readonly run: () => void;
-  /** Asks to give them up, because they stay too long in a lane that another link needs. */
+  /** Asks the link to give the memory up, because the claim has stayed too long in a lane that another link needs. */
   readonly evict: () => void;
 }
 
 interface Lane {
   readonly rule: (typeof LANES)[number];
-  /** With the time at which each got its bytes. */
+  /** The claims in this lane, each with the time at which its memory was granted. */
   readonly claims: Map<Claim, number>;
   bytes: number;
-  /** One claim that does not fit, and is not counted in `bytes`. */
+  /**
+   * Each lane admits one claim beyond its budget, so that even a claim larger than the lane can run. This is that
+   * claim, and it is not counted in `bytes`.
+   */
   beside: Claim | undefined;
-  /** A claim waits for its bytes, and smaller ones must not overtake it for ever. */
+  /**
+   * True while a claim is waiting for space in this lane. No other claim is then admitted within the budget, so that
+   * smaller ones cannot starve it.
+   */
   isAwaited: boolean;
 }
 
-/** What the room has seen of a link. */
+/** What has been observed about how long one link's batches hold their memory. */
 interface Habit {
-  /** For each lane, the size from which the link's claims stay too long for it. */
+  /** For each lane, the claim size from which this link's batches are expected to exceed the lane's time limit. */
   readonly limits: number[];
-  /** Of its last claim; 0 if that was too slow for the first lane. */
+  /** The throughput of the link's last claim; 0 if that claim took longer than the fastest lane allows. */
   bytesPerMs: number;
-  /** Its one claim outside the lanes. */
+  /**
+   * The link's current small claim, if any. Each link may have one, which is granted at once and belongs to no lane.
+   */
   small: { readonly claim: Claim; readonly sinceMs: number } | undefined;
 }
 
@@ -38,7 +48,7 @@ const LANES = [
   { share: 0.25, stayMs: 15_000 },
   { share: 0.5, stayMs: Infinity },
 ] as const;
-/** Each link may always have one claim of this size. */
+/** Each link may always have one claim of up to this size, however full the lanes are. */
 const SMALL_BYTES = 16 * 1024;
 
 export class Room {
@@ -60,7 +70,10 @@ export class Room {
     readonly clock: { monotonicMs(): number },
   ) {}
 
-  /** First `keep` gets the function that returns the bytes, or ends the wait for them. */
+  /**
+   * Requests memory for `claim`. Before the claim can run, `keep` is called with a function that frees the memory, or
+   * cancels the request if it is still waiting.
+   */
   take(claim: Claim, keep: (free: () => void) => void): void {
     this.#waiting.add(claim);
     keep(() => this.#free(claim));
@@ -71,7 +84,10 @@ export class Room {
     this.#habits.delete(link);
   }
 
-  /** Moves the claims that stay too long to slower lanes. It must be called from time to time. */
+  /**
+   * Moves claims that have held their memory for too long to slower lanes, or evicts them if they block another link.
+   * It must be called periodically.
+   */
   tend(): void {
     const nowMs = this.clock.monotonicMs();
     for (const [at, lane] of this.#lanes.entries())
@@ -114,7 +130,8 @@ export class Room {
     try {
       while (this.#isChanged) {
         this.#isChanged = false;
-        // The slower lanes serve in the order of arrival. In the first one, links that have proven quick go ahead.
+        // The slower lanes admit claims in the order of arrival. In the fastest lane, the links with the highest
+        // throughput go first.
         for (const lane of this.#lanes) lane.isAwaited = false;
         for (const claim of this.#waiting) this.#place(claim, 1);
         const rate = ({ link }: Claim): number => this.#habitOf(link).bytesPerMs;
@@ -143,7 +160,10 @@ export class Room {
     claim.run();
   }
 
-  /** The slowest lane that takes the claim. A link gets the place beside only one lane. */
+  /**
+   * Returns the slowest lane, from index `fromLane` on, that can admit the claim. Each lane has one slot beyond its
+   * budget (`beside`), and a link may occupy such a slot in only one lane.
+   */
   #laneFor(claim: Claim, fromLane: number): Lane | undefined {
     const isBeside = this.#lanes.some(({ beside }) => beside !== claim && beside?.link === claim.link);
     return this.#lanes.findLast(
@@ -173,7 +193,7 @@ export class Room {
   }
 }
 
-/** Returns since when the claim has had its bytes. */
+/** Removes the claim from the lane, and returns the time at which its memory was granted. */
 function leave(lane: Lane, claim: Claim): number {
   const sinceMs = lane.claims.get(claim) as number;
   lane.claims.delete(claim);

@@ -1,13 +1,19 @@
-/** Encrypts the token with which a site calls. Backups contain the facts, but not the members' key. */
+/**
+ * Encrypts the token with which a site connects to the other site of a link. The token is stored in a fact. Backups
+ * contain the facts, but not the members' key, so they do not reveal it.
+ */
 import { decodeBase64url, encodeBase64url } from "../base/base64url.js";
 import { equalBytes } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";
 
 const TAG_BYTES = 16;
-/** Separates these hashes from the other uses of the key. */
+/** The label from which the encryption key is derived, so that it differs from all other uses of the members' key. */
 const PURPOSE = /* @__PURE__ */ asciiOf("kvorum link token");
 
-/** The token's keyed hash is both its tag and the start of its key stream, as in SIV. So equal tokens give equal results. */
+/**
+ * Encrypts a token. The token's keyed hash serves both as the authentication tag and as the IV of the key stream, as in
+ * SIV mode. So equal tokens give equal results.
+ */
 export function sealToken({ keyedHash }: Primitives, memberKey: Uint8Array, token: string): string {
   const key = keyedHash(memberKey, PURPOSE);
   const plain = asciiOf(token);
@@ -15,7 +21,7 @@ export function sealToken({ keyedHash }: Primitives, memberKey: Uint8Array, toke
   return encodeBase64url(Uint8Array.of(...tag, ...masked(keyedHash, key, tag, plain)));
 }
 
-/** Undefined with another key. */
+/** Decrypts a token. Returns undefined if it was encrypted with a different `memberKey`. */
 export function openToken({ keyedHash }: Primitives, memberKey: Uint8Array, sealed: string): string | undefined {
   const key = keyedHash(memberKey, PURPOSE);
   const bytes = decodeBase64url(sealed) ?? new Uint8Array();

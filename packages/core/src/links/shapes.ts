@@ -1,9 +1,14 @@
-/** Checks the JSON of links, which comes from other members and other sites, against an example of its type. */
+/**
+ * Validates JSON about links, which comes from other members and other sites, against an example value of the expected
+ * type.
+ */
 import { MalformedError } from "../base/bytes.js";
 
 /**
- * Returns only the fields of the example, so a later release may add some. `defaults` has those that an earlier one lacks.
- * Numbers are whole, and not negative. @throws MalformedError
+ * Parses `json`, and checks that it has the same fields and types as `example`. Numbers must be non-negative integers.
+ * Other fields are dropped, so a later release may add some. `defaults` supplies the fields that an earlier release
+ * does not send.
+ * @throws MalformedError
  */
 export function parseLike<T>(example: T, json: string, defaults?: object): T {
   try {
@@ -24,7 +29,7 @@ function like(example: unknown, value: unknown): unknown {
   return Object.fromEntries(Object.entries(example as object).map(([name, each]) => [name, like(each, fields[name])]));
 }
 
-/** Undefined if the bytes are malformed. */
+/** Returns the result of `read`, or undefined if it throws a `MalformedError`. */
 export function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return read();

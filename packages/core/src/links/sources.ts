@@ -1,24 +1,36 @@
 /**
- * A bucket takes its settings from the site that it calls. Its *sources* name the sites through which they have come, the
- * first one first. So a ring of links is noticed, and one of its sites keeps its own settings (I663).
+ * A linked bucket takes its settings from the site that this site calls, which may in turn take them from another. The
+ * bucket's *sources* list the sites through which the settings have come, starting with their origin. That way a cycle
+ * of links is detected, and one site in it keeps its own settings (I663).
  */
 
 const TAG_CHARS = 8;
-/** The sources of all buckets of a link must fit into one fact. */
+/**
+ * The maximum number of sites in a bucket's chain of sources. The chains of all buckets of a link must fit into one
+ * fact.
+ */
 const SITES_MAX = 15;
 
-/** What a site tells those that call it. */
+/**
+ * The chain of sources that this site reports to the sites that call it: its own chain, with its own cluster appended.
+ */
 export function sourcesThrough(sources: string, cluster: string): string {
   return (sources + tagOf(cluster)).slice(-SITES_MAX * TAG_CHARS);
 }
 
-/** What a site notes when the called one has `told` its sources. Empty if it keeps its own settings. */
+/**
+ * Returns the chain of sources to store for a bucket, after the called site has reported the chain `told`. `known` is
+ * the chain stored so far. An empty result means that this site keeps its own settings, because it is in a cycle of
+ * links.
+ */
 export function sourcesAfter(known: string, told: string, cluster: string): string {
   const own = tagOf(cluster);
   const tags = tagsIn(told);
   if (!tags.includes(own)) return told;
   const ring = tags.slice(tags.lastIndexOf(own) + 1);
-  // If several sites have closed the ring at once, all of them follow. Only one of them may stop.
+  // The settings have come full circle. If this site has not adopted them so far, it keeps its own. But if several
+  // sites closed the cycle at the same time, all of them have adopted settings. Then only the one with the lowest tag
+  // stops.
   return known === "" || ring.every((tag) => own < tag) ? "" : ring.join("");
 }
 

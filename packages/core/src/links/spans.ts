@@ -1,12 +1,21 @@
-/** Stretches of a feed beyond its cursor whose keys have crossed. They keep the progress within a page, and behind a key that waits (I1061). */
+/**
+ * A *span* is a range of a change feed, beyond the feed's cursor, whose keys have already been replicated. Spans
+ * preserve the progress made within a page, and beyond a key that holds the cursor back (I1061).
+ */
 
-/** The entries behind `after`, up to `last`. In a list, spans are in order and do not touch. */
+/**
+ * The feed entries with a number above `after`, up to and including `last`. In a list, spans are sorted, and neither
+ * overlap nor touch.
+ */
 export interface Span {
   readonly after: bigint;
   readonly last: bigint;
 }
 
-/** What these spans, which may overlap, cover behind `after`. */
+/**
+ * Merges `spans`, which may overlap, into a sorted list. Spans that end at or before the feed number `after` are
+ * dropped.
+ */
 export function united(spans: readonly Span[], after: bigint): Span[] {
   const all: Span[] = [];
   for (const span of spans.toSorted((a, b) => Number(a.after - b.after))) {
@@ -18,7 +27,7 @@ export function united(spans: readonly Span[], after: bigint): Span[] {
   return all;
 }
 
-/** What is left of `whole` without the holes. */
+/** Returns the parts of `whole` that none of the `holes` covers. */
 export function without(whole: Span, holes: readonly Span[]): Span[] {
   const left: Span[] = [];
   let { after } = whole;
@@ -30,7 +39,7 @@ export function without(whole: Span, holes: readonly Span[]): Span[] {
   return left;
 }
 
-/** Whether one of the spans has all of `part`. */
+/** Whether one of the sorted `spans` contains all of `part`. */
 export function covers(spans: readonly Span[], part: Span): boolean {
   let low = 0;
   let high = spans.length;

@@ -1,4 +1,7 @@
-/** One connection to another site, as messages. The tasks and timers in its scope end with it. */
+/**
+ * One connection to another site, which sends and receives whole messages. The tasks and timers in its scope end when
+ * the connection does.
+ */
 import { MalformedError } from "../../base/bytes.js";
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Task } from "../../base/task.js";
@@ -19,26 +22,41 @@ export class Channel implements LinkListener {
   readonly #joiner: FrameJoiner;
   readonly #pieces: FrameJoiner;
   readonly #socket: LinkSocket;
-  /** The messages that tasks wait for, by kind and batch. */
+  /**
+   * For each message that a task is waiting for, the callback that resumes the task. The key is the message's kind and
+   * batch number.
+   */
   readonly #awaited = new Map<string, (message: LinkMessage) => void>();
   readonly #frames = new Allowance(linkLimits.frameRate);
   readonly #checkpoints = new Allowance(linkLimits.checkpointRate);
   #sentAtMs: number;
   #isOpen = true;
   heardAtMs: number;
-  /** When something else than a heartbeat last came. */
+  /** When data other than a heartbeat last arrived. */
   movedAtMs: number;
-  /** Whether the other site's greeting has shown that it knows pieces and spans. */
+  /**
+   * Whether the other site's greeting has shown that it has the current revision of the link protocol. Only then can
+   * large states be sent in pieces, and cursors with their spans.
+   */
   isCurrent = false;
-  /** Of a large state that a site of release 0.3 gets whole. Nothing shows its progress, and responses wait behind it. */
+  /**
+   * The size of a large state that is being sent in one message, because the other site has release 0.3. Nothing
+   * reports its progress, and responses queue behind it, so timeouts are extended by its transfer time.
+   */
   unseenBytes = 0;
-  /** Since when each of its waiting claims has waited. */
+  /** For each batch of this connection that is waiting for memory, the time at which it began to wait. */
   readonly claimsSinceMs = new Map<object, number>();
-  /** The transport has refused the connection, as for a wrong token or certificate. */
+  /** Whether the transport has refused the connection, for example because of a wrong token or certificate. */
   isRefused = false;
-  /** The room that was granted for states. A message may be so much longer. */
+  /**
+   * The memory reserved for the states that this site has asked for. An incoming message may exceed the usual size
+   * limit by this much.
+   */
   grantedBytes = 0;
-  /** Gets the messages that no task waits for. Throws a MalformedError for one that a correct site would not send now. */
+  /**
+   * Receives the messages that no task is waiting for. It throws a MalformedError for a message that a correct site
+   * would not send now.
+   */
   onMessage = (message: LinkMessage): void => {
     throw unexpected(message);
   };
@@ -69,7 +87,10 @@ export class Channel implements LinkListener {
     return { ...message, cursors: message.cursors.map((cursor) => ({ ...cursor, spans: undefined })) };
   }
 
-  /** Waits for the other site's next message of this kind. One for which `fits` is false ends the connection. */
+  /**
+   * Waits for the other site's next message of this kind and batch. If `fits` returns false for that message, the
+   * connection ends.
+   */
   next<Kind extends LinkMessage["kind"]>(
     kind: Kind,
     batch?: number,
@@ -121,23 +142,31 @@ export class Channel implements LinkListener {
     this.#end({ state: isRefused ? "blocked" : "offline", reason });
   }
 
-  /** Tells the other site why, and closes. */
+  /** Sends the reason for the halt to the other site, and closes the connection. */
   halt(halt: Halt): void {
     this.send({ kind: "halt", ...halt });
     this.#end(halt);
   }
 
-  /** Halts from within a task of this channel. That task ends here, like all others. */
+  /**
+   * Like `halt`, for use inside one of this channel's tasks. The calling task never resumes, because it is stopped
+   * together with the channel's other tasks.
+   */
   quit(halt: Halt): Task<never> {
     return waitFor<never>(undefined, () => this.halt(halt));
   }
 
-  /** Waits for memory that all links share. The caller must call what is added to `held`, also if it is stopped while it waits. */
+  /**
+   * Waits for `bytes` of the memory that all links share. The function that frees the memory is appended to `held`. The
+   * caller must call it, even if its task is stopped while it is still waiting.
+   */
   claim(room: Room, link: string, bytes: number, held: (() => void)[]): Task {
     return waitFor("memory for a batch", (done) => {
-      // While the channel ends, one of its batches may free the memory that the next one waits for. That one must not go on.
+      // While the channel is closing, one of its batches may free the memory that another of its batches is waiting
+      // for. That batch must not continue.
       const run = (): void => void (this.claimsSinceMs.delete(held) && this.#isOpen && done());
-      // If the caller has passed `held` on, the end of the connection would free nothing.
+      // `held` is empty once the caller has handed the memory to a task that outlives the connection. Closing the
+      // connection would then free nothing.
       const evict = (): void => void (held.length > 0 && this.halt(EVICTED));
       this.claimsSinceMs.set(held, this.environment.clock.monotonicMs());
       room.take({ link, bytes, run, evict }, (free) => void held.push(free));
@@ -145,8 +174,10 @@ export class Channel implements LinkListener {
   }
 
   /**
-   * Ends the channel if it makes no progress before the result is called, or far too little for these bytes. There is no fixed
-   * time, because a response may wait behind anything that a slow line carries. `onSlow` is called after each minute.
+   * Starts a timeout for an expected response, and returns the function that cancels it. The channel is closed if
+   * nothing but heartbeats arrives for a minute, or if the wait is far too long for `bytes`. There is no fixed
+   * deadline, because on a slow connection a response may be queued behind any amount of data. `onSlow` is called after
+   * each minute of waiting.
    */
   expect(what: string, bytes = 0, onSlow?: () => void): () => void {
     const { clock } = this.environment;

@@ -1,4 +1,7 @@
-/** The heartbeats of a connection. They make the other site save its position, and tell until when both sites are in sync. */
+/**
+ * Checkpoints are the heartbeats of a link's connection. Each makes the other site save its position in this site's
+ * change feeds, and tells up to which time the two sites are in sync.
+ */
 import { run, sleep, type Task } from "../../base/task.js";
 import { feedName, furthest } from "../../links/feed.js";
 import { linkLimits } from "../../links/limits.js";
@@ -15,10 +18,16 @@ export interface CheckpointsOptions {
   readonly positions: SavedPositions;
 }
 
-/** Of an idle link, so that its status after a restart is about right. */
+/**
+ * Even an idle link saves its position this often, so that the time of its last sync is about right in its status after
+ * a restart.
+ */
 const RESAVE_MS = 60_000;
 const SAVE_ATTEMPTS = 5;
-/** For so long after a change, checkpoints follow each other quickly, since an operator may wait for them. */
+/**
+ * For this long after a change, checkpoints are sent every `EAGER_PAUSE_MS` instead of at the heartbeat interval,
+ * because an operator may be waiting for the link to report that it is in sync.
+ */
 const EAGER_MS = 2_000;
 const EAGER_PAUSE_MS = 500;
 
@@ -30,15 +39,24 @@ export class Checkpoints {
   #isSaving = false;
   #copiedAtMs = -Infinity;
   #copy: "kept" | "writing" | "outdated" = "kept";
-  /** Until when each site's writes have crossed, on its own monotonic clock. */
+  /**
+   * `#ownMs` and `#otherMs` are the times up to which this site's and the other site's writes have been replicated.
+   * Each is on the monotonic clock of the site that made the writes.
+   */
   #ownMs = 0;
   #otherMs = 0;
-  /** This member's monotonic clock is ahead of the other's by at least so much. */
+  /**
+   * A lower bound of how far this member's monotonic clock is ahead of the other site's. It converts the other site's
+   * times to local ones.
+   */
   #aheadMs = -Infinity;
-  /** Milliseconds since the epoch; 0 until this connection has caught up. */
+  /**
+   * The time up to which both sites have each other's writes, in milliseconds since the epoch. It is 0 until this
+   * connection has caught up.
+   */
   syncedAtMs = 0;
   otherKeysLeft = 0;
-  /** Heartbeats show the round trip of an idle connection. */
+  /** Called with the round-trip time of each checkpoint. That measures the connection even while it is idle. */
   onResponse: (afterMs: number) => void = () => {};
 
   constructor(
@@ -81,7 +99,10 @@ export class Checkpoints {
     this.#noteSync();
   }
 
-  /** Stores at this site what has crossed, so that each member can count the unsent keys. It outlasts the connection. */
+  /**
+   * Stores at this site a copy of how far the other site has confirmed its change feeds, so that each member can count
+   * its unsent keys while there is no connection. The write continues even if the connection ends.
+   */
   keepCopy(): void {
     if (this.#copy !== "kept") return void (this.#copy = "outdated");
     const { position } = this.feeds;
@@ -99,7 +120,7 @@ export class Checkpoints {
     });
   }
 
-  /** Takes a checkpoint of the other site. */
+  /** Handles a checkpoint from the other site: saves the position in it, and responds with `saved`. */
   checkpoint(message: LinkMessage<"checkpoint">): void {
     const { channel, link } = this.agreement;
     if (this.#isSaving || message.cursors.some(({ bucket }) => !link.terms.buckets.includes(bucket)))

@@ -34,7 +34,10 @@ export interface LinkingParts extends Pick<LinksOptions, "memberCalls" | "linked
   readonly links: Links;
   readonly memoryBytes: () => number;
   readonly start: () => void;
-  /** Comes before the other jobs stop, so that another member takes the connections over while this one ends its requests. */
+  /**
+   * Ends this member's connections to other sites. At shutdown it is called before the other jobs stop, so that another
+   * member takes the links over while this one finishes its requests.
+   */
   readonly disconnect: () => void;
 }
 

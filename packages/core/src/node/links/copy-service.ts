@@ -1,4 +1,4 @@
-/** Shows and stores this member's copies for a link, a batch at a time. */
+/** Reads and stores this member's copies of keys on behalf of a link, one batch at a time. */
 import { all, wait, type Task } from "../../base/task.js";
 import type { KeyId } from "../../base/key-id.js";
 import type { ArrivalRules } from "../../links/arrival.js";
@@ -35,7 +35,10 @@ const PROBLEMS = {
   failed: "can't write to its disk",
   refused: "refuses the state",
 };
-/** Each read may load a large record. */
+/**
+ * The maximum number of concurrent reads for one batch. It is limited because each read may load a large record into
+ * memory.
+ */
 const READS_AT_ONCE = 16;
 
 export class CopyService {
@@ -50,7 +53,8 @@ export class CopyService {
     const copies = yield* all(reads, READS_AT_ONCE);
     const said = { kind: "link-copies-said", copies } as const;
     if (copies.every(({ bytes }) => bytes === 0)) return said;
-    // A read also shows writes that are not flushed yet, and no state may leave this site before it is on disk.
+    // A read also returns writes that are not fsynced yet, and no state may leave this site before it is on disk. So
+    // wait for an empty write, which completes after all earlier ones, and check that none of them was rolled back.
     const error = yield* wait<StorageError | undefined>((done) => storage.apply({}, done));
     return error === undefined && replica.writer.retryReasons === retryReasons ? said : DISK_FULL;
   }
@@ -62,7 +66,10 @@ export class CopyService {
     return { kind: "link-stored", problems: yield* all(merges) };
   }
 
-  /** The state itself is left out if the asking member has it already, or if the reply has no `room` left for it. */
+  /**
+   * Reads this member's copy of one key. The result has only the digest, without the state, if the requesting member
+   * already has that state, or if the response has no `room` left for it.
+   */
   *#read(asked: AskCopies["keys"][number], room: { bytes: number }): Task<ShownCopy> {
     const { placements, fence, replica } = this.options;
     const key = placements.keyOf(asked.id);
@@ -77,8 +84,9 @@ export class CopyService {
   }
 
   /**
-   * Gives the problem in words, or "" when the state is on disk. It also stores the tombstone of a key that is absent here,
-   * because an older state may be on its way from a third site.
+   * Merges a state from the other site into this member's copy. Returns a description of the problem, or "" once the
+   * state is on disk. A tombstone is stored even if the key is absent here, because an older state may still be on its
+   * way from a third site.
    */
   *#merge(sent: StoreCopies["states"][number], from: string, isReadOnly: boolean): Task<string> {
     const { placements, fence, replica, states, arrivalRules } = this.options;
@@ -88,7 +96,8 @@ export class CopyService {
     const arrived = isReadOnly ? yield* this.#pastReaped(key, received) : received;
     if (!fence.admits(key.partition, sent, from)) return MOVED;
     if (arrived === undefined) return UNREAPED;
-    // Without other owners, the other site's state is all that can heal a damaged record (I662).
+    // If this member is the key's only owner, only the other site's state can repair a damaged record. So that state
+    // counts as complete (I662).
     const isComplete = placements.of(key.partition).all.length === 1;
     let problem: string | undefined;
     const status = yield* wait<StoredStatus>((done) =>
@@ -100,7 +109,11 @@ export class CopyService {
     return problem ? `says that ${problem}` : PROBLEMS[status];
   }
 
-  /** What a read-only caller merges (reaped-elsewhere.ts). Undefined if its tombstone would hide the value, which then waits. */
+  /**
+   * For the calling site of a read-only link: adjusts an arrived state so that it replaces local tombstones which the
+   * other site has already reaped (reaped-elsewhere.ts). Returns undefined if a local tombstone would still hide the
+   * value. The value is then refused until that tombstone has been reaped here too.
+   */
   *#pastReaped(key: KeyId, arrived: Parsed): Task<Parsed | undefined> {
     const { replica, states, linked } = this.options;
     const held = states.stateOf(recordOf(yield* wait<Held>((done) => replica.read(key, done))));

@@ -1,4 +1,7 @@
-/** A connection after its handshake. It checks the other site's position, and then runs both directions. */
+/**
+ * Runs a link's connection after its handshake. It checks the other site's saved position against this site's change
+ * feeds, and then replicates in both directions.
+ */
 import { durationText } from "../../base/duration-text.js";
 import { namesOf } from "../../base/key-id.js";
 import { Backlog, isFailing, type WaitingKey } from "../../links/backlog.js";
@@ -21,11 +24,11 @@ export type ExchangeOptions = SiteFeedsOptions &
 
 export type Unsent = Pick<LinkReport, "failedKeys" | "failedCount" | "keysLeft">;
 
-/** A link that is further behind is `syncing`. */
+/** A link that lags by more than this has the status `syncing` instead of `live`. */
 const LIVE_LAG_MS = 30_000;
 const AGING_MS = 30_000;
 const NAME_CHARS = 100;
-/** The status explains a wait from this length on. */
+/** Once a wait has lasted this long, the link's status gives it as the reason for the delay. */
 const NOTICED_MS = 5_000;
 const SLOW_BYTES_PER_SECOND = 125_000;
 
@@ -63,20 +66,28 @@ export class Exchange {
     return this.#feeds.isFlowing;
   }
 
-  /** All links of this member share the memory for waiting keys. */
+  /**
+   * Sets this link's limit on keys waiting to be sent, as its part of a limit that all `links` of this member share.
+   */
   shareAmong(links: number): void {
     const { most, least, ofAllLinks } = linkLimits.backlogKeys;
     this.#backlog.keysMax = Math.max(least, Math.min(most, Math.floor(ofAllLinks / links)));
   }
 
-  /** After the connection has ended. Returns what the status goes on showing. */
+  /**
+   * Call this after the connection has ended. Returns the failed and unsent keys, which the link's status continues to
+   * show.
+   */
   end(): Unsent {
     this.#sender.end();
     this.#checkpoints.keepCopy();
     return { ...this.#failures(), keysLeft: this.#feeds.keysLeft };
   }
 
-  /** Does what is due. It must also be called from time to time. */
+  /**
+   * Does whatever is due: offers keys, polls the change feeds, and sends checkpoints. It is called on progress, and
+   * must also be called periodically.
+   */
   step(): void {
     this.#ageIfDue();
     if (!this.#isReady && this.#feeds.isChecked) {
@@ -123,12 +134,18 @@ export class Exchange {
     return { failedKeys, failedCount: failing.length };
   }
 
-  /** Each key once: while it crosses, it also waits if another owner has named it since. */
+  /**
+   * Returns the backlog's keys for which `holds` is true, without duplicates. A key can be in the backlog twice: once
+   * while it is being sent, and once more if another owner's feed has listed it since.
+   */
   #keysThat(holds: (key: WaitingKey) => boolean): WaitingKey[] {
     return [...new Map(this.#backlog.keys.filter(holds).map((key) => [key.name, key])).values()];
   }
 
-  /** The operator of a device may have no access to the status of the site that sends. */
+  /**
+   * Tells the other site which keys are held back as too large for the connection. That site may be a device whose
+   * operator cannot see this site's status.
+   */
   #tellHeld(): void {
     const held = this.cuts.hasLimit ? this.#keysThat(({ bytes }) => this.cuts.isTooLarge(bytes)) : [];
     const shown = held.sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, linkLimits.failedKeysShown);
@@ -139,7 +156,10 @@ export class Exchange {
     channel.send({ kind: "held", keys: shown.map(({ id, bytes }) => ({ id, bytes, digest: 0n })) });
   }
 
-  /** Why the link is behind although nothing fails. Empty while keys cross briskly. */
+  /**
+   * Explains why the link is lagging although no key is failing. Returns an empty text while keys are replicated at a
+   * good rate.
+   */
   #delay(): string {
     const { channel } = this.agreement;
     const { large, pace } = this.#sender;
@@ -160,7 +180,10 @@ export class Exchange {
     return isSlow ? `the connection is slow: keys are being sent${rate}` : "";
   }
 
-  /** After `keepDeletes`, the other site may have reaped a key. If a third one brings it back by `--merge`, it must cross again. */
+  /**
+   * Periodically forgets which states the other site is known to have. After `keepDeletes`, that site may have reaped a
+   * key. If a third site then brings the key back with `--merge`, it must be sent again.
+   */
   #ageIfDue(): void {
     const nowMs = this.options.environment.clock.monotonicMs();
     if (nowMs - this.#agedAtMs < Math.min(AGING_MS, this.agreement.keepDeletesMs / 4)) return;
@@ -168,7 +191,10 @@ export class Exchange {
     this.#backlog.age();
   }
 
-  /** The messages with which the other site begins something. Its responses go to the tasks that wait for them. */
+  /**
+   * Handles the messages that the other site sends on its own initiative. Its responses do not come here, but go to the
+   * tasks that are waiting for them.
+   */
   #take(message: LinkMessage): void {
     if (message.kind === "ready" ? this.#isOtherReady : !this.isFlowing) throw unexpected(message);
     switch (message.kind) {

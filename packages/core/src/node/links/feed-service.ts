@@ -1,4 +1,7 @@
-/** Shows this member's feed to the member that holds a link's connection, and notes what the other site has confirmed. */
+/**
+ * Serves this member's change feed to the member that holds a link's connection, and records what the other site has
+ * confirmed.
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { countedAs, idPrefixOf } from "../../base/key-id.js";
@@ -39,17 +42,27 @@ export interface FeedServiceOptions {
   readonly reports: Pick<LinkReports, "syncedAtMs">;
   readonly siteNames: Pick<SiteNames, "hasSitesBehind">;
   readonly boot: { readonly isInQuestion: boolean };
-  /** The random number of this start. */
+  /**
+   * The random number that this member drew when it started. Cursors include it, so that an old copy of the data
+   * directory can be detected.
+   */
   readonly mark: number;
 }
 
 const HISTORY = "feed-history";
-/** For a member that has lost data which the other members still have. Its site is not rolled back by that. */
+/**
+ * A write that erases the record of how far this member has served its change feed. It is for a member that has lost
+ * data which the other members still have. Without it, the other site's cursors would look like proof that this whole
+ * site was rolled back.
+ */
 export const FORGET_FEED_HISTORY: MetaWrite = { name: HISTORY, value: Uint8Array.of(0) };
 
-/** How long a request waits for a change. */
+/** How long a request for a change feed that has nothing new waits for a change. */
 export const FEED_WAIT_MS = 1_000;
-/** And then for further ones, so that a busy feed is not read write by write. */
+/**
+ * After the first change, a request waits this long for further changes, so that a busy feed is not read one write at a
+ * time.
+ */
 const GATHER_MS = 10;
 
 export const NOT_AGREED = refusal("has other settings of the link or its buckets");
@@ -62,7 +75,10 @@ export class FeedService {
     this.#options = options;
   }
 
-  /** Until this has ended, the member refuses to show its feed. */
+  /**
+   * Loads the feed's history and the links' released positions from disk. Until that is done, the member refuses to
+   * serve its change feed.
+   */
   *load(): Task {
     const { environment, storage, linkHolds, feedNumbers } = this.#options;
     const { primitives } = environment;
@@ -71,7 +87,8 @@ export class FeedService {
     const bytes = outcome.kind === "found" ? unseal(primitives, HISTORY, outcome.value) : undefined;
     const fromBoot = outcome.kind === "absent" ? 0 : bootOf(feedNumbers.end);
     this.#history = bytes === undefined ? { fromBoot, starts: [] } : readHistory(new Reader(primitives.text, bytes));
-    // A damaged history is replaced at once. Otherwise each further start would forget its predecessors too.
+    // Replace a damaged history at once. Otherwise each later start would find it damaged again, and would also forget
+    // the starts in between.
     if (bytes === undefined && fromBoot > 0) this.#keep(this.#history, () => {});
   }
 
@@ -95,7 +112,9 @@ export class FeedService {
     if (ask.limit === 0) return this.#said("fits");
 
     for (const cursor of saved) linkHolds.confirm(link, cursor, ask.otherMs, ask.keepDeletesMs);
-    // A link's time of sync says nothing about sites beyond its other end. The site between them empties their edits.
+    // Tell the garbage collection of expired values up to when the other site's edits have arrived. If that site relays
+    // the writes of further sites, the link's sync time says nothing about those. So report 0, and leave it to the site
+    // in between to remove the expired edits.
     linkHolds.noteEdits(link, siteNames.hasSitesBehind(link) ? 0 : reports.syncedAtMs(link));
     const askedMs = clock.monotonicMs();
     const { end } = feedNumbers;
@@ -127,7 +146,8 @@ export class FeedService {
     const pages: FeedPage[] = [];
     let left = limit;
     for (const { saved, after } of feeds) {
-      // Each later bucket keeps a share, so that a busy one cannot hold it up.
+      // A bucket may use only half of the remaining limit, unless it is the last one. So a busy bucket cannot starve
+      // the buckets after it.
       const page = yield* this.page(
         saved.bucket,
         after,
@@ -141,13 +161,18 @@ export class FeedService {
     if (replica.writer.retryReasons !== retryReasons) return DISK_FULL;
     if (left === limit) return said;
 
-    // Entries are shown only after a flush. A crash would bring back those that they have replaced, behind the reader's cursor (I645).
+    // Respond only after an fsync, which storing the history provides. Otherwise a crash could undo a listed entry, and
+    // bring back the key's previous entry at a number that the reader's cursor has already passed (I645).
     const history = afterShowing(this.#history as FeedHistory, { end: said.end, mark: said.mark });
     if ((yield* wait((done) => this.#keep(history, done))) !== undefined) return DISK_FULL;
     return said;
   }
 
-  /** A key that changes during the read moves behind its end, so such changes are added. */
+  /**
+   * Reads up to `limit` entries of a bucket's change feed after the number `after`. A key that changes during the read
+   * moves beyond the range being read, so such changes are collected and appended. Returns undefined while the sorted
+   * index is being built.
+   */
   *page(bucket: string, after: FeedNumber, limit: number): Task<FeedPage | undefined> {
     const { environment, order, stats, buckets, feedNumbers, numbering } = this.#options;
     const kind = buckets.kindOf(bucket);
@@ -187,7 +212,7 @@ export class FeedService {
 
 export const DISK_FULL = refusal("can't write to its disk");
 
-/** The text follows the member's name. */
+/** Creates a failure response. The requester puts this member's name before `why`, as in "n2 is starting". */
 function refusal(why: string): Message {
   return { kind: "failed", failure: fail("overloaded", why).failure };
 }

@@ -1,4 +1,7 @@
-/** The beginning of a connection: the sites compare clocks, buckets and pairings, and tell each other where to go on. */
+/**
+ * The beginning of a link's connection. The sites compare their clocks, buckets and pairings, and tell each other where
+ * in the change feeds to resume.
+ */
 import { durationText } from "../../base/duration-text.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -34,27 +37,30 @@ export interface HandshakeOptions {
   readonly linked: LinkedBuckets;
   readonly linkLosses: LinkLosses;
   readonly positions: SavedPositions;
-  /** Makes a change on a majority of the members. */
+  /** Runs the administrative change `make`, and reports success only when a majority of the members have stored it. */
   readonly onQuorum: <T>(make: (done: Reply<T>) => void, reply: Reply<T>) => void;
   /** Gives the link's buckets the settings of the inviting site. */
   readonly adopt: (link: SiteLink, greeting: Greeting, reply: Reply<true>) => void;
 }
 
-/** What the parts of one connection share. */
+/** The result of the handshake, which all parts of one connection share. */
 export interface Agreement {
   readonly channel: Channel;
   readonly link: SiteLink;
   readonly of: OfLink;
   readonly other: Greeting;
-  /** The other site's position in this one's feeds. */
+  /** The other site's saved position in this site's change feeds. */
   readonly cursors: readonly Cursor[];
   readonly pass: number;
   readonly keepDeletesMs: number;
-  /** The other site's last reported time. */
+  /** The wall-clock time that the other site last reported. */
   otherMs: number;
 }
 
-/** Ends a connection only so that the next one begins with what is in force now. */
+/**
+ * Ends a connection after the link or its buckets have changed, so that the next connection begins with the current
+ * settings.
+ */
 export const CHANGED: Halt = { state: "offline", reason: "the link or its buckets were changed" };
 
 const TOO_EARLY: Halt = {
@@ -65,9 +71,12 @@ const TOO_EARLY: Halt = {
 export const INVALID_GREETING = invalid("a greeting that no site can give");
 
 export class Handshake {
-  /** Whether the other site has shown that it means to exchange states, and does not only probe. */
+  /**
+   * Whether the other site has sent a real greeting, in order to replicate, rather than a probe that only asks what its
+   * token is for.
+   */
   isGreeted = false;
-  /** What this side's greeting says. */
+  /** The count of resyncs in this site's greeting. When it rises, the other site offers all its keys again. */
   readonly resyncs: number;
 
   constructor(
@@ -78,7 +87,10 @@ export class Handshake {
     this.resyncs = options.linkLosses.resyncsOf(link);
   }
 
-  /** The caller keeps the pairing first. So the inviting site pairs only with a site that has taken its settings. */
+  /**
+   * Performs the handshake. The calling site adopts the bucket settings and stores the pairing before the inviting site
+   * does. So the inviting site pairs only with a site that already has its settings.
+   */
   *run(): Task<Agreement> {
     const { environment, linked } = this.options;
     const { channel } = this;
@@ -128,20 +140,29 @@ export class Handshake {
     this.channel.send({ kind: "hello", greeting, wallMs: wallOf(environment.clock) });
   }
 
-  /** Its probe is refused too, so that it does not store the link (I1075). */
+  /**
+   * Refuses a site of release 0.3, which does not understand a link with a prefix or a read-only link. Even a probe
+   * from that site is refused, so that it does not store the link (I1075).
+   */
   *#refuseEarlier({ side }: Greeting): Task {
     this.isGreeted = side.link !== "";
     yield* this.channel.quit(TOO_EARLY);
   }
 
-  /** A site that is about to add the link only asks what its token is for. */
+  /**
+   * Responds to a probe with this site's greeting. A site that is about to add the link sends a probe to learn what its
+   * token is for.
+   */
   *#answerProbe(probe: Greeting): Task<never> {
     if (isTokenTaken(this.link, probe)) yield* this.channel.quit(TOKEN_TAKEN);
     this.#greet();
     return yield* waitFor<never>("the end of the other site's probe", () => {});
   }
 
-  /** Ends the connection unless the two sites may exchange states. */
+  /**
+   * Checks the other site's greeting, and returns the pairing to use. Ends the connection if the two sites must not
+   * exchange states.
+   */
   *#judge(other: Greeting, otherMs: number): Task<Pairing> {
     const { identity, clock } = this.options.environment;
     const { channel } = this;
@@ -183,7 +204,8 @@ export class Handshake {
     const { linkFacts, onQuorum, positions } = this.options;
     const { link } = this;
     if (pairing === link.pairing) return;
-    // This member may have judged by a pairing that is out of date.
+    // This member may have made its decision from an outdated view of the link. So publish the pairing only if the link
+    // is still unchanged, and no rival link has replaced it.
     const make = (made: Reply<true>): void =>
       linkFacts.get(link.id) === link && linkFacts.successorOf(link) === undefined
         ? linkFacts.publish(link.id, "pairing", pairing, made)
@@ -192,7 +214,7 @@ export class Handshake {
     const now = linkFacts.get(link.id);
     if (now?.terms !== link.terms || JSON.stringify(now.pairing) !== JSON.stringify(pairing))
       return yield* this.channel.quit(CHANGED);
-    // Each pairing has its own saved position, so that of the former one is deleted.
+    // Each pairing has its own saved position, so delete the position of the previous pairing.
     if (link.pairing !== undefined && pairingText(link.pairing) !== pairingText(pairing)) positions.forget(link);
     this.link = now;
   }
@@ -202,7 +224,7 @@ export class Handshake {
     this.channel.send({ kind: "resume", cursors: saved.cursors });
   }
 
-  /** Waits for a step at this site, and ends the connection if it fails. */
+  /** Waits for a local step of the handshake, and ends the connection if that step fails. */
   *#demand<T>(step: Task<Outcome<T>>): Task<T> {
     const outcome = yield* step;
     return outcome.ok ? outcome.value : yield* this.channel.quit(this.#blocked(outcome.failure.detail));
@@ -228,7 +250,10 @@ export function wallOf(clock: Clock): number {
   return Math.max(0, Math.floor(clock.wallMs()));
 }
 
-/** `ageMs`: how old the report may be. */
+/**
+ * Returns a halt if the other site's reported time `otherMs` differs too much from the local clock. `ageMs` is how old
+ * that report may be.
+ */
 export function clockHalt(clock: Clock, otherMs: number, ageMs = 0): Halt | undefined {
   const apartMs = Math.max(otherMs - clock.wallMs(), clock.wallMs() - ageMs - otherMs);
   if (apartMs <= limits.clockSkewMaxMs) return undefined;

@@ -1,6 +1,7 @@
 /**
- * A site that has lost records may lack what it has confirmed to its neighbours. So it counts its losses, and its greeting
- * adds them to the resyncs: the other sites then offer all keys again (I662).
+ * A site that has lost records may lack keys that it has already confirmed to linked sites. So it counts its losses,
+ * and adds them to the count of resyncs in its greeting. When that count rises, the other sites offer all their keys
+ * again (I662).
  */
 import type { Outcome } from "../../base/failure.js";
 import { IDLE, noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
@@ -13,11 +14,17 @@ import { YES } from "../membership/facts/facts.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 import type { MemberTable } from "../membership/members/member-table.js";
 
-/** Stays on disk until each link has counted the loss. */
+/**
+ * A flag on disk that says that this member has lost records. It is removed once the loss counter of every link has
+ * been incremented.
+ */
 export const UNCOUNTED_LOSS: MetaWrite = { name: "uncounted-loss", value: YES };
 
 const RETRY_MS = 100;
-/** Damage is often found record by record, and each count makes the other sites begin again. */
+/**
+ * The minimum time between two increments of the loss counters. Damage is often found one record at a time, and each
+ * increment makes the other sites offer all their keys again.
+ */
 const PAUSE_MS = 60_000;
 
 export class LinkLosses {
@@ -32,7 +39,10 @@ export class LinkLosses {
     readonly memberTable: MemberTable,
   ) {}
 
-  /** `canServe` is false while this member may have missed facts, and so may not know the latest counts. */
+  /**
+   * Increments every link's loss counter after each loss. It waits while `canServe` is false, because this member may
+   * then have missed facts, and may not know the current counts.
+   */
   *run(canServe: () => boolean): Task {
     const { clock } = this.environment;
     const { kind } = yield* wait<ReadOutcome>((done) => this.storage.getMeta(UNCOUNTED_LOSS.name, done));
@@ -54,7 +64,7 @@ export class LinkLosses {
     }
   }
 
-  /** This member has lost records, of which no other may have a copy. */
+  /** Reports that this member has lost records, of which no other member may have a copy. */
   found(): void {
     if (this.links.isEmpty || this.#isDue) return;
     this.#isDue = true;
@@ -62,7 +72,10 @@ export class LinkLosses {
     this.#found.wake();
   }
 
-  /** Members that were wiped, or removed without handing their data over, count too. */
+  /**
+   * The count of resyncs for the link's greeting: those that an operator asked for, plus the losses of records, plus
+   * the members that were wiped or removed without handing their data over.
+   */
   resyncsOf({ terms, losses = 0 }: SiteLink): number {
     const { ring } = this.memberTable;
     if (this.#departures?.ring !== ring) {

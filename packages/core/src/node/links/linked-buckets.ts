@@ -1,4 +1,7 @@
-/** What the settings of a link's buckets mean for it. States cross only between members that merge them by the same rules (I650). */
+/**
+ * Checks a link against the settings of its buckets. States are replicated only between members that merge them by the
+ * same rules (I650).
+ */
 import { Writer } from "../../base/bytes.js";
 import { NO_STAMP } from "../../base/hlc.js";
 import { kindOfId, namesOf } from "../../base/key-id.js";
@@ -15,7 +18,7 @@ import { alteredBy, isBinding, parseSettings, sharedOf, type ToldSettings } from
 
 export interface Adoption extends ToldSettings {
   readonly bucket: string;
-  /** The settings that must change at this site. */
+  /** The names of the settings that this site must change to match the inviting site. */
   readonly altered: readonly string[];
 }
 
@@ -26,14 +29,17 @@ export class LinkedBuckets {
     readonly links: LinkFacts,
   ) {}
 
-  /** The settings that the calling site takes over, as JSON. */
+  /** The bucket's settings that a calling site adopts from this one, as JSON. */
   settingsOf(bucket: string): string {
     const called = this.links.of(bucket).find(isCalling);
     const sources = sourcesThrough(called === undefined ? "" : sourcesOf(called, bucket), this.#cluster);
     return JSON.stringify({ ...sharedOf(this.buckets.config(bucket)), sources });
   }
 
-  /** What the checked greeting of the inviting site means for each bucket. */
+  /**
+   * For each bucket in the inviting site's greeting, which must already be validated: the settings to adopt, and which
+   * of them differ here.
+   */
   adoptions(link: SiteLink, { buckets }: Greeting): Adoption[] {
     return buckets.map(({ name: bucket, settings: json }) => {
       const { settings, sources: told } = parseSettings(json) as ToldSettings;
@@ -53,10 +59,11 @@ export class LinkedBuckets {
     return clusterIdText(this.environment.identity.clusterId);
   }
 
-  /** Why states of the link's buckets can't cross now. */
+  /** Returns why the link's buckets can't be replicated now, or undefined if they can. */
   obstacle(link: SiteLink): string | undefined {
     const { terms } = link;
-    // Two members may have made the links at the same time.
+    // An invited link must be at least as narrow as a link that this site calls for the same bucket. Check that again
+    // here, because two members may have created the two links concurrently.
     for (const bucket of isCalling(link) ? [] : terms.buckets) {
       const called = this.links.narrowCallOf(bucket);
       const problem = called && widerProblem(bucket, terms, called.terms);
@@ -64,7 +71,8 @@ export class LinkedBuckets {
     }
     const consistent = terms.buckets.find((bucket) => this.buckets.config(bucket).consistency === "consistent");
     if (consistent !== undefined) return `the bucket ${consistent} is consistent`;
-    // Its floor would remove the other site's older versions.
+    // While a bucket is being deleted, all versions older than the deletion are dropped. That would also drop the other
+    // site's older versions.
     const deleted = terms.buckets.find((bucket) => this.buckets.deletedAt(bucket) !== NO_STAMP);
     return (
       deleted &&
@@ -81,13 +89,16 @@ export class LinkedBuckets {
     return primitives.hash64(writer.view());
   }
 
-  /** The link of a member's request, if this member may take part in it. */
+  /**
+   * Returns the link that a member's request refers to. Returns undefined if this member must not take part, because it
+   * does not know the link, the link is blocked, or the requester has different settings for it.
+   */
   agreedOn({ link: id, shape }: OfLink): SiteLink | undefined {
     const link = this.links.get(id);
     return link && this.obstacle(link) === undefined && this.shapeOf(link) === shape ? link : undefined;
   }
 
-  /** Why the other site may not send this key. */
+  /** Returns why the other site may not offer this key, or undefined if it may. */
   offerProblem(link: SiteLink, id: Uint8Array): string | undefined {
     const bucket = idProblem(this.environment.primitives, id) === undefined ? this.buckets.nameOf(id) : "";
     if (!link.terms.buckets.includes(bucket) || kindOfId(id) !== this.buckets.kindOf(bucket))
@@ -96,7 +107,10 @@ export class LinkedBuckets {
     return this.#isInPrefix(link, id) ? undefined : "a key outside the link's prefix";
   }
 
-  /** Whether this site may name a key of the link's buckets to the other. */
+  /**
+   * Whether this site may offer a key of the link's buckets to the other site. It may not if it only receives, or if
+   * the key is outside the link's prefix.
+   */
   mayOffer(link: SiteLink, id: Uint8Array): boolean {
     return !isReadOnlyCaller(link) && this.#isInPrefix(link, id);
   }

@@ -1,6 +1,7 @@
 /**
- * This member's connections to other sites. The members have an order for each link, and the first one that is up calls.
- * Two callers only repeat each other's work, so they need no election.
+ * Manages this member's connections to other sites. For each link, the calling site's members are ranked in a fixed
+ * order, and the first one that is up opens the connection. If two members connect at once, they only duplicate work,
+ * so no election is needed.
  */
 import { hashOfToken, hexOf } from "../../access/token.js";
 import { ok } from "../../base/failure.js";
@@ -25,7 +26,7 @@ import type { LinkReports } from "./reports.js";
 
 export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
   readonly jobs: Jobs;
-  /** Stopping it ends all connections. */
+  /** Stopping this scope ends all connections. */
   readonly scope: Scope;
   readonly reports: LinkReports;
   /** False while this member is starting, or may have missed facts. */
@@ -34,41 +35,59 @@ export interface LinksOptions extends ExchangeOptions, HandshakeOptions {
 
 interface Connection {
   readonly handshake: Handshake;
-  /** Those that its greetings have named. */
+  /**
+   * The shared settings of the link's buckets, as they were when this connection was set up. If they change, the
+   * connection is restarted.
+   */
   settings: string | undefined;
   exchange?: Exchange;
 }
 
-/** What this member does about one link. */
+/** This member's runtime state for one link. */
 interface Running {
   link: SiteLink;
-  /** Part of the link's job. Each connection has a child of it. */
+  /** The scope of the link's background job. Each connection runs in a child of it. */
   readonly scope: Scope;
-  /** What operators are shown while there is no connection. */
+  /**
+   * While the link has no connection: what it is waiting for, as shown to operators, and the function that ends that
+   * display.
+   */
   idle?: { readonly what: string | undefined; readonly end: Cancel };
   readonly connections: Set<Connection>;
   readonly calls: Allowance;
   readonly cuts: Cuts;
-  /** What its last connection has left behind. */
+  /** The keys that were failing or unsent when the link's last connection ended. */
   unsent?: Unsent;
-  /** Since when it has known of no connection. */
+  /** Since when, as far as this member knows, no member has held a connection for the link. */
   unheldSinceMs: number;
   dialAtMs: number;
-  /** Counts through the link's addresses. One that has worked is tried first. */
+  /**
+   * Selects which of the other site's addresses to dial, modulo their number. It advances only after a connection that
+   * did not get as far as replicating, so an address that has worked is tried again first.
+   */
   address: number;
   failures: number;
-  /** How many calls in a row were refused. */
+  /** How many consecutive connection attempts the other site has refused. */
   refusals: number;
-  /** When the saved times may be read next; Infinity once they are. */
+  /**
+   * The earliest time for the next attempt to load the link's last sync time from its saved position. It is Infinity
+   * while that is being loaded, and afterwards.
+   */
   loadAtMs: number;
 }
 
 const TICK_MS = 250;
-/** A refusal lasts until an operator acts, and each one is a line in the other site's audit log. So its pauses grow further. */
+/**
+ * The bounds of the backoff between connection attempts. After refusals, it grows to `lastAfterRefusals` instead of
+ * `last`, because a refusal lasts until an operator acts, and each one adds a line to the other site's audit log.
+ */
 const REDIAL_MS = { first: 100, last: 3_000, lastAfterRefusals: 300_000 };
-/** A member that is up may be unable to call. The next ones try too, each after this time. */
+/**
+ * The member that should connect may be up but unable to reach the other site. So the next `count` members in the
+ * link's order try too, each after a further `afterMs` without a connection.
+ */
 const STAND_IN = { afterMs: 10_000, count: 2 };
-/** A further connection ends the oldest. */
+/** The maximum number of connections for one link at this member. A further connection closes the oldest. */
 const CONNECTIONS_MAX = 3;
 
 export class Links implements LinkApi {
@@ -103,13 +122,19 @@ export class Links implements LinkApi {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** The `secret` of a link's terms. */
+  /**
+   * Converts a token to the form in which `LinkTerms.secret` stores it: encrypted at the calling site, and hashed at
+   * the inviting site.
+   */
   secretOf(token: string, isForCalling: boolean): string {
     const { primitives } = this.#options.environment;
     return isForCalling ? sealToken(primitives, this.#key, token) : hexOf(hashOfToken(primitives, token));
   }
 
-  /** Undefined after a restore. */
+  /**
+   * Decrypts the token of a link that this site calls. Returns undefined after a restore, because a backup does not
+   * contain the key.
+   */
   tokenOf({ terms }: SiteLink): string | undefined {
     return openToken(this.#options.environment.primitives, this.#key, terms.secret);
   }
@@ -120,7 +145,10 @@ export class Links implements LinkApi {
     return link && ((socket) => this.#connect(link, () => socket));
   }
 
-  /** Asks a site what a token is for. */
+  /**
+   * Connects to a site only to ask what a token is for. Replies with that site's greeting, or with the reason for the
+   * failure.
+   */
   probe(target: LinkTarget, isPaired: boolean, reply: (result: Greeting | Halt) => void): void {
     const { environment, scope } = this.#options;
     const { dialer } = this;
@@ -149,7 +177,10 @@ export class Links implements LinkApi {
     this.#cancelTick = this.#options.scope.after(delayMs, () => this.#tick());
   }
 
-  /** Links, members and settings change in any order, so each tick compares the connections with what is in force. */
+  /**
+   * Reconciles each link's connections with the current links, members and settings. It runs periodically, because
+   * these can change in any order.
+   */
   #tick(): void {
     const { linkFacts, canServe, sendingRoom, receivingRoom } = this.#options;
     if (!linkFacts.isEmpty) this.#tickAfter(TICK_MS);
@@ -166,7 +197,10 @@ export class Links implements LinkApi {
     }
   }
 
-  /** Returns what the link waits for while it has no connection. */
+  /**
+   * Does the periodic work for one link, which includes connecting if this member should. Returns a text for operators
+   * that says what the link waits for while it has no connection.
+   */
   #serve(running: Running): string {
     const { environment, linkFacts } = this.#options;
     const { link } = running;
@@ -174,12 +208,15 @@ export class Links implements LinkApi {
       running.scope.start(this.#loadTimes(running));
     const successor = linkFacts.successorOf(link);
     if (successor === undefined) return isCalling(link) ? this.#call(running) : "a call of the other site";
-    // An abandoned link would hold tombstones for ever.
+    // Remove a link that a rival has permanently replaced. Otherwise it would block the reaping of tombstones forever.
     if (isAbandoned(link, successor)) linkFacts.publish(link.id, "removed", true, () => {});
     return `its removal, because the link ${successor.terms.name} replaces it`;
   }
 
-  /** The wait begins anew only when its reason changes, so that operators see how long it has lasted. */
+  /**
+   * Shows operators what a link without a connection is waiting for. The displayed wait restarts only when its reason
+   * changes, so that they see how long it has lasted.
+   */
   #showIdle(running: Running, what: string | undefined): void {
     if (what === running.idle?.what) return;
     running.idle?.end();
@@ -205,7 +242,10 @@ export class Links implements LinkApi {
     return running;
   }
 
-  /** Links that two members have made under one name share a job. */
+  /**
+   * Stops all work for a link. Its background job is removed only if no other link uses it: two members may have
+   * created links with the same name, and those share one job.
+   */
   #drop(running: Running, halt: Halt): void {
     const job = jobOf(running.link);
     this.#running.delete(running.link.id);
@@ -237,7 +277,10 @@ export class Links implements LinkApi {
     if (report !== undefined) this.#options.reports.publish(running.link, report);
   }
 
-  /** After all members have restarted, only the saved position tells when the sites were last in sync. */
+  /**
+   * Loads the time of the last sync from the link's saved position, and publishes it. After all members have restarted,
+   * gossip no longer has that time.
+   */
   *#loadTimes(running: Running): Task {
     const { environment, positions, reports } = this.#options;
     const { link } = running;
@@ -249,7 +292,10 @@ export class Links implements LinkApi {
     running.loadAtMs = environment.clock.monotonicMs() + REDIAL_MS.last;
   }
 
-  /** Calls the other site if it is this member's turn. Returns what the link waits for while it has no connection. */
+  /**
+   * Connects to the other site if this member is the one that should. Returns a text for operators that says what the
+   * link waits for while it has no connection.
+   */
   #call(running: Running): string {
     const { environment, reports } = this.#options;
     const { link } = running;
@@ -302,10 +348,11 @@ export class Links implements LinkApi {
       running.connections.delete(connection);
       if (connection.exchange?.isFlowing !== true) running.address++;
       else if (this.#running.get(link.id) === running) running.unsent = connection.exchange.end();
-      // A connection that has worked for a while is no failed call, also if the link has not caught up on it.
+      // A connection that has replicated for a while resets the backoff, even if the link did not catch up during that
+      // time.
       if (connection.exchange?.isFlowing && channel.heardAtMs - calledMs > REDIAL_MS.last) running.failures = 0;
       running.refusals = channel.isRefused ? running.refusals + 1 : 0;
-      // A probe says nothing about the link.
+      // A probe only asks what a token is for, so its end must not change the link's status.
       if (isCalling(link) || handshake.isGreeted) this.#ended(running, link, halt);
     };
     channel.scope.after(linkLimits.batchMs, () => this.#demandFlow(connection));
@@ -319,7 +366,10 @@ export class Links implements LinkApi {
     return channel;
   }
 
-  /** On a slow line, the positions of many members and buckets may still be arriving. */
+  /**
+   * Ends a connection whose handshake takes too long. While data keeps arriving, the check is postponed up to
+   * `looksLeft` times, because the positions of many members and buckets take long on a slow connection.
+   */
   #demandFlow(connection: Connection, looksLeft = 10): void {
     const { channel } = connection.handshake;
     if (connection.exchange?.isFlowing) return;

@@ -1,4 +1,7 @@
-/** Reads and writes a link's batches on a majority of each key's owners, so that the other site sees this one as a single replica (I646). */
+/**
+ * Reads and writes a link's batches on a majority of each key's owners, so that this whole site acts like a single
+ * replica towards the other site (I646).
+ */
 import type { KeyId } from "../../base/key-id.js";
 import { waitFor, type Task } from "../../base/task.js";
 import type { Offered } from "../../links/messages.js";
@@ -24,25 +27,38 @@ export interface MajoritiesOptions {
 
 export interface KeyToRead {
   readonly id: Uint8Array;
-  /** The members that have named the key. Their copies may not have reached a majority. */
+  /**
+   * The members whose change feeds have listed the key, each with the digest that it listed. They are asked too,
+   * because their copies may not have reached a majority.
+   */
   readonly named: readonly { readonly member: string; readonly digest: bigint }[];
-  /** If it is not 0, only one member sends the state with this digest. */
+  /**
+   * The digest that the key's state is expected to have, or 0. Only one member sends a state with this digest, and the
+   * others send just the digest.
+   */
   readonly expected: bigint;
 }
 
 export type KeyRead =
-  /** `digests`: of the states in `body`, which is empty if the key is absent. `missed`: named copies that it may lack. `kept`: the digest that a majority has. */
+  /**
+   * The key was read. `body` is the merged state, or empty if the key is absent, and `digests` are those of the copies
+   * merged into it. `missed` names the members that listed the key in their feed, but whose copy may be missing from
+   * `body`. `kept` is the digest that a majority of the owners have, if any.
+   */
   | {
       readonly body: Uint8Array;
       readonly digests: readonly bigint[];
       readonly missed: readonly string[];
       readonly kept: bigint | undefined;
     }
-  /** A state was left out. The key needs this much room, and `expected` 0. */
+  /**
+   * A member's state was left out of its response. The key must be read again, with at least this many bytes allowed
+   * and with `expected` set to 0.
+   */
   | { readonly bytes: number }
   | { readonly problem: string };
 
-/** What the members have said about one key. */
+/** The members' responses about one key, collected so far. */
 interface Poll<Item, Answer> {
   readonly item: Item;
   readonly key: KeyId;
@@ -55,14 +71,14 @@ interface Round<Item, Answer> {
   readonly whom: (poll: Poll<Item, Answer>) => readonly string[];
   readonly request: (polls: readonly Poll<Item, Answer>[], member: string) => LinkRequest;
   readonly answersIn: (reply: Message | NoReply) => readonly Answer[];
-  /** Whether further answers are needless. */
+  /** Whether the responses so far decide the result for this key, so that further ones are not needed. */
   readonly isDecided: (poll: Poll<Item, Answer>) => boolean;
 }
 
 export class Majorities {
   constructor(readonly options: MajoritiesOptions) {}
 
-  /** Tells for each key whether a majority has that very state on disk. */
+  /** Returns for each offered key whether a majority of its owners have exactly the offered state on disk. */
   *have(of: OfLink, keys: readonly Offered[]): Task<boolean[]> {
     const has = (poll: Poll<Offered, ShownCopy>): boolean => isKept(poll, poll.item.digest);
     const round: Round<Offered, ShownCopy> = {
@@ -75,7 +91,10 @@ export class Majorities {
     return (yield* this.#run(keys, round)).map(has);
   }
 
-  /** Gives for each state why it is not on a majority of disks, or an empty text. */
+  /**
+   * Stores the states on their owners. Returns for each state why it is not on a majority of their disks, or an empty
+   * text if it is.
+   */
   *store(of: OfLink, states: readonly { id: Uint8Array; body: Uint8Array }[]): Task<string[]> {
     const round: Round<(typeof states)[number], string> = {
       whom: ({ placement }) => placement.all,
@@ -93,7 +112,10 @@ export class Majorities {
     return polls.map((poll) => (round.isDecided(poll) ? "" : why(poll)));
   }
 
-  /** Expired versions and tombstones are included. */
+  /**
+   * Reads each key from a majority of its owners, and merges their copies. Expired versions and tombstones are
+   * included.
+   */
   *read(of: OfLink, keys: readonly KeyToRead[], bytesMax: number): Task<KeyRead[]> {
     const { self } = this.options.environment;
     const sourceOf = ({ item: { named } }: Poll<KeyToRead, ShownCopy>): string | undefined =>
@@ -113,8 +135,9 @@ export class Majorities {
   }
 
   /**
-   * Stores the states that were read on a majority, if one lacks them. A read-only caller does not offer them back, and would
-   * keep a version permanently that this site loses with a single owner (I1076).
+   * Before states are sent over a read-only link, stores those that a majority of the owners do not have yet. Otherwise
+   * this site could lose a version together with its single owner. The read-only caller never offers it back, so the
+   * two sites would differ permanently (I1076).
    */
   *settle(of: OfLink, keys: readonly KeyToRead[], reads: readonly KeyRead[]): Task<KeyRead[]> {
     const unsettled = reads.flatMap((read, at) =>
@@ -146,7 +169,10 @@ export class Majorities {
     return { body: merged?.body ?? NO_STATE, digests, missed: missedBy(poll), kept };
   }
 
-  /** Sends one message to each member, and waits until each key is decided or all have answered. */
+  /**
+   * Sends one batched request to each member involved, and waits until each key is decided or all members have
+   * responded.
+   */
   *#run<Item extends { readonly id: Uint8Array }, Answer>(
     items: readonly Item[],
     round: Round<Item, Answer>,
@@ -199,7 +225,10 @@ function countOf<Answer>(
   return owners.reduce((sum, owner) => sum + Number(answers.has(owner) && counts(answers.get(owner) as Answer)), 0);
 }
 
-/** Of the old and of the new owners, while they change. */
+/**
+ * Whether `counts` is true for the responses of a majority of the key's owners. While the owners are changing, that
+ * must hold for both the old and the new owners.
+ */
 function isOnMajority<Answer>(
   { placement: { writes }, answers }: Poll<unknown, Answer>,
   counts: (answer: Answer) => boolean,

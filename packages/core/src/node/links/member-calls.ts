@@ -1,4 +1,7 @@
-/** Asks members on behalf of a link, this one like any other. */
+/**
+ * Sends a link's requests to the members of this cluster. A request to this member itself is handled locally, through
+ * the same interface.
+ */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
 import type { Cancel } from "../../base/task.js";
@@ -50,7 +53,7 @@ export class MemberCalls {
   }
 }
 
-/** For a reply that is not the expected one. */
+/** Describes, for the link's status, why a member's response is not the expected one. */
 export function problemOf(member: string, reply: Message | NoReply): string {
   return `${member} ${reply.kind === "failed" ? reply.failure.detail : "does not answer"}`;
 }

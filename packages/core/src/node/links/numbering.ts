@@ -1,4 +1,7 @@
-/** Numbers the records that a bucket had before it was linked. Its feed can be read meanwhile, but has no end yet. */
+/**
+ * Assigns change feed numbers to the records that a bucket already had before it was linked. The bucket's feed can be
+ * read meanwhile, but reports that it has more entries until the numbering is done.
+ */
 import { allCountedAs, type KeyId } from "../../base/key-id.js";
 import { all, IDLE, noteFailure, Signal, wait, type Task } from "../../base/task.js";
 import type { SiteLink } from "../../links/link.js";
@@ -23,7 +26,11 @@ export interface NumberingOptions {
   readonly linkFacts: LinkFacts;
 }
 
-/** The mark names the link, because writes keep a bucket numbered exactly as long as this member knows a link of it. */
+/**
+ * The name prefix of the flags on disk that say that all records of a link's buckets are numbered. There is one flag
+ * for each link rather than each bucket, because new writes get numbers only while this member knows a link of their
+ * bucket.
+ */
 const PREFIX = "numbered/";
 const PACE = { records: 256, bytes: 1024 * 1024 };
 const RETRY_MS = 5_000;
@@ -62,7 +69,10 @@ export class Numbering {
     return this.#options.linkFacts.of(bucket).some(({ id }) => this.#done.has(PREFIX + id));
   }
 
-  /** Also deletes the marks of links that were removed. */
+  /**
+   * Loads the flags that say which links have all their records numbered. It also deletes the flags of links that were
+   * removed.
+   */
   *#loadMarks(): Task {
     const { storage, linkFacts } = this.#options;
     const known = new Set(linkFacts.all().map(({ id }) => PREFIX + id));
@@ -72,7 +82,10 @@ export class Numbering {
     if (unknown.length > 0) storage.apply({ meta: unknown.map((name) => ({ name, value: undefined })) }, () => {});
   }
 
-  /** False if the disk has refused a write meanwhile, since a record may then have lost its number. */
+  /**
+   * Numbers all records in the link's buckets, and then stores the flag that says so. Returns false if the disk has
+   * refused a write meanwhile, since a record may then have lost its number.
+   */
   *#number({ id, terms }: SiteLink): Task<boolean> {
     const { environment, storage, replica, stats } = this.#options;
     const counted = new Set(terms.buckets.filter((bucket) => !this.isDone(bucket)).flatMap(allCountedAs));
@@ -98,7 +111,7 @@ export class Numbering {
     while (yield* walk.next()) yield* all(found.splice(0).map((key) => wait<void>((done) => this.#keep(key, done))));
   }
 
-  /** A record that is kept as it is gets the number that it lacks. */
+  /** Writes a record again without changing its state. That gives it the feed number that it lacks. */
   #keep(key: KeyId, done: () => void): void {
     const decide = (held: Held): Decided => {
       if (recordOf(held) === undefined) done();

@@ -1,4 +1,7 @@
-/** The other direction: asks for the offered states that this site lacks, checks them, and stores them. */
+/**
+ * The receiving direction of a link's connection. It asks for the offered states that this site lacks, validates them,
+ * and stores them.
+ */
 import { MalformedError } from "../../base/bytes.js";
 import { run, waitFor, type Task } from "../../base/task.js";
 import type { ArrivalRules } from "../../links/arrival.js";
@@ -25,7 +28,7 @@ export interface ReceiverOptions {
 }
 
 export class Receiver {
-  /** The numbers of the batches that have not ended. */
+  /** The numbers of the batches that are being received or stored. */
   readonly #batches = new Set<number>();
   keysReceived = 0;
 
@@ -62,7 +65,8 @@ export class Receiver {
     const held: (() => void)[] = [];
     try {
       yield* channel.claim(receivingRoom, of.link, room, held);
-      // From here on the states count as in flight, so that no tombstone is reaped before an older state has arrived (I648).
+      // From here on, the requested states count as in flight. That keeps a tombstone from being reaped while an older
+      // state of its key may still arrive (I648).
       const flight = this.#enterFlight(keys);
       held.push(flight.leave);
       channel.grantedBytes += room;
@@ -75,7 +79,9 @@ export class Receiver {
       channel.grantedBytes -= room;
       this.backlog.know(kept);
 
-      // The end of the connection does not recall the writes. So they run outside its scope, and take the memory and the epoch along (I50).
+      // Writes that were sent to the owners continue even if the connection ends. So storing runs outside the
+      // connection's scope. It takes over `held`, and so keeps the memory and counts as in flight until it is done
+      // (I50).
       const storing = this.#store(batch, keys, bodies, held.splice(0));
       yield* waitFor("a majority of the owners to store a batch", (done) => void run(storing, done));
     } finally {
@@ -83,7 +89,11 @@ export class Receiver {
     }
   }
 
-  /** A large state on a slow line may take hours. After `narrow`, only its own partition waits for it (I665). */
+  /**
+   * Registers a batch as in flight, which delays the reaping of tombstones in all partitions until `leave` is called. A
+   * large state on a slow connection may take hours, so `narrow` limits the delay to the partitions of the batch's keys
+   * (I665).
+   */
   #enterFlight(keys: readonly Offered[]): Record<"narrow" | "leave", () => void> {
     const { epochs, placements } = this.options;
     const epoch = epochs.enter();

@@ -1,4 +1,7 @@
-/** What each member has seen of a link. The members gossip it, so that any of them can tell a link's status, and whether another holds its connection. */
+/**
+ * Each member's report on the state of a link. The members gossip their reports, so that any member can show a link's
+ * status, and knows whether another member holds the link's connection.
+ */
 import { advice } from "../../base/advice.js";
 import { Reader, Writer } from "../../base/bytes.js";
 import { stampMs, type Stamp } from "../../base/hlc.js";
@@ -18,9 +21,12 @@ import type { Membership } from "../membership/membership.js";
 import { wallOf } from "./handshake.js";
 
 export interface LinkReport extends Omit<LinkView, "name" | "to" | "buckets" | keyof Narrowing | "via" | "lagMs"> {
-  /** Exceeds that of all reports which its author knew. */
+  /** Orders the reports on a link. It is higher than the serial of every report that its author knew. */
   readonly serial: number;
-  /** The terms under which it was made. After an operator's change, it says nothing about the state. */
+  /**
+   * Identifies the link's settings at the time of the report. Once an operator has changed them, the report's `state`
+   * is out of date and is ignored.
+   */
   readonly terms: string;
 }
 
@@ -54,7 +60,10 @@ export class LinkReports {
 
   constructor(readonly options: ReportsOptions) {}
 
-  /** The times that `news` lacks stay as they were. Without a state, it has only times. */
+  /**
+   * Updates this member's report on a link, and gossips it. The times of the last contact and the last sync stay as
+   * they were if `news` lacks them. If `news` has no `state`, only those times are updated.
+   */
   publish(link: SiteLink, news: Partial<LinkReport>): void {
     const { environment, facts, membership } = this.options;
     const all = this.#heard(link);
@@ -67,7 +76,10 @@ export class LinkReports {
     if (report.state !== own.state) membership.spread();
   }
 
-  /** This member's share of the keys that wait for a connection; undefined while there is one. */
+  /**
+   * Gossips this member's part of the number of keys that are waiting for the link to connect. `keys` is undefined
+   * while the link has a connection.
+   */
   publishUnsent({ id }: SiteLink, keys: number | undefined): void {
     const { environment, facts } = this.options;
     const thousandths = keys === undefined ? undefined : Math.round(1_000 * keys);
@@ -82,7 +94,7 @@ export class LinkReports {
     return member === this.options.environment.self || this.options.membership.seemsAlive(member);
   }
 
-  /** The members that are up and hold a connection. */
+  /** The names of the members that are up and hold a connection of this link. */
   connected(link: SiteLink): string[] {
     return this.#heard(link)
       .filter((report) => this.#holds(report))
@@ -108,7 +120,10 @@ export class LinkReports {
     return { name, to, buckets, prefix, readOnly, ...shown, ...times, lagMs, state, reason: reason + remedy };
   }
 
-  /** Until all members have counted, the last report knows better. */
+  /**
+   * The status of a link that has no connection. The number of unsent keys is the sum of the members' own counts. Until
+   * every member that is up has published a count, the number in the last report is used if it is higher.
+   */
   #unconnected({ id }: SiteLink, { failedKeys, failedCount, keysLeft: reported }: LinkReport = NOTHING): Heard {
     const up = this.options.membership.memberTable.members().filter(({ name }) => this.isUp(name));
     const shares = up.map(({ instance }) => this.#unsentAt(instance, id));
@@ -124,7 +139,10 @@ export class LinkReports {
     return unlessMalformed(() => new Reader(environment.primitives.text, value, 1).uvarint());
   }
 
-  /** Times from a clock that was ahead would hide all later ones. */
+  /**
+   * The latest times of contact and of sync in these reports. Times in the future are ignored: they come from a clock
+   * that was ahead, and would hide all later times.
+   */
   #times(reports: readonly LinkReport[]): Pick<LinkReport, "lastContactAtMs" | "syncedAtMs"> {
     const untilMs = this.options.environment.clock.wallMs() + 1_000;
     const latest = (time: "lastContactAtMs" | "syncedAtMs"): number =>
@@ -136,7 +154,7 @@ export class LinkReports {
     return isConnected(report) && this.isUp(report.via);
   }
 
-  /** The newest first. */
+  /** All members' reports on the link, the newest first. */
   #heard({ id }: SiteLink): Heard[] {
     const { facts, membership } = this.options;
     const all = membership.memberTable.members().flatMap(({ name, instance }) => {

@@ -1,4 +1,7 @@
-/** Keeps a link's position in the other site's feeds as a key of `_kvorum`, so that any member can go on from there. */
+/**
+ * Stores a link's position in the other site's change feeds as a key in the system bucket `_kvorum`, so that any member
+ * can resume from there.
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { idOf } from "../../base/key-id.js";
@@ -22,17 +25,23 @@ import type { States } from "../replica/states.js";
 const savedPosition = endingWithSpans(
   fields({
     cursors: cursorList,
-    /** For the status after all members have restarted. */
+    /**
+     * When the sites were last in sync, and when this position was saved. The link's status shows these times after all
+     * members have restarted.
+     */
     syncedAtMs: u48,
     savedAtMs: u48,
   }),
 );
 export type SavedPosition = ValueOf<typeof savedPosition>;
 
-/** Returns undefined to delete the position. */
+/** Computes the new position from the saved one. Returning undefined deletes the position. */
 type Change = (saved: SavedPosition) => SavedPosition | undefined;
 
-/** `sent`: a copy of the other site's position in this one's feeds. Only the status uses it. */
+/**
+ * Which position is meant. `received` is this site's position in the other site's change feeds. `sent` is a local copy
+ * of the other site's position in this site's feeds, which only the link's status uses.
+ */
 type Direction = "received" | "sent";
 
 const VERSION = 1;
@@ -41,7 +50,7 @@ const BY_NODE = { via: "node", timeoutMs: limits.requestTimeoutMs } as const;
 export class SavedPositions {
   constructor(
     readonly environment: Environment,
-    /** Outlasts the connections. */
+    /** The scope in which positions are written. It outlives the link's connections. */
     readonly scope: Scope,
     readonly states: States,
     readonly node: Pick<NodeApi, "request" | "get" | "put">,
@@ -59,7 +68,9 @@ export class SavedPositions {
       node.get(node.request(id, BY_NODE), command, done),
     );
     if (!got.ok) {
-      // A sole owner's damaged record stays unreadable until the next write. Beside an intact position, an empty one changes nothing.
+      // If the key has a single owner and its record is damaged, it stays unreadable until the next write. So write an
+      // empty position, without a causal context. If the stored position is intact after all, the empty one only
+      // becomes its sibling and changes nothing.
       if (placements.of(placements.keyOf(id).partition).all.length <= 1)
         yield* this.#write(id, { cursors: [], syncedAtMs: 0, savedAtMs: 0 }, new Uint8Array());
       return got;
@@ -72,7 +83,10 @@ export class SavedPositions {
     return ok({ cursors, syncedAtMs: latest("syncedAtMs"), savedAtMs: latest("savedAtMs"), context: context.slice() });
   }
 
-  /** The write is a task of its own, so that a connection which ends meanwhile does not lose its progress. */
+  /**
+   * Reads the saved position, applies `change`, and writes the result. This runs as a separate task, so that the
+   * progress is saved even if the connection ends meanwhile.
+   */
   update(link: SiteLink, change: Change, direction: Direction = "received"): Task<Outcome<unknown>> {
     return waitFor(
       "a majority to save its position",
@@ -108,7 +122,10 @@ export class SavedPositions {
     return waitFor("the write of a position", (done) => this.node.put(this.node.request(id, BY_NODE), command, done));
   }
 
-  /** A connection of an earlier pairing may still write, so each pairing has its own key. */
+  /**
+   * The id of the key that stores the link's position. Each pairing has its own key, because a connection of an earlier
+   * pairing may still be writing.
+   */
   #idOf({ id, pairing }: SiteLink, direction: Direction): Uint8Array {
     const { primitives } = this.environment;
     const writer = new Writer(primitives.text);

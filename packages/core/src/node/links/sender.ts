@@ -1,4 +1,7 @@
-/** One direction of a connection: offers the keys of the backlog, and sends the states that the other site wants. */
+/**
+ * The sending direction of a link's connection. It offers the keys in the backlog, and sends the states that the other
+ * site wants.
+ */
 import { run, Signal, waitFor, type Task } from "../../base/task.js";
 import { sizeProblem } from "../../links/arrival.js";
 import { offerBytesOf, offerOf, type Backlog, type WaitingKey } from "../../links/backlog.js";
@@ -26,28 +29,37 @@ export interface SenderOptions {
 /** The digests of the states that were sent for a key. Undefined if the key was left out of its batch. */
 type Sent = readonly bigint[] | undefined;
 
-/** Behind the first batch in flight, small ones wait this long for more keys. */
+/** After a small batch, the sender waits this long before it offers the next one, so that more keys can accumulate. */
 const SPACING_MS = 25;
 
 export class Sender {
-  /** Keys whose owners must all send their states. */
+  /**
+   * Keys whose last read lacked a state, or did not fit into its batch. On the next read, every owner sends its full
+   * state instead of only a digest.
+   */
   readonly #unsettled = new WeakSet<WaitingKey>();
   #count = 0;
-  /** The batches that have not ended, and their bytes. */
+  /** `#open` is the number of batches in progress, and `#bytes` is their total size. */
   #open = 0;
   #bytes = 0;
   #isSpacing = false;
-  /** The states and pieces that are not confirmed, and the batches that wait for them. */
+  /**
+   * `#sentBytes` is the size of the states that were sent but not yet confirmed. `#queued` is the number of batches
+   * that are waiting for that to drop below the window.
+   */
   #sentBytes = 0;
   #queued = 0;
   readonly #confirmed = new Signal();
-  /** While the other site has most keys, as in a resync, offers may take so many bytes to ask about more keys than would fit. */
+  /**
+   * A budget of bytes for keys that an offer only asks about, beyond those whose states fit into the batch. It grows
+   * while the other site already has most of the offered keys, as in a resync, and is 0 otherwise.
+   */
   #askedBytes = 0;
   #hasLargeBatch = false;
   #pieces = 0;
   readonly #beganMs: number;
   readonly pace: Pace;
-  /** The one state above the window whose bytes are on their way. */
+  /** The state larger than the window that is being sent now, if any. There is at most one at a time. */
   large: LargeState | undefined;
   keysSent = 0;
   /** Called when the backlog may have room again. */
@@ -64,8 +76,9 @@ export class Sender {
   }
 
   /**
-   * Offers run a window ahead of the states, so that the line is busy while their responses come. A large state begins only
-   * when the other keys no longer fill a batch.
+   * Offers batches of keys from the backlog. Offers run one window ahead of the states, so that the connection stays
+   * busy while their responses travel back. A state larger than the window is started only when the other keys no
+   * longer fill a batch.
    */
   offer(): void {
     const { scope } = this.agreement.channel;
@@ -86,13 +99,19 @@ export class Sender {
     }
   }
 
-  /** Tells the link what the end of this connection has shown. */
+  /**
+   * Reports the measurements of this connection, which has just ended, so that the link's next connection can start
+   * from them.
+   */
   end(): void {
     const endMs = this.agreement.channel.heardAtMs;
     this.cuts.ended(this.#quality, endMs, this.#open > 0, this.large);
   }
 
-  /** A silent connection does not age: it may be lost already. */
+  /**
+   * The measurements of this connection. Its age counts only up to when the other site was last heard from, because a
+   * silent connection may already be lost.
+   */
   get #quality(): Quality {
     const ageMs = this.agreement.channel.heardAtMs - this.#beganMs;
     return { windowBytes: this.pace.windowBytes, roundTripMs: this.pace.roundTripMs, ageMs };
@@ -118,7 +137,11 @@ export class Sender {
     this.onProgress();
   }
 
-  /** `bytes`: what the batch takes of the window. A large state takes it piece by piece. */
+  /**
+   * Sends one batch: offers its keys, reads and sends the states that the other site wants, and waits until they are
+   * stored. `bytes` is how much of the window the batch takes. It is 0 for a `large` state, which uses the window piece
+   * by piece.
+   */
   *#send(offered: readonly WaitingKey[], bytes: number, large?: WaitingKey): Task {
     const { channel, of } = this.agreement;
     const { pace } = this;
@@ -127,7 +150,8 @@ export class Sender {
     this.#open++;
     this.#bytes += bytes;
     try {
-      // It may wait for long, and the other site should not hold its own memory meanwhile.
+      // Reserve the memory for a large state before offering it. The wait may be long, and after an offer the other
+      // site would hold its own memory for all that time.
       if (large) yield* channel.claim(this.options.sendingRoom, of.link, roomFor([offerOf(large)]), held);
       const responded = pace.begin(this.#nowMs);
       const offerBytes = offered.reduce((sum, key) => sum + offerBytesOf(key), 0);
@@ -140,7 +164,8 @@ export class Sender {
       if (keys.length === 0) return;
       for (const key of keys) key.isWanted = true;
 
-      // The states are read only now, because the other site counts them as in flight since it has asked for them (I648).
+      // Read the states only after the other site has asked for them. From then on it counts them as in flight, so it
+      // reaps no tombstone that one of them could undo (I648).
       const room = roomFor(keys.map(offerOf));
       if (!large) yield* channel.claim(this.options.sendingRoom, of.link, room, held);
       held.push(channel.expect("sending a batch", this.#bytes + room));
@@ -161,14 +186,18 @@ export class Sender {
       if (large) this.cuts.arrived(sentBytes);
       for (const [at, key] of keys.entries()) this.#settle(key, digests[at], stored.problems[at] as string);
     } finally {
-      // After the end of the connection, `end` asks whether batches were open.
+      // If the connection has ended, leave the count as it is: `end` uses it to tell whether batches were in progress.
       if (!channel.scope.isStopped) this.#open--;
       this.#bytes -= bytes;
       for (const release of held) release();
     }
   }
 
-  /** The read counts as in flight. Otherwise it could see an old copy before a tombstone is reaped, and the other owners after that. */
+  /**
+   * Reads the states of a batch from their owners. The read counts as in flight, which delays reaping. Otherwise it
+   * could get an old copy from one owner, then find the key absent at the others because they have just reaped its
+   * tombstone, and send the deleted value.
+   */
   *#read(keys: readonly WaitingKey[], room: number): Task<KeyRead[]> {
     const { epochs, majorities } = this.options;
     const epoch = epochs.enter();
@@ -177,7 +206,8 @@ export class Sender {
       const asked = keys.map((key) => this.#toRead(key));
       const reads = yield* majorities.read(of, asked, room);
       if (!link.terms.readOnly) return reads;
-      // The end of the connection does not recall the writes, so they have an epoch of their own.
+      // On a read-only link, first store the states on a majority. Those writes continue even if the connection ends,
+      // so they are registered as in flight separately.
       const storing = epochs.enter();
       return yield* waitFor<KeyRead[]>("a majority of the owners to store what it sends", (done) => {
         run(majorities.settle(of, asked, reads), (settled) => {
@@ -195,7 +225,11 @@ export class Sender {
     return { id: key.id, named, expected: this.#unsettled.has(key) ? 0n : offerOf(key).digest };
   }
 
-  /** A key goes back to the backlog if it was only asked about, could not be read, or has outgrown the room that the other site grants. */
+  /**
+   * Builds the `states` message of a batch, and returns it with the digests sent for each key. A key goes back to the
+   * backlog instead if the offer only asked about it, if it could not be read, or if it has outgrown the memory that
+   * the other site reserves for the batch.
+   */
   #statesOf(
     batch: number,
     keys: readonly WaitingKey[],
@@ -232,7 +266,10 @@ export class Sender {
     return this.#transmit(message, bytes);
   }
 
-  /** Other keys go first, and only a window is in the buffers of the line. So a large state holds nothing up (I1062). */
+  /**
+   * Sends a large `states` message in pieces. Other batches go first, and at most one window of data is in the
+   * connection's buffers. So a large state does not delay other keys (I1062).
+   */
   *#sendInPieces(message: LinkMessage<"states">): Task<undefined> {
     const { channel } = this.agreement;
     const { pace } = this;
@@ -251,7 +288,10 @@ export class Sender {
     }
   }
 
-  /** Call the result when the other site has confirmed the message. */
+  /**
+   * Sends a message that takes `bytes` of the window. Call the returned function when the other site has confirmed the
+   * message.
+   */
   #transmit(message: LinkMessage, bytes: number): () => void {
     const confirm = this.pace.begin(this.#nowMs);
     this.#sentBytes += bytes;
@@ -263,7 +303,10 @@ export class Sender {
     };
   }
 
-  /** `problem`: why the other site has not stored the key, or an empty text. */
+  /**
+   * Handles the other site's result for one sent key. `problem` says why that site has not stored the key, in which
+   * case it is retried. An empty text means success.
+   */
   #settle(key: WaitingKey, digests: Sent, problem: string): void {
     if (digests === undefined) return;
     if (problem === "") this.backlog.crossed(key, digests);

@@ -1,4 +1,7 @@
-/** The settings that linked sites share, and what an operator can therefore not change (I663). */
+/**
+ * The bucket settings that linked sites share, and the changes that an operator therefore cannot make to a linked
+ * bucket (I663).
+ */
 import { fail, type Outcome } from "../../base/failure.js";
 import { operands } from "../../base/shell.js";
 import { isCalling, sourcesOf, type SiteLink } from "../../links/link.js";
@@ -21,7 +24,7 @@ export function sharedOf({ conflicts, ordered = false, ttl, merge, changes }: Bu
   };
 }
 
-/** Reads what a greeting says about a bucket. Undefined if it is invalid. */
+/** Parses the settings of one bucket from another site's greeting. Returns undefined if they are invalid. */
 export function parseSettings(json: string): ToldSettings | undefined {
   try {
     const told = JSON.parse(json) as BucketConfig & { sources: unknown };
@@ -42,12 +45,16 @@ export function alteredBy(change: BucketChange, config: BucketConfig): string[] 
   );
 }
 
-/** Whether sites can't exchange states while this setting differs. */
+/** Whether the setting with this name must be equal at both sites before they can exchange states. */
 export function isBinding(name: string): boolean {
   return name === "conflicts" || name === "ordered" || name === "consistency";
 }
 
-/** A link binds its caller only once it has reached the other site. Until then a program that is offline configures itself. */
+/**
+ * Returns the failure for a change of the settings `altered` that the bucket's links forbid, or undefined. At a calling
+ * site, a link restricts most settings only once it has reached the other site. Until then, an application that is
+ * offline can configure the bucket itself.
+ */
 export function changeRefusal(
   bucket: string,
   links: readonly SiteLink[],
@@ -73,7 +80,10 @@ export function linkedRefusal(bucket: string, links: readonly SiteLink[], what: 
   );
 }
 
-/** A TTL of 0 and empty rules mean the same as null, and rules have no order. */
+/**
+ * Normalises a setting's value for comparison. A TTL of 0 and an empty set of merge rules mean the same as null, and
+ * the order of merge rules does not matter.
+ */
 function comparable(value: unknown): string {
   if (!value) return "";
   if (typeof value !== "object") return JSON.stringify(value);

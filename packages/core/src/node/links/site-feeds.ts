@@ -1,4 +1,7 @@
-/** Reads the feeds of all members for one connection, and tells how far they have crossed. */
+/**
+ * Reads the change feeds of all members for one connection of a link, and tracks how far the other site has confirmed
+ * them.
+ */
 import { sleep, waitFor, type Task } from "../../base/task.js";
 import { FeedReading, type Backlog } from "../../links/backlog.js";
 import { feedName, further, type Cursor } from "../../links/feed.js";
@@ -28,17 +31,20 @@ export interface SiteFeedsOptions {
 interface Source {
   readonly name: string;
   readonly instance: number;
-  /** One for each bucket. */
+  /** The progress in this member's change feeds, one for each bucket of the link. */
   readonly feeds: readonly FeedReading[];
   isBusy: boolean;
   isChecked: boolean;
-  /** Why its last answer was of no use. */
+  /** Why the last request for this member's feeds failed; undefined if it succeeded. */
   problem: string | undefined;
   entriesLeft: number;
 }
 
 const RETRY_MS = 250;
-/** After a feed's end. Each page costs its member a flush. */
+/**
+ * The pause before a member is asked again, once its feeds have been read to the end. Each page costs that member an
+ * fsync.
+ */
 const PAUSE_MS = 25;
 const OVERTAKEN: Halt = { state: "offline", reason: "another connection has gone further" };
 
@@ -47,7 +53,10 @@ export class SiteFeeds {
   readonly #saved = new Map<string, Cursor>();
   readonly #beganMs: number;
   #gaveUpAtMs = 0;
-  /** Until then, the members only check the saved position. */
+  /**
+   * Whether both sites are ready to replicate. Until then, the members only validate the other site's saved position,
+   * and return no entries.
+   */
   isFlowing = false;
   onAnswer: () => void = () => {};
 
@@ -60,7 +69,10 @@ export class SiteFeeds {
     this.saved({ cursors: agreement.cursors, gone: [] });
   }
 
-  /** Whether all members were asked, and a majority has found the saved position in its feeds. */
+  /**
+   * Whether the other site's saved position is validated: every member has responded or failed, and a majority have
+   * found that position in their feeds.
+   */
   get isChecked(): boolean {
     const all = [...this.#sources.values()];
     const checked = all.filter(({ isChecked }) => isChecked).length;
@@ -77,8 +89,12 @@ export class SiteFeeds {
   }
 
   /**
-   * Writes that were acknowledged before this time have crossed; on the monotonic clock, or 0. Each is in W feeds, so
-   * fewer than W members that do not answer can be left out. A copy that has moved is in a feed that was read after that (I651).
+   * All writes that were acknowledged before this time have been replicated to the other site. It is on the monotonic
+   * clock, or 0 if unknown.
+   *
+   * Each acknowledged write is in the feeds of W members, so members that are down can be ignored as long as there are
+   * fewer than W of them. A key's copy can also move to a member whose feed was read earlier. So the time counts only
+   * if all feeds were read after the last time that a member gave up a copy (I651).
    */
   get completeMs(): number {
     const all = [...this.#sources.values()];
@@ -88,14 +104,20 @@ export class SiteFeeds {
     return atMs > this.#gaveUpAtMs && atMs !== Infinity ? Math.floor(atMs) : 0;
   }
 
-  /** False if the cursors have only passed keys that the link leaves out. */
+  /**
+   * Whether keys were replicated that the other site's saved position does not include yet. False if the cursors have
+   * only moved past keys that the link filters out.
+   */
   get hasUnsavedKeys(): boolean {
     return this.unsaved().cursors.some(
       (cursor) => cursor.spans !== undefined || cursor.count !== this.#savedOf(cursor).count,
     );
   }
 
-  /** What the other site has yet to save. */
+  /**
+   * What the next checkpoint must tell the other site: the cursors that have moved, and the instances that are no
+   * longer members.
+   */
   unsaved(): { cursors: Cursor[]; gone: number[] } {
     const { memberTable } = this.options.membership;
     const instances = new Set([...this.#saved.values()].map(({ instance }) => instance));
@@ -108,7 +130,7 @@ export class SiteFeeds {
     };
   }
 
-  /** All that is known to have crossed, saved or not. */
+  /** The cursors that cover everything the other site is known to have stored, whether or not it has saved them yet. */
   get position(): Cursor[] {
     return this.#progress().map((cursor) => further(this.#savedOf(cursor), cursor));
   }
@@ -117,7 +139,10 @@ export class SiteFeeds {
     return this.backlog.progress([...this.#sources.values()].flatMap(({ feeds }) => feeds));
   }
 
-  /** The cursor with only its new spans. Undefined if the other site has saved all of it. */
+  /**
+   * Returns the cursor with only those spans that the other site has not saved. Returns undefined if the other site has
+   * saved all of this progress.
+   */
   #newsOf(cursor: Cursor): Cursor | undefined {
     const saved = this.#savedOf(cursor);
     const { reached = 0n, spans: known = [] } = saved.pass === cursor.pass ? saved : {};
@@ -134,7 +159,7 @@ export class SiteFeeds {
     for (const [name, { instance }] of this.#saved) if (gone.includes(instance)) this.#saved.delete(name);
   }
 
-  /** Asks each member that is not being asked. */
+  /** Requests the next page of changes from each member that has no request outstanding. */
   poll(): void {
     const { memberTable } = this.options.membership;
     for (const instance of this.#sources.keys()) {
@@ -164,7 +189,10 @@ export class SiteFeeds {
     return known ?? { instance, bucket, pass: 0, reached: 0n, end: 0n, mark: 0, count: 0 };
   }
 
-  /** A member whose feeds have nothing new holds the request for a while, so this also waits for changes. */
+  /**
+   * Reads the next page of one member's change feeds. If they have nothing new, the member holds the request for a
+   * while (a long poll), so this also waits for changes.
+   */
   *#readPage(source: Source): Task {
     const { environment, memberCalls } = this.options;
     const { channel, link, of, keepDeletesMs, otherMs } = this.agreement;
@@ -181,13 +209,16 @@ export class SiteFeeds {
       channel.scope.noteFailure(source.problem);
       yield* sleep(environment.clock, RETRY_MS, `the next attempt to read the feed of ${source.name}`);
     } else {
-      // An old connection may have been overtaken by a second one, whose position the feed has released. A new one can tell (I649).
+      // On an old connection, `behind` need not mean that the other site was rolled back. A second connection may have
+      // gone further, and the feed may have released tombstones up to its position. So only reconnect: the new
+      // connection reads the current position, and can tell the difference (I649).
       if (reply.verdict === "behind" && environment.clock.monotonicMs() - this.#beganMs > keepDeletesMs / 2)
         yield* channel.quit(OVERTAKEN);
       if (reply.verdict !== "fits") yield* channel.quit(rolledBack(link, reply.verdict === "ahead"));
       source.problem = undefined;
       source.isChecked = true;
-      // If the sender has rewound a feed meanwhile, the page does not continue it.
+      // If the sender has rewound a feed during the request, this page no longer continues where the feed now is, and
+      // is discarded.
       if (source.feeds.every(({ read }, at) => read.reached === feeds[at]?.after)) this.#take(source, reply, askedMs);
       const pauseMs = reply.pages.some(({ hasMore }) => hasMore) ? 0 : PAUSE_MS;
       yield* sleep(environment.clock, pauseMs, `changes on ${source.name}`);
@@ -195,7 +226,10 @@ export class SiteFeeds {
     source.isBusy = false;
   }
 
-  /** The cursor passes the keys that a narrow link leaves out, and counts only the others (I1071). */
+  /**
+   * Adds a member's pages of changes to the backlog. The cursor also moves past the keys that the link's prefix or
+   * direction filters out, but its `count` includes only the others (I1071).
+   */
   #take(source: Source, said: FeedSaid, askedMs: number): void {
     const { environment, linked } = this.options;
     const { link } = this.agreement;
@@ -209,7 +243,9 @@ export class SiteFeeds {
       const { read } = feed;
       const cursor = last ? { ...read, reached: last.number, end, mark, count: read.count + entries.length } : read;
       this.backlog.add(feed, entries, cursor, hasMore ? 0 : askedMs + waitedMs);
-      // In a first copy, the keys that are not read yet. Later, at most the changes since. Both would count foreign keys.
+      // Estimate the entries left, for the status. During the first full copy, these are the bucket's keys that are not
+      // read yet. Later, they are at most the changes since the cursor. A link that filters keys has no estimate,
+      // because both numbers would include the filtered keys.
       if (hasMore && link.terms.prefix === "" && !isReadOnlyCaller(link))
         source.entriesLeft +=
           keys > cursor.count ? keys - cursor.count : Math.max(0, Math.min(keys, Number(end - cursor.reached)));
@@ -220,7 +256,10 @@ export class SiteFeeds {
     return Math.max(1, Math.min(this.options.environment.identity.replicas, this.#sources.size));
   }
 
-  /** The fewest copies with which a bucket of the link acknowledges a write. */
+  /**
+   * The fewest replicas that an acknowledged write in any of the link's buckets is on: the lowest W, but at most a
+   * majority.
+   */
   get #copies(): number {
     const counts = this.agreement.link.terms.buckets.map((bucket) => {
       const { n, w } = this.options.buckets.config(bucket);

@@ -1,6 +1,6 @@
 /**
- * Counts this member's keys that the other site lacks, while a link has no connection. It needs no other site: the member that
- * holds the connection keeps a copy of the other site's position at this one (I1064).
+ * Counts this member's keys that the other site lacks, while a link has no connection. That works without the other
+ * site, because the member that held the connection has stored a local copy of that site's position (I1064).
  */
 import { IDLE, Signal, sleep, type Task } from "../../base/task.js";
 import { feedName, hasPassed } from "../../links/feed.js";
@@ -29,15 +29,24 @@ export interface UnsentOptions {
 }
 
 const LOOK_MS = 500;
-/** After each full page, so that long feeds take little of the member's time. */
+/** The pause after each full page of a change feed, so that counting a long feed takes little of the member's time. */
 const PAUSE_MS = 20;
-/** A count rests so many times as long as it took, and longer with each further link. */
+/**
+ * The minimum pause between two counts for a link: `factor` times as long as the last count took, plus `linkMs` for
+ * each link of this site.
+ */
 const REST = { factor: 10, linkMs: 50 };
-/** A count is repeated although nothing has changed: a short connection may have gone unnoticed, or its position come late. */
+/**
+ * Even if nothing seems to have changed, a count is repeated, at intervals that double from `first` to `last`. A short
+ * connection may have gone unnoticed, or its position may have been saved late.
+ */
 const REPEAT_MS = { first: 1_000, last: 600_000 };
 
 interface Counted {
-  /** What the count depends on. */
+  /**
+   * A summary of the count's inputs: the end of the change feed, the last contact with the other site, and the members
+   * that are up. When it changes, the keys are counted again.
+   */
   readonly basis: string;
   readonly restUntilMs: number;
   readonly repeatMs: number;
@@ -81,7 +90,10 @@ export class UnsentKeys {
     if (keys !== undefined) reports.publishUnsent(link, keys);
   }
 
-  /** The owners of a key that are up share it, so that the counts of all members add up. Undefined if it can't count now. */
+  /**
+   * Counts this member's part of the link's unsent keys. A key counts as 1/n at each of its n owners that are up, so
+   * that the counts of all members add up to the total. Returns undefined if counting is not possible now.
+   */
   *#count(link: SiteLink): Task<number | undefined> {
     const { environment, feedService, linked, placements, positions, reports } = this.options;
     if (isReadOnlyCaller(link)) return 0;
