@@ -1,4 +1,4 @@
-/** What the parts of a node and its APIs use of access control. `node/access/access.ts` implements it. */
+/** The interface to access control that the parts of a node and its APIs use. `node/access/access.ts` implements it. */
 import { fail, type Outcome } from "../base/failure.js";
 import type { Requester } from "../base/requester.js";
 import { everyone, type Authorizer, type Caller, type Credential } from "./rights.js";
@@ -21,8 +21,9 @@ export interface AccessControl extends Authorizer {
   /** The members, each with the address that it has published. The node sets this when it is composed. */
   members: () => readonly { readonly instance: number; readonly address: string | undefined }[];
   /**
-   * Makes a change of tokens on a majority of the members; an urgent one also without. `novelty` names what it
-   * introduces, if all members must know that. The node sets this when it is composed.
+   * Runs the token change `make`, and reports success once a majority of the members have stored it. With `isUrgent`,
+   * the change is made even if no majority can be reached. `novelty` names a feature that the change introduces and
+   * that all members must support. The node sets this when it is composed.
    */
   onQuorum: <T>(
     make: (done: Reply<T>) => void,
@@ -33,34 +34,49 @@ export interface AccessControl extends Authorizer {
       readonly requester?: Requester | undefined;
     },
   ) => void;
-  /** Whether this member may have missed a new token. The node sets this when it is composed. */
+  /**
+   * Whether this member seems to be separated from the majority, and so may not have heard of a new token. The node
+   * sets this when it is composed.
+   */
   seemsCutOff: () => boolean;
-  /** Whether the credential could be that of a token which this member has not heard of. */
+  /** Whether the credential could belong to a valid token that this member has not heard of yet. */
   isUnheardOf(credential: Credential): boolean;
-  /** By which members know each other; undefined if they don't prove anything. A new member gets it with its welcome. */
+  /**
+   * The shared secret key with which members authenticate each other; undefined if they don't. A new member receives it
+   * in the `welcome` message.
+   */
   readonly memberKey: Uint8Array | undefined;
-  /** The usable token with this id, for an API that checks a signature itself. The id alone proves nothing. */
+  /**
+   * Returns the valid token with this id, for an API that verifies a request's signature itself. The id alone does not
+   * authenticate a caller.
+   */
   holderOf(id: string): { readonly caller: Caller; readonly record: TokenRecord } | undefined;
-  /** Why a node may not join; undefined if it may. `isFinal`: no other member would say otherwise later. */
+  /**
+   * Returns why a node may not join, or undefined if it may. `isFinal` is false if a later attempt may succeed, because
+   * this member may not have heard of the join token yet.
+   */
   joinProblem(joiner: Joiner): { readonly why: string; readonly isFinal: boolean } | undefined;
-  /** Writes to disk that the joiner has used its token, so that no other node can. */
+  /** Records on disk that the joining node has used its join token, so that no other node can use it. */
   useJoinToken(joiner: Joiner, done: (isKept: boolean) => void): void;
-  /** Reports that a request was refused. */
+  /** Writes to the audit log that a request was refused. */
   denied(about: Readonly<Record<string, unknown>>): void;
 }
 
 /** For administrators: the tokens of the cluster. */
 export interface TokenAdmin {
-  /** All that can still be used, by name. */
+  /** All tokens that can still be used, sorted by name. */
   tokens(): readonly TokenRecord[];
   addToken(
     token: Omit<TokenRecord, "createdAtMs" | "revokedAtMs" | "usedBy">,
     reply: Reply<TokenRecord>,
     requester?: Requester,
   ): void;
-  /** With which applications sign grants of this token; undefined if this node has no key to derive it from. */
+  /**
+   * Returns the key with which applications sign grants for this token. Undefined if this node has no members' key to
+   * derive it from.
+   */
   grantKeyOf(token: Pick<TokenRecord, "id" | "hash">): string | undefined;
-  /** Revokes all tokens of this name, or the one with this id. Returns how many. */
+  /** Revokes all tokens with this name, or the token with this id. Replies with the number of revoked tokens. */
   revokeTokens(name: string, reply: Reply<number>, requester?: Requester): void;
 }
 

@@ -1,6 +1,7 @@
 /**
- * A grant: a part of a token's rights, for some keys and a short time. It is a JWT that an application's server signs
- * with the token's grant key (decision 87). This file has what the signer and the members must agree on.
+ * A *grant* gives one user a subset of a token's permissions, for some keys and a short time. It is a JWT that an
+ * application's server signs with the token's grant key (decision 87). This file has the format and the checks that the
+ * signer and the members must agree on.
  */
 import { decodeBase64url } from "../base/base64url.js";
 import type { TextCodec } from "../base/bytes.js";
@@ -10,10 +11,13 @@ import { hexOf } from "./token.js";
 
 const grantRights = ["read", "list", "write"] as const;
 
-/** The rights that a grant can give. */
+/** The permissions that a grant can give. */
 export type GrantRight = (typeof grantRights)[number];
 
-/** Rights on one `key` with all its items, or on all keys that begin with `prefix`. A prefix is empty, or ends in `/` or `:`. */
+/**
+ * Permissions on one `key` with all its items, or on all keys that begin with `prefix`. A prefix is empty, or ends in
+ * `/` or `:`.
+ */
 export type GrantEntry = { readonly bucket: string; readonly rights: readonly GrantRight[] } & (
   | { readonly key: string; readonly prefix?: never }
   | { readonly prefix: string; readonly key?: never }
@@ -29,20 +33,23 @@ export type GrantListEntry = { readonly rights: readonly GrantRight[] } & OneOf<
 }> &
   OneOf<{ key: string; keys: readonly string[]; prefix: string; prefixes: readonly string[] }>;
 
-/** Exactly one of the fields. */
+/** An object type that has exactly one of the fields of `T`. */
 type OneOf<T> = {
   [K in keyof T]: Readonly<Pick<T, K>> & { readonly [Other in Exclude<keyof T, K>]?: never };
 }[keyof T];
 
-/** What the user of a grant may write. Each node counts by itself. */
+/** Limits on what the user of a grant may write. Each node enforces them separately. */
 export interface GrantLimits {
-  /** A positive number. Further writes wait, within their timeout. */
+  /**
+   * The maximum rate of writes: a positive number. Writes above the rate are delayed, for as long as their timeout
+   * allows.
+   */
   readonly writesPerSecond?: number | undefined;
-  /** The size of the largest value: a positive integer. */
+  /** The maximum size of a value in bytes: a positive integer. */
   readonly valueBytes?: number | undefined;
 }
 
-/** An entry of either form, as lists. */
+/** An entry of a grant in normalised form, in which a single bucket, key or prefix has become a list. */
 export interface Coverage {
   readonly buckets: readonly string[];
   readonly keys: readonly string[];
@@ -52,17 +59,20 @@ export interface Coverage {
 
 const GRANT_KEY = /^kvorum_grant_([0-9a-f]{12})_[0-9a-f]{64}$/;
 const JWT = /^[\w-]+\.[\w-]+\.[\w-]*$/;
-/** The name appears in logs, and a line break would end it in the name of a transaction. */
+/**
+ * A user's name must not contain control characters, line separators or bidirectional overrides. It appears in logs,
+ * and a line break separates it from the idempotency key in the name of a transaction.
+ */
 const USER = /^[^\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]+$/u;
 const ENTRY_FIELDS: readonly string[] = ["bucket", "buckets", "key", "keys", "prefix", "prefixes", "rights"];
 const LIMIT_FIELDS: readonly string[] = ["writesPerSecond", "valueBytes"];
 
-/** `secret`: 32 bytes. */
+/** Formats a token's grant key as text. `secret` has 32 bytes. */
 export function grantKeyText(tokenId: string, secret: Uint8Array): string {
   return `kvorum_grant_${tokenId}_${hexOf(secret)}`;
 }
 
-/** Undefined if the text is no grant key. */
+/** Returns the id of the token that a grant key belongs to, or undefined if the text is not a grant key. */
 export function tokenIdOfGrantKey(text: string): string | undefined {
   return GRANT_KEY.exec(text)?.[1];
 }
@@ -72,7 +82,10 @@ export function isGrant(text: string): boolean {
   return JWT.test(text);
 }
 
-/** Reads the header or the claims of a JWT, and verifies nothing. A part that is no JSON object has no fields. */
+/**
+ * Decodes the header or the claims of a JWT, without verifying anything. If the part is not a JSON object, the result
+ * has no fields.
+ */
 export function fieldsOfPart(text: TextCodec, part: string): Readonly<Record<string, unknown>> {
   const bytes = decodeBase64url(part) ?? new Uint8Array();
   try {
@@ -92,7 +105,7 @@ export function grantLengthProblem({ length }: string): string | undefined {
   return `the grant has ${length} characters, and the limit is ${most}; use lists of buckets and keys, or cover several keys with one prefix`;
 }
 
-/** `field`: what the caller calls the user's name. */
+/** Returns what is wrong with a user's name, or undefined. `field` is what the error text calls that name. */
 export function grantUserProblem(user: unknown, field: string): string | undefined {
   const most = sharedLimits.grantUserCharsMax;
   if (typeof user === "string" && user.length <= most && USER.test(user)) return undefined;
@@ -111,7 +124,8 @@ export function allowProblem(allow: unknown): string | undefined {
 
 function entryProblem(entry: unknown): string | undefined {
   if (typeof entry !== "object" || entry === null) return `an entry is an object, not ${shown(entry)}`;
-  // A field that is ignored may have been meant to narrow the entry.
+  // Reject unknown fields. A misspelt field may have been meant to restrict the entry, and ignoring it would grant too
+  // much.
   const unknown = Object.keys(entry).find((field) => !ENTRY_FIELDS.includes(field));
   if (unknown !== undefined) return `unknown field ${quote(unknown)}; the fields are ${ENTRY_FIELDS.join(", ")}`;
   const fields = entry as Record<string, unknown>;
@@ -129,7 +143,10 @@ function entryProblem(entry: unknown): string | undefined {
   );
 }
 
-/** Checks the field `one`, or each item of the field `many`, if the entry has it. */
+/**
+ * Validates the names in a grant's entry with `problemOf`: the single name in the field called `one`, or each name in
+ * the list called `many`, whichever is present.
+ */
 function namesProblem(
   entry: Readonly<Record<string, unknown>>,
   one: string,
@@ -156,12 +173,12 @@ export function coverageOf({ bucket, buckets, key, keys, prefix, prefixes, right
   return { buckets: listOf(bucket, buckets), keys: listOf(key, keys), prefixes: listOf(prefix, prefixes), rights };
 }
 
-/** Whether an entry has a list. Release 0.4 refuses a grant with such an entry. */
+/** Whether a grant's entry has a list of buckets, keys or prefixes. Release 0.4 rejects a grant with such an entry. */
 export function hasList({ buckets, keys, prefixes }: GrantListEntry): boolean {
   return (buckets ?? keys ?? prefixes) !== undefined;
 }
 
-/** Whether a claim has a field of {@link GrantLimits}. */
+/** Whether the value of a JWT claim has any of the fields of {@link GrantLimits}. */
 export function namesLimit(claim: unknown): boolean {
   return LIMIT_FIELDS.some((field) => field in Object(claim));
 }

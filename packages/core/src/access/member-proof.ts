@@ -1,7 +1,8 @@
 /**
- * The proof with which a member greets: a keyed hash that only holders of the cluster's member key can make (I158). It
- * covers both greetings of a connection, and each contains random numbers drawn for it. So a recorded proof is worth
- * nothing on another connection, in the other direction, or to another member (decision 50).
+ * The proof with which a member authenticates at the start of a connection: a keyed hash that only holders of the
+ * cluster's member key can compute (I158). It covers both greetings of the connection, and each of those contains fresh
+ * random bytes. So a recorded proof cannot be replayed on another connection, in the other direction, or to another
+ * member (decision 50).
  */
 import { Writer } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";
@@ -19,7 +20,7 @@ export interface Greeting {
   readonly challenge?: { readonly random: Uint8Array; readonly dialled: string } | undefined;
 }
 
-/** What both sides of a connection have said, and which of them proves who it is. */
+/** The greetings of both sides of a connection. `by` says which side is proving its identity. */
 export interface Exchange {
   readonly opener: Greeting;
   readonly acceptor: Greeting;
@@ -39,8 +40,9 @@ export function memberProof(primitives: Primitives, key: Uint8Array, { opener, a
 }
 
 /**
- * The proof of releases that know no challenge: the same on every connection of a process. Who receives it can greet
- * with it, so it counts only from members that are known to run such a release.
+ * The proof used by older releases, which have no challenge. It is the same on every connection of a process, so
+ * whoever receives it can replay it. It is therefore accepted only from members that have not announced that they
+ * support challenges.
  */
 export function oldProof(primitives: Primitives, key: Uint8Array, greeting: Greeting): string {
   const writer = new Writer(primitives.text);
@@ -53,7 +55,10 @@ export function isSameProof(proof: string, credential = ""): boolean {
   return isSameSecret(bytesOf(credential), bytesOf(proof));
 }
 
-/** For data folders from before members had a key: all members can compute it. */
+/**
+ * Derives a members' key from the cluster's secret, which all members have. This is for data directories that were
+ * created before members had a key of their own.
+ */
 export function derivedKey(primitives: Primitives, secret: Uint8Array): Uint8Array {
   return primitives.keyedHash(secret, Uint8Array.of(OLD_PURPOSE));
 }

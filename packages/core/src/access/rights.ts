@@ -1,17 +1,20 @@
-/** Who may do what: rights, the callers that have them, and the question that every API asks (decision 50). */
+/**
+ * Who may do what: the permissions (called *rights* in the source), the callers that have them, and the authorization
+ * check that every API uses (decision 50).
+ */
 import { isTableBucket, quote, type Keys } from "../base/names.js";
 import { isWrite, type Operation } from "../base/transaction.js";
 import type { GrantLimits } from "./grant.js";
 
-/** All rights. Stored tokens encode a right by its position here, so new ones must be added at the end. */
+/** All permissions. Stored tokens encode a permission by its position here, so new ones must be added at the end. */
 export const rights = ["read", "list", "write", "configure", "observe", "operate", "administer", "backup"] as const;
 
 export type Right = (typeof rights)[number];
 
-/** The rights on single buckets. All others are rights on the whole cluster. */
+/** The permissions that can be limited to single buckets. All others apply to the whole cluster. */
 export const bucketRights: readonly Right[] = ["read", "list", "write", "configure"];
 
-/** In place of a bucket's name: all of them, those that do not exist yet included. */
+/** Used in place of a bucket's name to mean all buckets, including those that do not exist yet. */
 export const ALL_BUCKETS = "*";
 
 /** Whether an entry of a token's buckets stands for all names that begin with it, as `staging-*` does. */
@@ -19,15 +22,23 @@ export function isBucketPrefix(entry: string): boolean {
   return entry.endsWith("*");
 }
 
-/** Whether a token's entry gives rights on a bucket or table. A prefix reaches a table only by its name, not by its bucket's. */
+/**
+ * Whether an entry in a token's list of buckets covers the bucket or table `name`. A prefix entry covers a DynamoDB
+ * table only by the table's name, and never by the name of the internal bucket that holds its items.
+ */
 export function entryCovers(entry: string, name: string): boolean {
   return isBucketPrefix(entry) ? name.startsWith(entry.slice(0, -1)) && !isTableBucket(name) : entry === name;
 }
 
 /**
- * What a request needs. `nothing`: anybody may send it. `credential`: any valid credential. `token`: any but a grant. A
- * right on buckets is needed for the bucket that the request names. If it names none, the right is needed for at least
- * one, and the answer shows only what it covers.
+ * What a caller needs in order to send a request.
+ * - `nothing`: anybody may send it.
+ * - `credential`: any valid credential is enough.
+ * - `token`: any valid credential except a grant is enough.
+ * - One or more permissions: all of them are needed.
+ *
+ * A permission on buckets is needed for the bucket that the request names. If the request names none, the permission is
+ * needed for at least one bucket, and the response shows only the buckets that it covers.
  */
 export type Needs = "nothing" | "credential" | "token" | Right | readonly Right[];
 
@@ -35,24 +46,34 @@ export type Needs = "nothing" | "credential" | "token" | Right | readonly Right[
 export interface Caller {
   /** The name of the token, or `TOKEN/USER` for a grant; empty if the cluster asks for no credentials. */
   readonly name: string;
-  /** Only a grant's rights depend on keys, so an API need not decode them for other callers. */
+  /**
+   * Whether the caller has authenticated with a grant. Only a grant's permissions depend on keys, so for other callers
+   * an API need not decode the request's keys.
+   */
   readonly isGrant?: boolean;
-  /** The `sub` of a grant. */
+  /** The user that a grant was issued to (its JWT claim `sub`). Undefined for a token. */
   readonly user?: string | undefined;
-  /** A grant's user, whom the node stores as the writer in place of the client's name. Undefined for a token. */
+  /**
+   * For a grant: the user's name, which the node stores as the writer of each version in place of the name that the
+   * client gives. Undefined for a token.
+   */
   readonly writer?: string | undefined;
-  /** The limits of a grant that has some. */
+  /** The write limits of the caller's grant, if it has any. */
   readonly limits?: GrantLimits | undefined;
-  /** False once the credential was revoked or has expired, also on connections that are open. */
+  /** Becomes false as soon as the credential is revoked or expires, even on a connection that is already open. */
   readonly isValid: boolean;
-  /** The only buckets that it has rights on, by name or prefix; undefined for all. */
+  /**
+   * The names or prefixes of the buckets to which the caller's permissions are limited; undefined if they apply to all
+   * buckets.
+   */
   readonly buckets: readonly string[] | undefined;
   /**
-   * Whether it has a right. `bucket`: a name, or {@link ALL_BUCKETS}; undefined: at least one bucket. Without `keys` the whole
-   * bucket is meant, and without `bucket` a grant has no right. So an API that forgets to name them refuses (I1021).
+   * Whether the caller has a permission. `bucket` is a name or {@link ALL_BUCKETS}, and undefined means at least one
+   * bucket. Without `keys`, the whole bucket is meant, and without `bucket`, a grant has no permission at all. So an
+   * API that forgets to pass them refuses a grant's request instead of allowing too much (I1021).
    */
   may(right: Right, bucket?: string, keys?: Keys): boolean;
-  /** The bucket with the items of the table that has this name, if there is one. */
+  /** Returns the bucket that holds the items of the DynamoDB table with this name, if that table exists. */
   bucketOfTable?(name: string): string | undefined;
 }
 
@@ -60,21 +81,30 @@ export interface Caller {
 export interface Credential {
   /** A token or a grant. */
   readonly token?: string | undefined;
-  /** The name in its client certificate, which TLS has checked. Such a client has the rights of the token of that name. */
+  /**
+   * The name in the caller's client certificate, which TLS has verified. Such a client has the permissions of the token
+   * with that name.
+   */
   readonly certificate?: string | undefined;
 }
 
 export interface Authorizer {
   /** The caller that a credential belongs to; undefined if it is missing, wrong, revoked or expired. */
   identify(credential: Credential): Caller | undefined;
-  /** For people: why {@link identify} refuses a grant. Undefined for other credentials. */
+  /**
+   * Explains, for an error message, why {@link identify} rejects a grant. Undefined if the credential is not a grant,
+   * or is a valid one.
+   */
   grantProblem(credential: Credential): string | undefined;
 }
 
-/** Every caller of a cluster that asks for no credentials. */
+/** The caller that stands for every client in a cluster that requires no credentials. It may do everything. */
 export const everyone: Caller = { name: "", isValid: true, buckets: undefined, may: () => true };
 
-/** Returns a write with the writer that its caller must have (I1283). */
+/**
+ * If the caller has a grant, returns the write with the grant's user as its `writer`, so that a client cannot write
+ * under another name (I1283).
+ */
 export function withWriterOf<T extends { readonly writer?: string | undefined }>(
   caller: Caller | undefined,
   write: T,
@@ -84,7 +114,10 @@ export function withWriterOf<T extends { readonly writer?: string | undefined }>
 
 export type Refusal = "unauthorized" | "forbidden";
 
-/** Why a caller may not do what a request needs; undefined if it may. */
+/**
+ * Checks a caller's permissions against what a request `needs`. Returns the kind of refusal, or undefined if the
+ * request is allowed.
+ */
 export function refusalOf(caller: Caller | undefined, needs: Needs, bucket?: string, keys?: Keys): Refusal | undefined {
   if (needs === "nothing" || caller === everyone) return undefined;
   if (caller === undefined || !caller.isValid) return "unauthorized";
@@ -95,8 +128,9 @@ export function refusalOf(caller: Caller | undefined, needs: Needs, bucket?: str
 }
 
 /**
- * Why a caller may not run a transaction: each operation needs `write` or `read` on its own key. The detail names the first bucket that lacks its right.
- * It repeats what the caller has sent, and so does not tell whether that bucket exists.
+ * Returns why a caller may not run a transaction, or undefined. Each operation needs `write` or `read` on its own key.
+ * The `detail` names the first bucket for which the permission is missing. It only repeats what the caller has sent,
+ * and so does not reveal whether that bucket exists.
  */
 export function refusalOfTransaction(
   caller: Caller | undefined,
@@ -115,10 +149,13 @@ export function refusalOfTransaction(
   return undefined;
 }
 
-/** Whether a report's reader has the right `list` on a bucket. */
+/** Whether the caller who requested a report has the permission `list` on a bucket. */
 export type MayList = (bucket: string) => boolean;
 
-/** Reports on the cluster name single keys. A reader that may not list their bucket gets a placeholder (I550). */
+/**
+ * Reports on the cluster mention individual keys. This replaces such a key with a placeholder if the caller may not
+ * list its bucket (I550).
+ */
 export function withKeyHidden<T extends { readonly bucket: string; readonly key: string }>(
   about: T,
   mayList: MayList,
@@ -127,15 +164,19 @@ export function withKeyHidden<T extends { readonly bucket: string; readonly key:
 }
 
 export interface Scope {
-  /** Undefined for all buckets. */
+  /** The bucket that the request is about; undefined for all buckets. */
   readonly bucket: string | undefined;
-  /** Set if the request names no bucket, and a table has the name of its caller's only one. Then either may be meant. */
+  /**
+   * Set if the request names no bucket, the caller's permissions cover a single name, and a DynamoDB table has that
+   * name. It is the bucket with that table's items. The request may then be about either this bucket or `bucket`.
+   */
   readonly tableBucket?: string | undefined;
 }
 
 /**
- * The bucket that a request over several buckets is about: the one that it names, or else the only one that its caller
- * has rights on. Returns undefined if the caller may not do this.
+ * Determines the bucket for a request that can cover several buckets. That is the bucket that the request has `named`,
+ * or else the only one on which the caller has permissions, or else all buckets. Returns undefined if the caller lacks
+ * the needed permissions there.
  */
 export function scopeOf(caller: Caller, needs: readonly Right[], named: string | undefined): Scope | undefined {
   const bucket =
@@ -146,7 +187,7 @@ export function scopeOf(caller: Caller, needs: readonly Right[], named: string |
     : { bucket };
 }
 
-/** Why {@link scopeOf} has found none. */
+/** The error text for a request for which {@link scopeOf} has returned undefined. */
 export function noScopeText(caller: Caller, needs: readonly Right[], named: string | undefined): string {
   const lacksName = named === undefined && refusalOf(caller, needs) === undefined;
   return lacksName
@@ -154,7 +195,7 @@ export function noScopeText(caller: Caller, needs: readonly Right[], named: stri
     : refusalText("forbidden", needs, caller);
 }
 
-/** For people. The texts are the same whether or not the bucket, the key or the path exists. */
+/** The error texts for refused requests. They do not reveal whether the bucket, the key or the path exists. */
 export const refusalTexts: Readonly<Record<Refusal, string>> = {
   unauthorized:
     "this cluster requires a token, and the request had no valid one; an administrator can create one with " +
@@ -162,7 +203,7 @@ export const refusalTexts: Readonly<Record<Refusal, string>> = {
   forbidden: "the request's token does not have permission to do this",
 };
 
-/** The same for a request that has these `needs`, which it names. */
+/** The error text for a refused request. For `forbidden`, it names the permissions that the request `needs`. */
 export function refusalText(refusal: Refusal, needs: Needs, caller?: Caller): string {
   const isGrant = caller?.isGrant === true;
   if (refusal === "unauthorized") return isGrant ? invalidGrantText(GRANT_ENDED) : refusalTexts.unauthorized;

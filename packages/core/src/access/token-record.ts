@@ -1,6 +1,6 @@
 /**
- * What the members know of a token, as they gossip it. Each of them may publish a record of its own about one token.
- * Merging is commutative, associative and idempotent, and a revocation wins.
+ * The record of a token that the members store and gossip. Several members may each publish their own record of the
+ * same token. Merging the records is commutative, associative and idempotent, and a revocation always wins.
  */
 import { MalformedError, Writer, type Reader } from "../base/bytes.js";
 import { bucketProblem, memberProblem, quote } from "../base/names.js";
@@ -12,36 +12,52 @@ import { TOKEN_HASH_BYTES } from "./token.js";
 export interface TokenRecord {
   /** 12 hex digits, a part of the token's text. */
   readonly id: string;
-  /** `join`: lets one node join the cluster, and nothing else. */
+  /** An `access` token is for clients. A `join` token lets one node join the cluster, and allows nothing else. */
   readonly kind: "access" | "join";
-  /** For `join`, the name of the member that may join with it; {@link ANY_MEMBER} for all nodes that found a cluster together. */
+  /**
+   * The token's name. For a `join` token, it is the name of the node that may join with it, or {@link ANY_MEMBER} for a
+   * token shared by all nodes that bootstrap a cluster together.
+   */
   readonly name: string;
   readonly hash: Uint8Array;
   readonly rights: readonly Right[];
-  /** The buckets on which it has its rights, by name or prefix; empty for all. */
+  /**
+   * The names or prefixes of the buckets to which the token's permissions are limited; empty if they apply to all
+   * buckets.
+   */
   readonly buckets: readonly string[];
-  /** Whether it has a grant key (decision 87). */
+  /** Whether the token has a grant key, with which an application can sign grants for its users (decision 87). */
   readonly grants?: boolean | undefined;
   /** Times are milliseconds since the epoch, or 0 for never. */
   readonly createdAtMs: number;
   readonly expiresAtMs: number;
   readonly revokedAtMs: number;
-  /** The instance that has joined with it; 0 if none has. */
+  /** For a `join` token: the instance id of the node that has joined with it, or 0 if none has. */
   readonly usedBy: number;
 }
 
 export const ANY_MEMBER = "*";
 export const TOKEN_BUCKETS_MAX = 32;
 const VERSION = 1;
-/** Releases up to 0.2 would drop a prefix as an invalid name. A later version they pass on, and give its token no rights (I540). */
+/**
+ * The format version of a token that has bucket prefixes. In version 1, releases up to 0.2 would drop the record,
+ * because a prefix is not a valid bucket name. A record with an unknown version they do gossip on, but they give its
+ * token no permissions (I540).
+ */
 const VERSION_WITH_PREFIXES = 2;
-/** The same for releases up to 0.3, which would publish the record again without its mark. */
+/**
+ * The format version of a token that has a grant key. Releases up to 0.3 do not know this version, so they gossip the
+ * record on unchanged. If they could read it, they would publish it again without its `grants` flag.
+ */
 const VERSION_WITH_GRANTS = 3;
 const JOIN = 1;
 const ACCESS_WITH_GRANTS = 2;
 const ID = /^[0-9a-f]{12}$/;
 
-/** Layout: version u8, kind u8, name, hash, rights as bits u16, buckets, then the three times, and usedBy u48. */
+/**
+ * Encodes a token's record as: version u8, kind u8, name, hash, permissions as bits u16, buckets, the three times, and
+ * `usedBy` u48.
+ */
 export function encodeToken(primitives: Primitives, record: TokenRecord): Uint8Array {
   const writer = new Writer(primitives.text);
   const { kind, grants = false, buckets } = record;
@@ -63,7 +79,7 @@ export function isTokenVersion(version: number | undefined): boolean {
   return version === VERSION || version === VERSION_WITH_PREFIXES || version === VERSION_WITH_GRANTS;
 }
 
-/** Reads what follows the version. Throws {@link MalformedError}. */
+/** Decodes a token's record, starting after its version byte. Throws {@link MalformedError}. */
 export function readToken(reader: Reader, id: string): TokenRecord {
   const mark = reader.u8();
   const kind = mark === JOIN ? "join" : "access";
@@ -87,7 +103,10 @@ export function readToken(reader: Reader, id: string): TokenRecord {
   };
 }
 
-/** What is wrong with a record, or undefined. Its author and all other members ask this. */
+/**
+ * Returns what is wrong with a token's record, or undefined. Both the member that creates a record and all members that
+ * receive it run this check.
+ */
 export function tokenProblem({ id, kind, name, rights: has, buckets, grants }: TokenRecord): string | undefined {
   if (!ID.test(id)) return "a token's id is 12 hex digits";
   if (buckets.length > TOKEN_BUCKETS_MAX) return `a token is for at most ${TOKEN_BUCKETS_MAX} buckets, or for all`;
@@ -115,7 +134,10 @@ export function mergeTokens(a: TokenRecord, b: TokenRecord): TokenRecord {
   };
 }
 
-/** Correct members agree on these fields. If one does not, all others still choose the same ones. */
+/**
+ * A sort key made of the fields of a token that never change. Correct members agree on these fields. If a faulty member
+ * publishes other values, all members still pick the same record, the one that sorts first.
+ */
 function orderOf({ createdAtMs, expiresAtMs, kind, name, hash, rights: has, buckets, grants }: TokenRecord): string {
   return JSON.stringify([
     String(createdAtMs).padStart(16, "0"),

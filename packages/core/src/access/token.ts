@@ -1,23 +1,23 @@
 /**
- * The text of a token: `kvorum_` and 52 hex digits, 12 for its id and 40 for 160 random bits. Members know only the
- * hash of the text. That needs no slow hash function: 160 random bits can't be found by trying.
+ * The text of a token: `kvorum_` and 52 hex digits, 12 for its id and 40 for 160 random bits. Members store only the
+ * hash of the text. A slow password hash is not needed, because 160 random bits can't be found by brute force.
  */
 import { Writer } from "../base/bytes.js";
 import type { Primitives } from "../base/primitives.js";
 
-/** Secret scanners can find tokens by this form. */
+/** The format of a token. Its fixed prefix lets secret scanners find leaked tokens. */
 const PATTERN = /^kvorum_([0-9a-f]{12})[0-9a-f]{40}$/;
 export const TOKEN_BYTES = 26;
 export const TOKEN_HASH_BYTES = 16;
-/** Separates these hashes from all others that are made with the same function. */
+/** The hash key for tokens. It makes their hashes differ from all others that are computed with the same function. */
 const PURPOSE = /* @__PURE__ */ Uint8Array.from("kvorum token", (letter) => letter.charCodeAt(0));
 
-/** `random`: {@link TOKEN_BYTES} bytes of cryptographic quality. */
+/** Creates the text of a new token from {@link TOKEN_BYTES} cryptographically random bytes. */
 export function tokenText(random: Uint8Array): string {
   return `kvorum_${hexOf(random)}`;
 }
 
-/** Undefined if the text is no token. */
+/** Returns the id in a token's text, or undefined if the text is not a token. */
 export function tokenIdOf(text: string): string | undefined {
   return PATTERN.exec(text)?.[1];
 }
@@ -28,7 +28,7 @@ export function hashOfToken(primitives: Primitives, text: string): Uint8Array {
   return primitives.keyedHash(PURPOSE, writer.take());
 }
 
-/** Compares secrets: the time does not depend on where they differ. */
+/** Compares two secrets in constant time, so that the timing does not reveal where they differ. */
 export function isSameSecret(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   let difference = 0;

@@ -1,6 +1,6 @@
 /**
- * Who may use this cluster (decision 50). Tokens are facts that all members gossip and store, so each member can check
- * them by itself, also while it reaches no other one.
+ * Decides who may use this cluster (decision 50). Tokens are facts that all members gossip and store, so each member
+ * can check them locally, even while it cannot reach any other member.
  */
 import type { AccessControl, Joiner, TokenAdmin } from "../../access/access-control.js";
 import { grantKeyText, isGrant } from "../../access/grant.js";
@@ -31,17 +31,20 @@ export interface AccessOptions {
   readonly facts: FactStore;
   readonly log: Log;
   readonly monotonicMs: () => number;
-  /** This node was started with the order to ask for credentials. */
+  /** Whether this node was started with the option to require credentials. */
   readonly isWanted: boolean;
   readonly entropy: (count: number) => Uint8Array;
-  /** Undefined if members need not prove anything, as in the simulator. */
+  /** The shared key with which members authenticate each other. Undefined if they don't, as in the simulator. */
   readonly memberKey: Uint8Array | undefined;
-  /** Undefined if this node takes no grants. */
+  /** The function that verifies the signatures of grants. Undefined if this node accepts no grants. */
   readonly hmac?: Hmac | undefined;
   readonly tables?: TableNames | undefined;
 }
 
-/** A token names a table as SDKs do, and has its rights on the bucket that holds the table's items too. */
+/**
+ * Translates between DynamoDB tables and the buckets that hold their items. A token lists a table by the name that the
+ * AWS SDKs use, and its permissions then also apply to the table's bucket.
+ */
 export interface TableNames {
   tableOf(bucket: string): string | undefined;
   bucketOf(table: string): string | undefined;
@@ -49,14 +52,17 @@ export interface TableNames {
 
 type NewToken = Parameters<TokenAdmin["addToken"]>[0];
 
-/** Records of tokens stay for ever. The rest of a member's room for facts is kept for revocations and other changes. */
+/**
+ * A member creates no more tokens once this fraction of its space for facts is used. Token records are never deleted,
+ * so the rest is reserved for revocations and other changes.
+ */
 const FULLNESS_MAX = 0.5;
 const NO_HASH = new Uint8Array(TOKEN_HASH_BYTES);
 
 export class Access implements AccessControl, TokenAdmin {
   readonly #options: AccessOptions;
   readonly #records = new Map<string, TokenRecord>();
-  /** Those that clients with a certificate of the same name have used. */
+  /** A cache of tokens by name, for the clients that authenticate with a certificate of the same name. */
   readonly #byName = new Map<string, TokenRecord>();
   readonly #audit: ThrottledLog;
   #isRequired: boolean;
@@ -64,7 +70,7 @@ export class Access implements AccessControl, TokenAdmin {
   members: AccessControl["members"] = () => [];
   seemsCutOff = (): boolean => false;
   onQuorum: AccessControl["onQuorum"] = (make, reply) => make(reply);
-  /** Undefined if members need not prove anything. */
+  /** Authenticates connections between members. Undefined if the members have no shared key. */
   readonly proofs: MemberProofs | undefined;
 
   constructor(options: AccessOptions) {
@@ -85,12 +91,12 @@ export class Access implements AccessControl, TokenAdmin {
     return this.#options.memberKey;
   }
 
-  /** Whether there is a token with which others can be created. */
+  /** Whether there is a valid token with the permission `administer`, with which other tokens can be created. */
   get hasAdministrator(): boolean {
     return this.tokens().some(({ kind, rights }) => kind === "access" && rights.includes("administer"));
   }
 
-  /** Lets all members ask for credentials, from now on and for good. */
+  /** Makes all members require credentials, from now on and permanently. */
   require(done: (isKept: boolean) => void): void {
     const { facts } = this.#options;
     this.#isRequired = true;
@@ -113,7 +119,8 @@ export class Access implements AccessControl, TokenAdmin {
 
   isUnheardOf({ token, certificate }: Credential): boolean {
     if (token === undefined) return certificate !== undefined && this.#recordNamed(certificate) === undefined;
-    // A wrong secret counts too, so that the answer does not tell which ids exist.
+    // A known id with a wrong secret also counts as unknown, so that the response does not reveal which token ids
+    // exist.
     return tokenIdOf(token) === undefined
       ? this.#verified(token) === UNKNOWN_SIGNER
       : this.#recordOf(token) === undefined;
@@ -124,13 +131,20 @@ export class Access implements AccessControl, TokenAdmin {
     return typeof granted === "string" ? invalidGrantText(granted) : undefined;
   }
 
-  /** The token's hash alone would not do, because backups contain it. The members' key is in none (I1026). */
+  /**
+   * Derives the key with which applications sign this token's grants. It depends on the members' key, which is in no
+   * backup. The token's hash alone would not be enough, because backups contain it (I1026).
+   */
   grantKeyOf({ id, hash }: Pick<TokenRecord, "id" | "hash">): string | undefined {
     const { hmac, memberKey } = this.#options;
     return hmac && memberKey && grantKeyText(id, hmac(memberKey, `kvorum grant key ${id} ${hexOf(hash)}`));
   }
 
-  /** The holder of a grant, or why it is not valid. Undefined if the text is no grant. Takes the same time for an unknown token. */
+  /**
+   * Verifies a grant. Returns its caller, or a text that says why it is invalid, or undefined if the text is not a
+   * grant at all. It takes the same time for an unknown token as for a known one, so that the timing does not reveal
+   * which tokens exist.
+   */
   #verified(grant = ""): Caller | string | undefined {
     const { primitives, hmac, tables } = this.#options;
     if (hmac === undefined || !isGrant(grant)) return undefined;
@@ -150,11 +164,12 @@ export class Access implements AccessControl, TokenAdmin {
   holderOf(id: string): ReturnType<AccessControl["holderOf"]> {
     const record = this.#records.get(id);
     if (record?.kind !== "access" || !this.#isUsable(record)) return undefined;
-    // An access key is asked about tables, and one of them may be named like another's bucket.
+    // The DynamoDB API, which uses this, checks permissions by table name. So names are not translated from buckets to
+    // tables here: one table could have the same name as another table's bucket.
     return { caller: new TokenHolder(this, record), record };
   }
 
-  /** Whether a token that was valid is still so. */
+  /** Whether the token with this id, which was valid earlier, has neither been revoked nor expired since. */
   isStillValid(id: string): boolean {
     const record = this.#records.get(id);
     return record !== undefined && this.#isUsable(record);
@@ -167,8 +182,9 @@ export class Access implements AccessControl, TokenAdmin {
   // ── Members ──
 
   /**
-   * Why this side refuses a greeting; undefined if it accepts it. Joiners prove themselves with their request. `own`: this
-   * side's answer, if it contained a challenge.
+   * Authenticates the greeting of an incoming connection. Returns why it is refused, or undefined if it is accepted. A
+   * joining node is accepted here, because its join token is checked with its `join` request. `own` is this side's
+   * greeting, if that contained a challenge.
    */
   refusalOf(hello: Hello, certified?: Certified, own?: Hello, remote: Remote = {}): string | undefined {
     if (!this.#isRequired || hello.role === "joiner") return undefined;
@@ -181,7 +197,10 @@ export class Access implements AccessControl, TokenAdmin {
     return `${refusalWords.unauthorized}${this.grantProblem(credential) ?? "a token that is valid here is needed"}`;
   }
 
-  /** Why the side that has answered the greeting `own` is not believed to be a member of this cluster. */
+  /**
+   * Authenticates the other side of a connection that this member has opened with the greeting `own`. Returns why its
+   * greeting `hello` does not prove that it is a member of this cluster, or undefined.
+   */
   doubt(hello: Hello, own?: Hello): string | undefined {
     return this.#isRequired ? this.#unproven(hello, this.proofs?.isProvenAcceptor(hello, own)) : undefined;
   }
@@ -204,7 +223,8 @@ export class Access implements AccessControl, TokenAdmin {
     const isFree = record?.usedBy === 0 || record?.usedBy === instance || record?.name === ANY_MEMBER;
     if (isFor && isFree && this.#isUsable(record)) return undefined;
     this.denied({ door: "peer", name, role: "joiner", why: "no valid join token" });
-    // A token that was just created may not have reached this member yet.
+    // The refusal is not final if the token is unknown, because a token that was just created may not have reached this
+    // member yet.
     const why = `the token does not admit ${name}: it is unknown, used, expired, or for another name; ${how}`;
     return { why, isFinal: record !== undefined };
   }
@@ -229,7 +249,10 @@ export class Access implements AccessControl, TokenAdmin {
     });
   }
 
-  /** Answers when the token is on this member's disk: for the tokens that it creates at its start, when it may be alone. */
+  /**
+   * Creates a token, and replies as soon as it is on this member's disk, without waiting for a majority. A node uses
+   * this directly for the tokens that it creates at its start, when it may be the only member.
+   */
   addOwnToken(token: NewToken, reply: Reply<TokenRecord>): void {
     const buckets = token.buckets.every((entry) => entry === ALL_BUCKETS) ? [] : token.buckets;
     const record = { ...token, buckets, createdAtMs: this.nowMs(), revokedAtMs: 0, usedBy: 0 };
@@ -245,7 +268,10 @@ export class Access implements AccessControl, TokenAdmin {
     this.#publish(record, (isKept) => reply(isKept ? ok(record) : NOT_KEPT));
   }
 
-  /** Without a majority the caller gets an error, but the members that can be reached refuse the token all the same. */
+  /**
+   * Revokes the tokens with this name or id. If no majority is reachable, the caller gets an error, but the reachable
+   * members still reject the tokens from then on.
+   */
   revokeTokens(name: string, reply: Reply<number>, requester?: Requester): void {
     this.onQuorum((done) => this.#revoke(name, done), reply, { isUrgent: true, requester });
   }
@@ -263,14 +289,20 @@ export class Access implements AccessControl, TokenAdmin {
     }
   }
 
-  /** The record of a token; undefined if the text is not the whole token. Takes the same time for an unknown id. */
+  /**
+   * Returns the record of a token, or undefined if the id is unknown or the secret is wrong. Both cases take the same
+   * time, so that the timing does not reveal which ids exist.
+   */
   #recordOf(token: string): TokenRecord | undefined {
     const record = this.#records.get(tokenIdOf(token) ?? "");
     const isRight = isSameSecret(hashOfToken(this.#options.primitives, token), record?.hash ?? NO_HASH);
     return isRight ? record : undefined;
   }
 
-  /** The oldest one that can be used: members may have created tokens of one name at the same time. */
+  /**
+   * Returns the valid access token with this name. If there are several, because members have created them
+   * concurrently, the oldest is chosen.
+   */
   #recordNamed(name: string): TokenRecord | undefined {
     const known = this.#byName.get(name);
     if (known !== undefined && this.isStillValid(known.id)) return known;
@@ -302,22 +334,27 @@ export class Access implements AccessControl, TokenAdmin {
   }
 
   /**
-   * A member publishes a fact, or withdraws it, if it was started from an old copy of its data folder. What is known
-   * then must not be lost, above all a revocation: if no member publishes it any more, this one does (I80).
+   * Handles a fact about access that a member has published or withdrawn. A member withdraws facts if it was started
+   * from an old copy of its data directory. Knowledge must not be lost that way, above all a revocation. So if no
+   * member publishes the known record any more, this member does (I80).
    */
   #heard(key: string, value: Uint8Array | undefined): void {
     const { facts, primitives } = this.#options;
     if (value !== undefined) this.#learn(key, value);
     const record = this.#records.get(key.slice(tokenPrefix.length));
     const known = key === requiredKey ? YES : record && encodeToken(primitives, record);
-    // A fact that this member has not stored yet counts too, because its author has it on disk.
+    // Look at all gossiped facts, including those that this member has not stored yet, because their authors have them
+    // on disk.
     const published = facts.gossip.entriesWithPrefix(key);
     if (known === undefined || published.some((entry) => equalBytes(entry.value, known))) return;
     facts.publish(key, known, () => {});
   }
 }
 
-/** What a client of the peer port shows: the token in its greeting, or its certificate. */
+/**
+ * The credential of a client that connects with the peer protocol: the token in its greeting, and the name in its
+ * certificate.
+ */
 export function credentialOf({ credential }: Hello, certified: Certified | undefined): Credential {
   return { token: credential, certificate: certified?.role === "client" ? certified.names[0] : undefined };
 }
@@ -353,7 +390,8 @@ class TokenHolder implements Caller {
     if (!rights.includes(right)) return false;
     const isOfBuckets = bucketRights.includes(right);
     if (!isOfBuckets || bucket === undefined) return true;
-    // It contains values of all other buckets.
+    // The system bucket contains values from all other buckets, so only an administrator whose token covers all buckets
+    // may use it.
     if (bucket === SYSTEM_BUCKET) return rights.includes("administer") && buckets.length === 0;
     if (buckets.length === 0) return true;
     if (bucket === ALL_BUCKETS) return false;
@@ -366,7 +404,10 @@ class TokenHolder implements Caller {
   }
 }
 
-/** The fields of an audit line that say where a client is. As for HTTP, `from` has no port. */
+/**
+ * The fields of an audit log entry that say where a client has connected from: the interface (`door`) and its address
+ * (`from`). As in the entries for HTTP, the address has no port.
+ */
 export function whereFrom({ address, isWebSocket }: Remote): { door: string; from: string | undefined } {
   return { door: isWebSocket === true ? "websocket" : "peer", from: address?.replace(/^\[|\]?:\d+$/g, "") };
 }

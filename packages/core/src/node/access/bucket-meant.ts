@@ -1,10 +1,17 @@
-/** Which bucket a request is about if its caller has rights on a single name, which may be a table's. */
+/**
+ * Resolves which bucket a request is about if it names none, and the caller's permissions cover a single name that may
+ * be either a bucket's or a DynamoDB table's.
+ */
 import type { Scope } from "../../access/rights.js";
 import { ok } from "../../base/failure.js";
 import { conflictsIfKnown } from "../../quorum/partial-lists.js";
 import type { ConflictQuery, ConflictViews, NodeApi, Reply } from "../api/api.js";
 
-/** As on the command line, a bucket with the table's name goes first. Undefined stands for all buckets. */
+/**
+ * Replies with the bucket that a request's scope means, or with undefined for all buckets. If the name could be a
+ * bucket or a table, an existing bucket with that name wins, as on the command line. Otherwise the table's bucket is
+ * meant.
+ */
 export function findBucketMeant(
   api: Pick<NodeApi, "listBuckets">,
   { bucket, tableBucket }: Scope,

@@ -1,4 +1,4 @@
-/** The one place where the peer port asks whether a client has the right that its message needs (I156). */
+/** The single place where the peer protocol checks that a client has the permissions that its message needs (I156). */
 import type { AccessControl } from "../../access/access-control.js";
 import {
   everyone,
@@ -34,7 +34,7 @@ export class ClientGate {
   readonly #primitives: Primitives;
   readonly #log: Log;
   readonly #names: Names;
-  /** By the greeting of their connection. */
+  /** Caches the authenticated caller of each connection. The key is the connection's greeting. */
   readonly #callers = new WeakMap<Hello, Caller>();
 
   constructor({ access, primitives, log }: Pick<Environment, "access" | "primitives" | "log">, names: Names) {
@@ -45,15 +45,19 @@ export class ClientGate {
     this.#names = names;
   }
 
-  /** The client's caller if it has come with a grant, which may have expired since. */
+  /**
+   * Returns the connection's caller if the client has authenticated with a grant, and otherwise undefined. The grant
+   * may have expired since.
+   */
   userOf(link: Pick<Link, "hello" | "certified">): Caller | undefined {
     const caller = this.#access.isRequired ? this.#callerOf(link) : undefined;
     return caller?.isGrant === true ? caller : undefined;
   }
 
   /**
-   * Returns the message, or why it is refused. A request for the conflicts of all buckets is limited to one bucket if
-   * the client has rights on that one only.
+   * Checks a client's message against its permissions. Returns the message to handle, or the failure with which to
+   * refuse it. The returned message may be adjusted: a write's idempotency key is scoped to the caller, and a request
+   * for the conflicts of all buckets is limited to one bucket if the client has permissions only on that one.
    */
   pass(message: Message, link: Link): Message | Outcome<never> {
     if (!this.#access.isRequired) return message;
@@ -123,12 +127,15 @@ export class ClientGate {
   #bucketOf(message: Message): string | undefined {
     if ("bucket" in message) return message.bucket;
     if (!("id" in message)) return undefined;
-    // An id without a slash names no bucket, and no right covers it.
+    // An id without a slash has no bucket part. It gets the empty name, which no permission on a named bucket covers.
     return message.id.includes(SLASH) ? this.#buckets.of(message.id) : "";
   }
 }
 
-/** The keys that a message can show or change. A kind that is missing here needs a grant for its whole bucket (I1021). */
+/**
+ * The keys that a message can reveal or change, which a grant must cover. A kind of message that is not listed here
+ * needs a grant for its whole bucket (I1021).
+ */
 function keysOf(primitives: Primitives, message: Message): readonly Keys[] {
   switch (message.kind) {
     case "get":
@@ -160,7 +167,10 @@ function refusalOfSize(user: Caller, message: Message): Outcome<never> | undefin
   return message.kind === "transact" ? refusalOfValues(user, message.operations) : undefined;
 }
 
-/** For messages whose fields decide which rights they need. */
+/**
+ * The permissions that a message needs if they depend on its fields. Undefined for all other messages, whose descriptor
+ * says what they need.
+ */
 function needsOf(message: Message): Needs | undefined {
   if (message.kind === "put") return rightsFor(message);
   if (message.kind === "client-find") return rightsToFind(message);

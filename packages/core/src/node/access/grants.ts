@@ -20,22 +20,32 @@ import type { TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Keys } from "../../base/names.js";
 
-/** HMAC-SHA256. Texts count in UTF-8. */
+/** Computes HMAC-SHA256. Strings are encoded as UTF-8. */
 export type Hmac = (key: Uint8Array | string, text: string) => Uint8Array;
 
 export interface GrantVerifier {
   readonly text: TextCodec;
   readonly hmac: Hmac;
   nowMs(this: void): number;
-  /** For an id of no token that signs grants, `caller` is undefined, and `grantKey` is a key that no signer has. */
+  /**
+   * Returns the grant key and the caller of the token with this id. If there is no such token, or it cannot sign
+   * grants, `caller` is undefined, and `grantKey` is a dummy key. The signature is then still checked, which takes the
+   * same time.
+   */
   signerOf(tokenId: string): { readonly grantKey: string; readonly caller: Caller | undefined };
 }
 
-/** One text for all causes, so that it does not tell which tokens exist. */
+/**
+ * The error text for a grant with a wrong signature or an unknown token. It is the same for both causes, so that it
+ * does not reveal which tokens exist.
+ */
 export const UNKNOWN_SIGNER =
   "its signature is not that of a grant key which is known here; sign with the whole text of grantKey, and give the token's id as kid";
 
-/** Returns the holder of a text that has the form of a JWT, or why it is no valid grant (I1020). */
+/**
+ * Verifies a text that has the form of a JWT. Returns the caller that the grant stands for, or a text that says why it
+ * is not a valid grant (I1020).
+ */
 export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | string {
   const { text, hmac, nowMs } = verifier;
   const tooLong = grantLengthProblem(grant);
@@ -51,7 +61,8 @@ export function verifyGrant(grant: string, verifier: GrantVerifier): Caller | st
   const problem = grantUserProblem(sub, "sub") ?? timeProblem(exp, nbf, nowMs()) ?? allowProblem(allow);
   if (problem !== undefined) return problem;
   const entries = allow as GrantListEntry[];
-  // Release 0.4 ignores this claim, so a grant in its form may have one that is the application's own (I1281).
+  // Release 0.4 ignores the claim `limits`, so an existing application may use that name for its own data. The claim is
+  // therefore read only if it has a known limit, or the grant has lists, which release 0.4 does not accept (I1281).
   const own = namesLimit(claim) || entries.some(hasList) ? claim : undefined;
   const wrongLimit = grantLimitsProblem(own);
   if (wrongLimit !== undefined) return wrongLimit;
@@ -79,7 +90,10 @@ class GrantHolder implements Caller {
   readonly #allow: readonly Coverage[];
   readonly #expiresAtMs: number;
   readonly #nowMs: () => number;
-  /** Differs between users, and stays when a grant is renewed, because writes are named by it (I1024). */
+  /**
+   * `TOKEN/USER`. Idempotency keys are scoped by this name, so it must differ between users, and stay the same when a
+   * grant is renewed (I1024).
+   */
   readonly name: string;
   readonly isGrant = true;
   readonly user: string;
@@ -114,7 +128,10 @@ class GrantHolder implements Caller {
   }
 }
 
-/** A user's name may be longer than a writer's. Long ids often begin alike, so both ends are kept. */
+/**
+ * Shortens a user's name to the maximum length of a version's `writer`. Long ids often have the same beginning, so the
+ * middle is cut out and both ends are kept.
+ */
 function writerFor(user: string): string {
   const most = limits.writerCharsMax;
   if (user.length <= most) return user;

@@ -1,10 +1,10 @@
 /**
- * How members prove to each other who they are when a connection begins (I158, decision 50). Each greeting contains a
- * challenge, and each proof covers both greetings.
+ * How members authenticate each other when a connection begins (I158, decision 50). Each greeting contains a challenge,
+ * and each proof covers both greetings.
  *
- * The release before this one knows only a proof that is the same on every connection. It is sent to a member, and
- * believed of one, only while that member has not published that it answers challenges. An attacker can't take that fact
- * back, so the old form ends for each member with its upgrade.
+ * Older releases know only a proof that is the same on every connection. That proof is sent to a member, and accepted
+ * from it, only as long as the member has not published the fact that it supports challenges. An attacker can't retract
+ * that fact, so the old proof stops working for each member once it is upgraded.
  */
 import { isSameProof, memberProof, oldProof } from "../../access/member-proof.js";
 import type { AccessControl } from "../../access/access-control.js";
@@ -31,7 +31,11 @@ export class MemberProofs {
     this.#options = options;
   }
 
-  /** Completes the greeting with which this member opens a connection to an address, or answers one that it has accepted. */
+  /**
+   * Adds a challenge, or the old form of proof, to this member's `greeting`. `to` is the address to which this member
+   * is opening a connection, or the other side's greeting if this member has accepted it. A greeting to a client or
+   * joining node is returned unchanged.
+   */
   greet(greeting: Hello, to: Address | Hello): Hello {
     const { primitives, key, access } = this.#options;
     if (typeof to !== "string" && to.role !== "member") return greeting;
@@ -41,9 +45,12 @@ export class MemberProofs {
   }
 
   /**
-   * This member's answer to a greeting that must be proven; undefined if its sender can't answer a challenge. It has no
-   * proof if the connection was meant for another member: a process at that one's address could have passed the greeting
-   * on, to be taken for this one and to speak in the opener's name.
+   * Builds this member's response to the greeting `to`, with a challenge for its sender. Returns undefined if the
+   * sender does not support challenges.
+   *
+   * The response normally contains this member's own proof too. It does not if the sender dialled another member's
+   * address. A process at that address could have relayed the greeting here, in order to use the proof and to act in
+   * the sender's name.
    */
   challenge(greeting: Hello, to: Hello): Hello | undefined {
     const { primitives, key, access } = this.#options;
@@ -54,13 +61,19 @@ export class MemberProofs {
     return { ...acceptor, credential: memberProof(primitives, key, { opener: to, acceptor, by: "acceptor" }) };
   }
 
-  /** This member's proof, for the answer to the greeting `own`. */
+  /**
+   * Computes the proof of a member that has opened a connection with the greeting `own`, and has received the challenge
+   * in `answer`.
+   */
   prove(own: Hello, answer: Hello): Proof {
     const { primitives, key } = this.#options;
     return { kind: "proof", proof: memberProof(primitives, key, { opener: own, acceptor: answer, by: "opener" }) };
   }
 
-  /** Whether the member that has opened a connection has proven itself. `own`: the answer that contained a challenge. */
+  /**
+   * Whether the member that opened a connection has given a valid proof. `own` is this member's greeting with the
+   * challenge, or undefined if none was sent, in which case the old form of proof is checked.
+   */
   isProvenOpener(opener: Hello, own: Hello | undefined): boolean {
     if (own === undefined) return this.#isProvenAsOld(opener);
     const { primitives, key } = this.#options;
@@ -68,7 +81,10 @@ export class MemberProofs {
     return isSameProof(proof, opener.credential);
   }
 
-  /** Whether the member that has answered this one's greeting `own` has proven itself. */
+  /**
+   * Whether the member that accepted a connection has given a valid proof in its greeting. `own` is the greeting with
+   * which this member opened the connection.
+   */
   isProvenAcceptor(acceptor: Hello, own: Hello | undefined): boolean {
     if (acceptor.challenge === undefined || own === undefined)
       return own?.challenge === undefined && this.#isProvenAsOld(acceptor);
@@ -81,7 +97,10 @@ export class MemberProofs {
     return !this.#isAble(hello.instance) && isSameProof(oldProof(primitives, key, hello), hello.credential);
   }
 
-  /** Whether this member can be meant by an address: it has published it, or no other one has. */
+  /**
+   * Whether a connection to the address `dialled` can be meant for this member. That is so if this member has published
+   * that address, or if no member has.
+   */
   #isMeant(dialled: Address): boolean {
     const there = this.#options.access.members().filter(({ address }) => address === dialled);
     return there.length === 0 || there.some(({ instance }) => instance === this.#options.facts.options.instance);
@@ -91,7 +110,10 @@ export class MemberProofs {
     return this.#options.facts.gossip.get(instance, proofKey) !== undefined;
   }
 
-  /** Whether the members that may be at this address answer challenges: all of them, if none has published it. */
+  /**
+   * Whether every member that may be at this address supports challenges. If no member has published the address, any
+   * member could be there, so all of them must.
+   */
   #areAbleAt(to: Address): boolean {
     const all = this.#options.access.members();
     const there = all.filter(({ address }) => address === to);

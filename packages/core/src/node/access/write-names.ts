@@ -1,7 +1,8 @@
 /**
- * Gives a write its one name, from its sender's token and id (I610). So a retry is recognised at every entrance, and a
- * client that guesses another's idempotency key neither disturbs it nor learns of its writes. A name depends on nothing
- * of the cluster, because receipts outlive a restore, which changes the cluster's secret.
+ * Derives a write's operation id from the name of its sender's token and the id that the sender gave (I610). The result
+ * is the same in every API, so a retry is recognised wherever it arrives. A client that guesses another client's
+ * idempotency key neither disturbs that client's writes nor learns of them. The derivation uses no secret of the
+ * cluster, because receipts survive a restore, which changes the cluster's secret.
  */
 import { equalBytes } from "../../base/bytes.js";
 import { isRegister } from "../../base/key-id.js";
@@ -19,7 +20,10 @@ import { formerTagOfKey, underBothNames, type Upgrade } from "./release-0.2/form
 const NOTHING: Uint8Array = new Uint8Array();
 
 export class WriteNames implements Names {
-  /** A client's ids all begin alike, and arrive in bursts. */
+  /**
+   * Caches the last hash that `#idOf` computed. All operation ids of one client have the same prefix, and they arrive
+   * in bursts.
+   */
   #last = { token: "", head: NOTHING, hash: NOTHING };
 
   constructor(
@@ -37,7 +41,8 @@ export class WriteNames implements Names {
 
   keyedPut(token: string, put: PutCommand, idempotencyKey: string, attempt: number | undefined): PutCommand {
     const { primitives, releases } = this;
-    // Where a program gives no context, the command line says `current`.
+    // For a write without a context, the command line sends `current` where a program sends nothing. Hash both alike,
+    // so that a retry through the other interface is recognised as the same write.
     const checked = isPlain(put) && isCurrentContext(put.context) ? { ...put, context: NOTHING } : put;
     const sent = operationTag(primitives, idempotencyKey, checked, attempt);
     const tag = this.#tagOf(token, put, sent);
@@ -59,7 +64,11 @@ export class WriteNames implements Names {
     return { ...command, idempotencyKey: `${token}\n${idempotencyKey}` };
   }
 
-  /** A write can follow only one that was sent with the same token. */
+  /**
+   * Returns the write's causal context. If the context says that this write follows an earlier write, that write's
+   * operation id is scoped to the token, like all ids. So a write can follow only a write that was sent with the same
+   * token.
+   */
   #contextOf(token: string, { context }: PutCommand): Uint8Array {
     const sent = parseFollowingContext(context);
     if (sent === undefined) return context;
@@ -71,7 +80,10 @@ export class WriteNames implements Names {
     return { id: this.#idOf(token, id, maskedBytes), check, maybeRetry, ageMs };
   }
 
-  /** Replaces the first bytes of the id by a hash of them and the token. */
+  /**
+   * Scopes an operation id to a token, by replacing its first `maskedBytes` bytes with a hash of those bytes and the
+   * token's name.
+   */
   #idOf(token: string, id: Uint8Array, maskedBytes: number): Uint8Array {
     if (token === "") return id;
     const name = new Uint8Array(id);
@@ -87,7 +99,10 @@ export class WriteNames implements Names {
   }
 }
 
-/** A put or delete of an available key. Its name keeps the client's count, by which `replacesOwn` finds earlier writes. */
+/**
+ * Whether the write is a put or delete of an eventually consistent key. The operation id of such a write keeps the
+ * client's counter in its last bytes, because `replacesOwn` finds the client's earlier writes by that counter.
+ */
 function isPlain({ id, patch }: PutCommand): boolean {
   return patch === undefined && !isRegister(id);
 }

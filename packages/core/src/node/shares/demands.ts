@@ -1,4 +1,7 @@
-/** What requests ask of a user's share, and the size that a grant allows their values. All APIs count alike. */
+/**
+ * How much work each kind of request counts as against a user's fair share of a node, and the checks of a grant's limit
+ * on the size of values. All APIs use these, so that they count alike.
+ */
 import type { Caller } from "../../access/rights.js";
 import { fail, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -22,7 +25,10 @@ export function workOfTransaction(operations: readonly Operation[]): Work {
   return { writes: operations.filter(isWrite).length, weight: operations.length, bytes: valueBytesOf(operations) };
 }
 
-/** Undefined for the messages that never wait for a turn, because they cost nearly nothing or have a share of their own. */
+/**
+ * The work that a message counts as. Undefined for messages that are never queued, because they cost nearly nothing or,
+ * like watches, are limited separately.
+ */
 export function workOf(message: Message): Work | undefined {
   switch (message.kind) {
     case "ping":
@@ -42,7 +48,7 @@ export function workOf(message: Message): Work | undefined {
   }
 }
 
-/** Why a grant's `valueBytes` does not allow a value; undefined if it does. */
+/** Returns why a value exceeds the `valueBytes` limit of the user's grant, or undefined if it does not. */
 export function valueBytesProblem(user: Caller, value: Uint8Array | undefined): string | undefined {
   const most = user.limits?.valueBytes ?? Infinity;
   if (value === undefined || value.length <= most) return undefined;
@@ -54,7 +60,10 @@ export function refusalOfValue(user: Caller, { value, document }: Written): Outc
   return problem === undefined ? undefined : fail("too-large", problem);
 }
 
-/** Only its coordinator can tell the size of a patch's result. */
+/**
+ * Attaches the grant's limit on the size of values to a patch. The limit cannot be checked here, because only the
+ * patch's coordinator knows the size of the result.
+ */
 export function withResultLimit(user: Caller, put: PutCommand): PutCommand {
   const resultBytesMax = user.limits?.valueBytes ?? Infinity;
   return resultBytesMax < limits.valueBytesCeiling && writeKindOf(put) === "patch" ? { ...put, resultBytesMax } : put;

@@ -1,36 +1,51 @@
 /**
- * The reads, or the writes, of one user at one node. They begin in the order of their arrival, and only a few run at once.
- * So a flood waits here, and not in the queues of disks and sockets, where the requests of other users would wait behind it.
+ * A *lane* is the queue for the reads, or for the writes, of one user at one node. Requests begin in the order of their
+ * arrival, and only a few run at once. So one user's flood of requests waits here, and not in the queues of disks and
+ * sockets, where the requests of other users would wait behind it.
  */
 import { limits } from "../../base/limits.js";
 import type { Clock } from "../../ports/clock.js";
 
-/** A request in a lane. */
+/** A request that is queued or running in a user's lane. */
 export interface Turn {
   readonly weight: number;
-  /** How much of the grant's rate it uses up; 0 without a limit. */
+  /**
+   * How much of the grant's `writesPerSecond` the request uses, as time: at 10 writes per second, a write costs 100 ms.
+   * It is 0 if there is no rate limit.
+   */
   readonly costMs: number;
   begin(): void;
 }
 
-/** A user who has paused may use up so much of the rate at once. */
+/**
+ * The burst size of the rate limit. A user who has been idle may make this many milliseconds' worth of writes at once.
+ */
 const BURST_MS = 1_000;
-/** If none of the running requests ends for this long, they wait for a key or a distant member, and cost other users little. */
+/**
+ * If none of a user's running requests ends for this long, further requests may begin. The running ones are then
+ * probably waiting for a busy key or a distant member, which costs other users little.
+ */
 const STALLED_MS = 50;
 
 export class Lane {
   readonly #waiting = new Set<Turn>();
   #running = 0;
-  /** Those that run and have not stalled. */
+  /**
+   * The running requests that count against the limit on concurrent work. Requests that have stalled for `STALLED_MS`
+   * are dropped from this set.
+   */
   readonly #working = new Set<Turn>();
   #weight = 0;
   #movedAtMs = 0;
-  /** The moment up to which the writes that have begun use up the rate. */
+  /**
+   * The state of the rate limit: the time until which the writes that have begun use up the allowed rate. Each write
+   * moves it forward by its `costMs`.
+   */
   #spentUntilMs = -Infinity;
   #wake: { readonly atMs: number; readonly cancel: () => void } | undefined;
   #isAdmitting = false;
 
-  /** `isAlone`: whether no other user is at this node. */
+  /** `isAlone` tells whether this is the only user at this node, in which case more requests may run at once. */
   constructor(
     readonly clock: Clock,
     readonly isAlone: () => boolean,
@@ -40,17 +55,17 @@ export class Lane {
     return this.#waiting;
   }
 
-  /** Whether a new lane would do the same. */
+  /** Whether the lane has no requests and has regained its full rate, so that it could be replaced by a new lane. */
   get isIdle(): boolean {
     return this.#running === 0 && this.#waiting.size === 0 && this.#spentUntilMs <= this.clock.monotonicMs();
   }
 
-  /** Whether the rate holds this request back, and not only the number of those that run. */
+  /** Whether the request is delayed by the grant's rate limit, and not only by the limit on concurrent requests. */
   isOverRate(turn: Turn): boolean {
     return this.#dueAtMs(turn) > this.clock.monotonicMs();
   }
 
-  /** Counts the request as running if it need not wait. The caller then begins it. */
+  /** If the request need not wait, counts it as running and returns true. The caller must then begin the request. */
   tryEnter(turn: Turn): boolean {
     const nowMs = this.clock.monotonicMs();
     if (this.#waiting.size > 0 || this.#beginsAtMs(turn) > nowMs) return false;
@@ -63,13 +78,13 @@ export class Lane {
     this.#admit();
   }
 
-  /** For a request that waits no longer. */
+  /** Removes a request from the queue without running it, for example because it has timed out. */
   remove(turn: Turn): void {
     this.#waiting.delete(turn);
     this.#wakeAt(this.#waiting.size === 0 ? Infinity : this.clock.monotonicMs());
   }
 
-  /** Call this once for each request that has begun. */
+  /** Call this once for each request that has begun, when it ends. */
   leave(turn: Turn): void {
     this.#running--;
     if (this.#working.delete(turn)) this.#weight -= turn.weight;
@@ -77,7 +92,10 @@ export class Lane {
     this.#admit();
   }
 
-  /** A request that costs more than a burst begins when the whole burst is there, and later ones wait for the rest. */
+  /**
+   * The earliest time at which the rate limit lets the request begin. A request that costs more than a whole burst
+   * begins when a whole burst is available, and later requests wait for the remainder of its cost.
+   */
   #dueAtMs({ costMs }: Turn): number {
     return costMs === 0 ? -Infinity : this.#spentUntilMs - Math.max(0, BURST_MS - costMs);
   }
@@ -106,7 +124,7 @@ export class Lane {
   }
 
   #admit(): void {
-    // A request that is answered at once would call this again.
+    // Guard against recursion: a request that completes synchronously calls `leave`, which calls this method again.
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {
@@ -124,7 +142,10 @@ export class Lane {
     }
   }
 
-  /** An earlier timer stays, because a flood would move it with each response. */
+  /**
+   * Sets the timer that admits waiting requests to `atMs`, or cancels it for Infinity. A timer that fires earlier is
+   * kept, because under a flood of requests it would otherwise be replaced after every response.
+   */
   #wakeAt(atMs: number): void {
     if (this.#wake !== undefined && this.#wake.atMs <= atMs && atMs < Infinity) return;
     this.#wake?.cancel();

@@ -1,4 +1,7 @@
-/** The accounts of the users who come with grants, by which all APIs of a node share it between them (decision 93). Nothing is stored or gossiped. */
+/**
+ * Shares a node fairly between the users who authenticate with grants. It keeps an account for each user, which all
+ * APIs consult (decision 93). The accounts are only in memory, and are neither stored nor gossiped.
+ */
 import { refusalText, type Caller } from "../../access/rights.js";
 import { CLIENT_GONE, fail, ok, USER_SHARE, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -15,16 +18,27 @@ import type { Turn } from "./lane.js";
 
 const SWEEP_MS = 1_000;
 const RETRY_AFTER_MS = 100;
-/** A write that began at the end of its time would fail with an unknown effect. So it waits only until this much is left. */
+/**
+ * A queued request is refused when only this much of its timeout is left: the fraction `share`, but at most `msMax`. A
+ * write that began just before its deadline would time out with an unknown effect, whereas a refused one has none.
+ */
 const LEFT = { share: 1 / 4, msMax: 1_000 };
-/** A write is the work of so many reads, and so are these bytes of one read. */
+/**
+ * The weight of a write, where a small read has the weight 1. Each `BYTES_PER_WEIGHT` bytes of a request add 1 more.
+ */
 const WRITE_WEIGHT = 4;
 const BYTES_PER_WEIGHT = 4 * 1024;
-/** What a waiting frame takes beside its values. */
+/** The estimated memory of a queued request frame, in addition to its values. */
 const FRAME_BYTES = 2 * 1024;
-/** How long a watch keeps its place after a page. A client cannot say that it has ended then, and most short watches end after the first. */
+/**
+ * How long a watch keeps its slot after a page, waiting for the request for the next page. It is shorter after the
+ * `first` page, because most short watches end there, and a client cannot report that a watch has ended at that point.
+ */
 const KEPT_MS = { first: 1_000, later: limits.watchWaitMs };
-/** By how many connections the known clients of a user may exceed the share, because a renewal opens one before it closes the other. */
+/**
+ * A user's already connected clients may exceed the user's share of connections by this many. A client that renews its
+ * grant opens a new connection before it closes the old one.
+ */
 const RENEWALS_MAX = 8;
 
 interface Waiting extends Turn {
@@ -34,7 +48,7 @@ interface Waiting extends Turn {
 export class UserShares implements Shares {
   readonly #environment: Pick<Environment, "clock" | "faults" | "settings">;
   readonly #log: ThrottledLog;
-  /** By `Caller.name`, which stays when a grant is renewed. */
+  /** The users' accounts, by `Caller.name`. That name stays the same when a grant is renewed. */
   readonly #accounts = new Map<string, Account>();
   readonly #waiting = new Set<Waiting>();
   readonly #refused = Object.fromEntries(
@@ -69,7 +83,10 @@ export class UserShares implements Shares {
     );
   }
 
-  /** Why a client's connection is refused. Otherwise it has a place until it closes. `client`: the number in its greeting, or 0. */
+  /**
+   * Counts a new connection against the user's share until it closes. Returns why it is refused if the share is used
+   * up, and otherwise undefined. `client` is the random number in the client's greeting, or 0.
+   */
   refusalOfConnection(user: Caller, client: number, remote: Remote): string | undefined {
     const { hangup, isWebSocket, connectionsMax = limits.peerConnectionsMax } = remote;
     if (hangup === undefined) return undefined;
@@ -108,14 +125,15 @@ export class UserShares implements Shares {
       if (outcome.ok && !over.hasHappened && !held.has(outcome.value.cursor))
         held.set(outcome.value.cursor, { release, keptUntilMs: this.#environment.clock.monotonicMs() + keptMs });
       else release();
-      // A client that has ended its watch would take a failure for a reason to leave this node.
+      // If the client has ended the watch itself but is still connected, respond with an empty page. It would treat a
+      // failure as a reason to switch to another node.
       const isEnded = over.hasHappened && hangup?.hasHappened !== true;
       reply(isEnded ? ok({ kind: "client-watched", isReset: false, changes: [], cursor }) : outcome);
     };
     watches.watch(query, answered, over);
   }
 
-  /** The client has ended the watch that has this cursor. */
+  /** Handles a client's notice that it has ended the watch with this cursor, and frees the watch's slot. */
   unwatch(user: Caller, cursor: string): void {
     const held = this.#accounts.get(user.name)?.watches;
     const watch = held?.get(cursor);
@@ -150,12 +168,13 @@ export class UserShares implements Shares {
         endWait();
         const waitedMs = Math.floor(clock.monotonicMs() - sinceMs);
         if (!user.isValid) return answer(fail("unauthorized", refusalText("unauthorized", "credential", user)));
-        // The process may have stood still, so that the timer has not fired yet.
+        // The process may have been paused, so that the request's time is up although its timer has not fired yet.
         if (waitedMs >= timeoutMs) return answer(tooLate());
         try {
           run(answer, waitedMs);
         } catch (error) {
-          // The caller is a timer, or the response to another request.
+          // Do not let the error escape. This code was called by a timer or by the completion of another request, and
+          // neither could handle it.
           answer(this.#mistaken(error));
         }
       },
@@ -197,7 +216,7 @@ export class UserShares implements Shares {
     lane.add(turn);
   }
 
-  /** Sends the waiting requests to other nodes. */
+  /** Refuses all queued and future requests with the failure `why`, so that their clients retry at other nodes. */
   stop(why: Outcome<never>): void {
     this.#stopped = why;
     this.#cancelSweep?.();

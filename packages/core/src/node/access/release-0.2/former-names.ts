@@ -1,4 +1,7 @@
-/** Release 0.2 names a put or delete of an available key differently at each entrance. After an upgrade, that name is searched too. */
+/**
+ * For a put or delete of an eventually consistent key, release 0.2 derives the operation id from the idempotency key
+ * differently in each API. After an upgrade, that former id is searched for too, so that a retry is still recognised.
+ */
 import type { Primitives } from "../../../base/primitives.js";
 import { compareOperations, type Operation } from "../../../versions/operation.js";
 import type { OperationTag, PutCommand } from "../../../wire/messages.js";
@@ -8,7 +11,11 @@ export interface Upgrade {
   readonly isUpgrading: boolean;
 }
 
-/** A write that 0.2 has taken may be retried for a while. A client may replace its own write of 0.2 at any later time. */
+/**
+ * Returns `tag` with the write's operation id under release 0.2 as its `alias`, where that is needed. It is needed
+ * during the upgrade, because a write that release 0.2 has accepted may still be retried. It is always needed with
+ * `replacesOwn`, because a client may replace its own write from release 0.2 at any later time.
+ */
 export function underBothNames(
   upgrade: Upgrade,
   { replacesOwn }: PutCommand,
