@@ -88,3 +88,8 @@ export function boundContextVector(
   const fit = boundVector(vector, { keep, isSpared, bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
   return boundVector(fit, { keep: keep.length === 1 ? keep : [], bytesMax: CONTEXT_VECTOR_BYTES_MAX }).vector;
 }
+
+/** The context that covers all that either `a` or `b` covers. */
+export function unionOfContexts(a: CausalContext, b: CausalContext): CausalContext {
+  return { vector: a.vector.union(b.vector), stamp: a.stamp > b.stamp ? a.stamp : b.stamp };
+}

@@ -1,9 +1,12 @@
 /**
- * Runs one PUT or DELETE, alone or of a batch (Dynamo §4.5, §4.6). The coordinator applies the write to its own state,
- * which creates the dot. It sends the resulting state to the other owners, and answers the client when W members have
- * it on disk. It does not send the request itself, because then each owner would create a dot. In a sloppy write, a
- * fallback keeps the state for each owner that seems down, fails or does not answer. For an owner that lacks the write
- * at the end, this node keeps a hint. quorum/put-accumulator.ts counts the replies.
+ * Brings one new state of a key to W disks (Dynamo §4.5, §4.6). The coordinator applies the write to its own state, which
+ * creates the dot. It sends the resulting state to the other owners, and responds to the client when W members have it on
+ * disk. It does not send the request itself, because then each owner would create a dot.
+ *
+ * In a sloppy write, a fallback keeps the state for each owner that seems down, fails or does not respond. For an owner that
+ * lacks the state at the end, this node keeps a hint. quorum/put-accumulator.ts counts the replies.
+ *
+ * Every write has a driver, so it is written with callbacks, which are faster than a task. Its methods are in the order of its phases.
  */
 import { fail, ok, type Effect, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -13,20 +16,35 @@ import type { InFlightEpoch } from "../../replication/in-flight-epochs.js";
 import type { Message } from "../../wire/messages.js";
 import type { ByAssignment } from "../../wire/ring-messages.js";
 import type { StoredStatus } from "../../wire/shared/statuses.js";
-import type { PutParts } from "./collaborators.js";
 import type { CallRecord, Request } from "../api/request.js";
-import type { Deadline } from "../rpc/deadlines.js";
-import type { TakenHints } from "../handoff/hints.js";
-import type { OtherOwner } from "../rpc/shared-calls.js";
 import { SharedStore, type SharedReply, type StoreListener } from "../fast-path/shared-stores.js";
-import { OwnerCall } from "./owner-call.js";
-import { writeQuorum, type WriteQuorum } from "./quorum-plan.js";
 import type { Change, Held, Replacement } from "../replica/held.js";
-import { Fallbacks } from "./fallbacks.js";
 import { isBusy, tooBusy } from "../rpc/busy.js";
+import type { Deadline } from "../rpc/deadlines.js";
+import type { OtherOwner } from "../rpc/shared-calls.js";
+import type { PutParts } from "./collaborators.js";
+import { Fallbacks } from "./fallbacks.js";
+import { OwnerCall } from "./owner-call.js";
+import { PutHints } from "./put-hints.js";
+import { writeQuorum, type WriteQuorum } from "./quorum-plan.js";
+
+/**
+ * ```
+ * preparing ──► replicating ──► draining ──► finished
+ *     └───────► refused ─────────────────────┘
+ * ```
+ *
+ * - `preparing`: the driver waits for this node's record, and computes the new state. Nothing has been written or sent.
+ * - `replicating`: the state is on its way to this node's disk and to the other owners. The client waits for W of them.
+ * - `draining`: the client has its response, a success or a failure. Later replies only decide which owners need a hint.
+ * - `refused`: the client was told that nothing was written, so nothing may be written any more.
+ * - `finished`: the hints are taken care of, and the driver holds nothing.
+ */
+type Phase = "preparing" | "replicating" | "draining" | "refused" | "finished";
 
 /** The result of a successful write. */
 export interface WriteResult<T> {
+  /** What the caller has given the driver together with the state, for its response. */
   readonly value: T;
   readonly needed: number;
   readonly received: number;
@@ -44,47 +62,53 @@ export type Decide<T> = (held: Held) => Outcome<{ readonly change: Change; reado
 export interface PutOrder {
   readonly request: Request;
   readonly w: QuorumArg;
-  /** Whether fallbacks count that keep the state for an owner. */
+  /** Whether a fallback that stores the state for an owner counts toward W. */
   readonly sloppy: boolean;
-  /** Whether one disk will do if W are out of reach, or silent for `quorumWaitMs` (I470). */
+  /** Whether the write succeeds with a single copy on disk, if W are out of reach or still missing after `quorumWaitMs` (I470). */
   readonly isOneEnough?: boolean;
-  /** Called after the answer, when no further reply is awaited. */
+  /** Called when the driver finishes, with whether every owner has confirmed the state itself. */
   readonly onSpread?: ((isOnAllOwners: boolean) => void) | undefined;
 }
 
 export class PutDriver<T> implements StoreListener {
-  /** All members that are sent the state. */
+  #phase: Phase = "preparing";
+  /** The encoded new state. It is released with the response, after which no further member is sent it. */
+  #body: Uint8Array = NOTHING;
+  /** What `done` gets back if the write succeeds. */
+  #value: T | undefined;
+
+  /** The members that must be sent the state. While the partition moves, these are its old and its new owners. */
   #owners: readonly string[];
-  /** The epoch of the assignment that names these owners. */
+  /** The epoch of the assignment that names `#owners`. */
   #epoch: number;
+  /** The owners that have been sent the state. One that rejects the epoch is taken out, so that it is sent the state again. */
+  #sentTo: readonly string[] = NONE;
+  /** The calls that have no reply yet, at most one for each member. */
+  readonly #calls: (OwnerCall | SharedStore)[] = [];
   readonly #accumulator: PutAccumulator;
   readonly #fallbacks: Fallbacks;
-  /** Calls without a reply, at most one for each member. */
-  readonly #calls: (OwnerCall | SharedStore)[] = [];
-  /** Owners that were sent the state. */
-  #given: readonly string[] = NONE;
+  readonly #hints: PutHints;
+  /** How the write to this node's own disk has ended; undefined until it has. */
+  #ownStatus: StoredStatus | undefined;
+  /** Whether this node's copy is on disk, but does not count yet (see `#count`). */
+  #isOwnCopyUncounted = false;
+
+  /** Ends the current wait: first the one for W replies, and while draining the one for the remaining replies. */
   #deadline: Deadline;
-  #patience: Deadline | undefined;
-  #quorumWait: Deadline | undefined;
-  #hasWaitedForQuorum = false;
-  #body: Uint8Array = NOTHING;
-  /** The state counts as in flight until it was sent to the last member. Until then tombstones are not removed. */
-  readonly #epochInFlight: InFlightEpoch;
-  /** This node's record of the key before the write. */
-  #hints: TakenHints | undefined;
-  #value: T | undefined;
-  #started = false;
-  /** Owners for which this node keeps a hint. */
-  #owed: readonly string[] = NONE;
-  /** The result of storing the state on this node; undefined until then. */
-  #own: StoredStatus | undefined;
-  /** This node has stored the state, but no other owner had accepted its epoch then. */
-  #isOwnInDoubt = false;
-  /** So few members can still confirm the write that W is out of reach. */
-  #isLost = false;
-  #answered = false;
-  #isFinished = false;
-  #leaveWait: (() => void) | undefined;
+  /** When a write that lacks W replies fails: at the request's deadline, or sooner once W is out of reach. */
+  #failAtMs: number;
+  #silenceTimer: Deadline | undefined;
+  #quorumTimer: Deadline | undefined;
+  /** Whether a write with `isOneEnough` has waited long enough for W replies. */
+  #isQuorumOverdue = false;
+
+  /**
+   * Registers the write as in flight until it finishes. No tombstone is removed meanwhile that the state could predate,
+   * because the state would bring the deleted value back.
+   */
+  readonly #inFlight: InFlightEpoch;
+  /** Gives up this write's place among those that are draining, whose number is limited. */
+  #leaveDraining: (() => void) | undefined;
 
   constructor(
     readonly node: PutParts,
@@ -92,51 +116,65 @@ export class PutDriver<T> implements StoreListener {
     readonly done: WriteDone<T>,
   ) {
     const { request, sloppy } = order;
-    const plan = this.#plan();
-    this.#epoch = plan.ok ? plan.value.epoch : 0;
-    this.#owners = plan.ok ? request.placement.all : NONE;
-    this.#accumulator = new PutAccumulator(plan.ok ? plan.value.sets : []);
+    const quorum = this.#currentQuorum();
+    this.#epoch = quorum.ok ? quorum.value.epoch : 0;
+    this.#owners = quorum.ok ? request.placement.all : NONE;
+    this.#accumulator = new PutAccumulator(quorum.ok ? quorum.value.sets : []);
     this.#fallbacks = new Fallbacks(node, request.key.partition, sloppy);
-    this.#epochInFlight = node.epochs.enter();
-    node.hints.expect(request.key.partition);
+    this.#inFlight = node.epochs.enter();
+    this.#hints = new PutHints(node.hints, request.key);
     request.enter();
-    this.#deadline = node.deadlines.at(request.deadlineAtMs, () => this.#expire());
+    this.#failAtMs = request.deadlineAtMs;
+    this.#deadline = node.deadlines.at(request.deadlineAtMs, () => this.#stopWaiting());
   }
 
-  /** Reads this node's copy, and lets `decide` compute the new state. */
+  get #hasResponded(): boolean {
+    return this.#phase !== "preparing" && this.#phase !== "replicating";
+  }
+
+  /** Reads the partition's owners as this node knows them now, and turns `w` into numbers. */
+  #currentQuorum(): Outcome<WriteQuorum> {
+    const { request, w } = this.order;
+    request.placement = this.node.placements.of(request.key.partition);
+    return writeQuorum(request.placement, w, this.node.identity.replicas);
+  }
+
+  // Preparing: compute the new state, and hand it to this node's disk and to the other owners at the same time.
+
+  /** Locks and reads this node's record, and lets `decide` compute the new state from it. */
   start(decide: Decide<T>): void {
-    const call = this.#askSelf();
+    const call = this.#traceOwnCall();
     this.node.replica.modify(
       this.order.request.key,
       (held) => {
-        // The client was told that nothing was written, so nothing may be written now.
-        if (this.#answered) return undefined;
+        // The deadline has passed while the record was read.
+        if (this.#phase !== "preparing") return undefined;
         const decided = decide(held);
-        if (!decided.ok) return this.#answer(decided);
+        if (!decided.ok) return this.#respond(decided);
         const { change, value } = decided.value;
         this.#value = value;
         this.#body = change.body;
         const refusal = this.#keepAsFallback();
-        if (refusal !== undefined) return this.#answer(refusal);
+        if (refusal !== undefined) return this.#respond(refusal);
         const { body, state, merged, incomplete, lifetime, reaped, discardings } = change;
-        const meta = this.#spread(this.node.clock.monotonicMs());
-        return { body, state, merged, incomplete, lifetime, reaped, discardings, meta };
+        this.#replicate(this.node.clock.monotonicMs());
+        return { body, state, merged, incomplete, lifetime, reaped, discardings, meta: this.#hints.meta };
       },
-      (status) => this.#stored(call, status),
+      (status) => this.#onOwnCopyStored(call, status),
     );
   }
 
-  /** Like {@link start}, for a state that this owner has computed already. */
+  /** Like {@link start}, for a state that the fast path has computed already. This node must be an owner. */
   startWith(replacement: Replacement, value: T): void {
-    const call = this.#askSelf();
+    const call = this.#traceOwnCall();
     this.#value = value;
     this.#body = replacement.body;
-    const meta = this.#spread(call.askedAtMs);
-    const done = (status: StoredStatus): void => this.#stored(call, status);
-    this.node.replica.writer.replace(this.order.request.key, replacement, meta, done);
+    this.#replicate(call.askedAtMs);
+    const done = (status: StoredStatus): void => this.#onOwnCopyStored(call, status);
+    this.node.replica.writer.replace(this.order.request.key, replacement, this.#hints.meta, done);
   }
 
-  #askSelf(): CallRecord {
+  #traceOwnCall(): CallRecord {
     const { self, clock } = this.node;
     const askedAtMs = clock.monotonicMs();
     const call: CallRecord = { member: self, asked: "store", askedAtMs, endedAtMs: 0, answer: "none" };
@@ -144,148 +182,64 @@ export class PutDriver<T> implements StoreListener {
     return call;
   }
 
-  #stored(call: CallRecord, status: StoredStatus): void {
-    call.endedAtMs = this.node.clock.monotonicMs();
-    call.answer = status;
-    this.#own = status;
-    this.#hints?.settled(status);
-    this.#take(this.node.self, status);
-  }
-
   /**
-   * If this node does not own the key, it keeps the state for the first owner that seems down. Returns the reason if it
-   * can keep no hint. It may have owned the key when the request came, so also a strict write gets here. Then its copy
-   * does not count.
+   * If this node does not own the key, it keeps the state as a fallback for the first owner that seems down. Returns a
+   * refusal if it cannot keep a hint. A strict write gets here too, if this node has ceased to be an owner since the request
+   * arrived; its copy then does not count toward W.
    */
   #keepAsFallback(): Outcome<never> | undefined {
     const { self, hints, membership } = this.node;
     if (this.#owners.includes(self)) return undefined;
-    // An owner whose join this node has not heard of gets no hint, and a copy without a hint is swept away (I33).
+    // This node cannot keep a hint for an owner whose join it has not heard of. And a fallback's copy without a hint would
+    // be deleted before it is delivered (I33).
     const known = hints.targetsOf(this.#owners).map(({ name }) => name);
     const owner = known.find((each) => !membership.seemsAlive(each)) ?? known[0];
     if (owner === undefined) return OWNERS_UNKNOWN;
     if (this.#fallbacks.isAllowed) this.#accumulator.addFallback(self, owner);
-    return this.#takeHints([owner]) ? undefined : NO_ROOM;
+    return this.#hints.addWithCopy(this.#body, [owner]) ? undefined : NO_ROOM;
   }
 
-  /**
-   * Sends the state to all owners. Returns hints for owners that are down and have no fallback; this node stores them
-   * together with its own copy.
-   */
-  #spread(nowMs: number): TakenHints["meta"] {
+  // Replicating: send the state, count the replies, and replace owners that fail by fallbacks.
+
+  /** Sends the state to all other owners. For one that seems down it also asks a fallback, or else keeps a hint itself. */
+  #replicate(nowMs: number): void {
     const { self, membership, stableOwners, settings } = this.node;
     const { request } = this.order;
-    const atRest = request.placement.all === this.#owners ? stableOwners.othersOf(request, nowMs) : undefined;
-    let missed = NONE;
+    // While the partition's owners are not changing, the state can travel in one message with those of other writes.
+    const stable = request.placement.all === this.#owners ? stableOwners.othersOf(request, nowMs) : undefined;
+    let withoutFallback = NONE;
     let at = 0;
-    this.#started = true;
-    this.#given = this.#owners;
+    this.#phase = "replicating";
+    this.#sentTo = this.#owners;
     for (const owner of this.#owners) {
       if (owner === self) continue;
-      const other = atRest?.[at++];
+      const other = stable?.[at++];
       if (!(other?.isAlive ?? membership.seemsAlive(owner))) {
         this.#accumulator.presumeSilent(owner);
-        if (this.#accumulator.needsFallback(owner) && !this.#askFallbackFor(owner)) missed = [...missed, owner];
+        if (this.#accumulator.needsFallback(owner) && !this.#askFallbackFor(owner))
+          withoutFallback = [...withoutFallback, owner];
       }
-      if (other === undefined) this.#give(owner);
-      else this.#giveShared(other, nowMs);
+      if (other === undefined) this.#sendTo(owner);
+      else this.#sendSharedTo(other, nowMs);
     }
-    if (settings.hints) this.#takeHints(missed);
-    this.#waitForSilence(nowMs);
-    if (this.order.isOneEnough === true) this.#waitForQuorum(nowMs);
-    return this.#hints?.meta ?? NO_META;
+    if (settings.hints) this.#hints.addWithCopy(this.#body, withoutFallback);
+    this.#watchForSilence(nowMs);
+    if (this.order.isOneEnough === true) this.#limitWaitForQuorum(nowMs);
   }
 
-  /** Adds hints for these owners. Returns false if this node has no room for them. */
-  #takeHints(names: readonly string[]): boolean {
-    if (names.length === 0) return true;
-    const { hints } = this.node;
-    const taken = hints.take(this.order.request.key, this.#body, hints.targetsOf(names));
-    if (taken === undefined) return false;
-    const earlier = this.#hints;
-    this.#hints = {
-      meta: [...(earlier?.meta ?? []), ...taken.meta],
-      settled: (status) => {
-        earlier?.settled(status);
-        taken.settled(status);
-      },
-    };
-    this.#owed = [...this.#owed, ...names];
-    return true;
-  }
-
-  /** A call may fail at once, and so answer the write while its caller still goes through the owners. */
-  #give(owner: string): void {
-    if (this.#answered) return;
+  #sendTo(owner: string): void {
+    // A call may fail at once, and so end the write while the caller of this method still goes through the owners.
+    if (this.#hasResponded) return;
     const { id } = this.order.request.key;
     const body = this.#body;
-    if (!this.#given.includes(owner)) this.#given = [...this.#given, owner];
-    this.#ask(owner, "store", (by) => ({ kind: "store", id, body, complete: false, ...by }));
+    if (!this.#sentTo.includes(owner)) this.#sentTo = [...this.#sentTo, owner];
+    this.#call(owner, "store", (by) => ({ kind: "store", id, body, complete: false, ...by }));
   }
 
-  #giveShared(owner: OtherOwner, nowMs: number): void {
+  #sendSharedTo(owner: OtherOwner, nowMs: number): void {
     const call = new SharedStore(this, this.node.clock, this.order.request, owner, this.#body, nowMs);
     this.#calls.push(call);
     this.node.stores.ask(owner, call);
-  }
-
-  sharedReply(call: SharedStore, reply: SharedReply): void {
-    this.#forget(call);
-    if (reply !== "again") this.#take(call.member, reply);
-    else if (this.#answered) this.#take(call.member, "refused");
-    else this.#give(call.member);
-  }
-
-  #forget(call: OwnerCall | SharedStore): void {
-    const calls = this.#calls;
-    calls[calls.indexOf(call)] = calls.at(-1) as OwnerCall | SharedStore;
-    calls.pop();
-  }
-
-  #ask(name: string, asked: "store" | "hint", message: (by: ByAssignment) => Message): void {
-    // The member may still be answering what it got as an owner, and is a fallback now, or the other way round. That reply
-    // must not count for this call.
-    const earlier = this.#calls.find(({ member }) => member === name);
-    earlier?.cancel();
-    if (earlier !== undefined) this.#forget(earlier);
-    const call: OwnerCall = new OwnerCall(this.node.calling, this.order.request, name, asked, message, (reply) => {
-      this.#forget(call);
-      if (reply.kind === "moved") this.#moved(name);
-      else if (reply.kind === "stored") this.#take(name, reply.status);
-      else this.#take(name, isBusy(reply) ? "busy" : "unreachable");
-    });
-    this.#calls.push(call);
-    if (asked === "store") return call.start();
-    this.node.notes.before(this.order.request.key.partition, name, (isNoted) => (isNoted ? call.start() : call.fail()));
-  }
-
-  /** The replica has refused an earlier epoch than this node has now. It gets the state again if it is still an owner. */
-  #moved(name: string): void {
-    this.#given = this.#given.filter((owner) => owner !== name);
-    if (this.#answered || !this.#follow()) return this.#take(name, "refused");
-    if (this.#owners.includes(name) && !this.#given.includes(name)) this.#give(name);
-    this.#proceed();
-  }
-
-  /**
-   * Uses a newer assignment, if there is one. The write needs W members in each set of the owners at its *end*:
-   * otherwise only former owners might have it. Returns false if the new owners are too few for W.
-   */
-  #follow(): boolean {
-    if (this.node.placements.of(this.order.request.key.partition).epoch === this.#epoch) return true;
-    const now = this.#plan();
-    if (!now.ok) return false;
-    this.#epoch = now.value.epoch;
-    this.#owners = this.order.request.placement.all;
-    this.#accumulator.ownersChanged(now.value.sets);
-    for (const owner of this.#owners) if (owner !== this.node.self && !this.#given.includes(owner)) this.#give(owner);
-    return true;
-  }
-
-  #plan(): Outcome<WriteQuorum> {
-    const { request, w } = this.order;
-    request.placement = this.node.placements.of(request.key.partition);
-    return writeQuorum(request.placement, w, this.node.identity.replicas);
   }
 
   /** Asks the next fallback to keep the state for an owner. Returns false if no fallback is left. */
@@ -296,175 +250,237 @@ export class PutDriver<T> implements StoreListener {
     this.#accumulator.addFallback(fallback, owner);
     const { id } = this.order.request.key;
     const body = this.#body;
-    this.#ask(fallback, "hint", () => ({ kind: "store-hint", id, body, ...target }));
+    this.#call(fallback, "hint", () => ({ kind: "store-hint", id, body, ...target }));
     return true;
   }
 
-  #take(from: string, reply: PutReply): void {
-    this.#count(from, reply);
-    if (!this.#answered && this.#started) this.#follow();
-    if (this.#started && reply !== "durable") this.#replace(from);
-    this.#proceed();
-    if (this.#answered && this.#calls.length === 0 && this.#own !== undefined) this.#finish();
+  #call(name: string, asked: "store" | "hint", message: (by: ByAssignment) => Message): void {
+    // If the owners have changed, the member may have an open call as an owner and be a fallback now, or the other way round.
+    // The reply to that call must not count for this one.
+    const earlier = this.#calls.find(({ member }) => member === name);
+    earlier?.cancel();
+    if (earlier !== undefined) this.#forget(earlier);
+    const call: OwnerCall = new OwnerCall(this.node.calling, this.order.request, name, asked, message, (reply) => {
+      this.#forget(call);
+      if (reply.kind === "moved") this.#onEpochRejected(name);
+      else if (reply.kind === "stored") this.#onReply(name, reply.status);
+      else this.#onReply(name, isBusy(reply) ? "busy" : "unreachable");
+    });
+    this.#calls.push(call);
+    if (asked === "store") return call.start();
+    // This node first notes on its disk that the fallback may hold a copy. A tombstone can be removed only after all members
+    // with such a copy have been asked.
+    this.node.notes.before(this.order.request.key.partition, name, (isNoted) => (isNoted ? call.start() : call.fail()));
   }
 
-  /** This node's own copy counts only after another owner has accepted its epoch, if none has before (I312). */
+  #forget(call: OwnerCall | SharedStore): void {
+    const calls = this.#calls;
+    calls[calls.indexOf(call)] = calls.at(-1) as OwnerCall | SharedStore;
+    calls.pop();
+  }
+
+  /** An owner's reply to a shared message. `again` means that the state must be sent to it in a message of its own. */
+  sharedReply(call: SharedStore, reply: SharedReply): void {
+    this.#forget(call);
+    if (reply !== "again") this.#onReply(call.member, reply);
+    else if (this.#hasResponded) this.#onReply(call.member, "refused");
+    else this.#sendTo(call.member);
+  }
+
+  #onOwnCopyStored(call: CallRecord, status: StoredStatus): void {
+    call.endedAtMs = this.node.clock.monotonicMs();
+    call.answer = status;
+    this.#ownStatus = status;
+    this.#hints.onCopyStored(status);
+    this.#onReply(this.node.self, status);
+  }
+
+  /** Every reply passes here, in any phase: those of owners, of fallbacks, and of this node's own disk. */
+  #onReply(from: string, reply: PutReply): void {
+    this.#count(from, reply);
+    if (this.#phase === "replicating") {
+      this.#followAssignment();
+      if (reply !== "durable") this.#replaceByFallback(from);
+    }
+    this.#respondIfDecided();
+    if (this.#hasResponded && this.#hasAllReplies) this.#finish();
+  }
+
+  get #hasAllReplies(): boolean {
+    return this.#calls.length === 0 && this.#ownStatus !== undefined;
+  }
+
+  /**
+   * Counts a reply toward W. A new member has its assignments from the member that admitted it, and they may be out of
+   * date. So until it has received the partition, its own copy counts only once another owner has accepted its epoch (I312).
+   */
   #count(from: string, reply: PutReply): void {
     const { fence, self } = this.node;
     const { partition } = this.order.request.key;
-    const isInDoubt = reply === "durable" && (this.#isOwnInDoubt || !fence.isVouchedFor(partition));
-    if (isInDoubt && from === self) this.#isOwnInDoubt = true;
+    const isEpochUnproven = reply === "durable" && (this.#isOwnCopyUncounted || !fence.isVouchedFor(partition));
+    if (isEpochUnproven && from === self) this.#isOwnCopyUncounted = true;
     else this.#accumulator.reply(from, reply);
-    if (!isInDoubt || from === self) return;
+    if (!isEpochUnproven || from === self) return;
     fence.vouch(partition, from);
-    if (this.#isOwnInDoubt && fence.isVouchedFor(partition)) this.#accumulator.reply(self, "durable");
+    if (this.#isOwnCopyUncounted && fence.isVouchedFor(partition)) this.#accumulator.reply(self, "durable");
   }
 
-  /** The member will not store the state, so a fallback is asked to keep it. */
-  #replace(name: string): void {
-    const owner = this.#answered ? undefined : this.#accumulator.ownerOf(name);
+  /** The member has rejected the call's epoch, and this node has a newer one now. If it is still an owner, it gets the state again. */
+  #onEpochRejected(name: string): void {
+    this.#sentTo = this.#sentTo.filter((owner) => owner !== name);
+    if (this.#hasResponded || !this.#followAssignment()) return this.#onReply(name, "refused");
+    if (this.#owners.includes(name) && !this.#sentTo.includes(name)) this.#sendTo(name);
+    this.#respondIfDecided();
+  }
+
+  /**
+   * Switches to a newer assignment of the partition, if there is one. The write needs W of the members that are owners at
+   * its *end*: otherwise only former owners might have it. Returns false if the new owners are too few for W.
+   */
+  #followAssignment(): boolean {
+    if (this.node.placements.of(this.order.request.key.partition).epoch === this.#epoch) return true;
+    const quorum = this.#currentQuorum();
+    if (!quorum.ok) return false;
+    this.#epoch = quorum.value.epoch;
+    this.#owners = this.order.request.placement.all;
+    this.#accumulator.ownersChanged(quorum.value.sets);
+    for (const owner of this.#owners)
+      if (owner !== this.node.self && !this.#sentTo.includes(owner)) this.#sendTo(owner);
+    return true;
+  }
+
+  /** The member, an owner or a fallback, has failed or is silent. The next fallback is asked to keep the state in its place. */
+  #replaceByFallback(name: string): void {
+    const owner = this.#hasResponded ? undefined : this.#accumulator.ownerOf(name);
     if (owner !== undefined && this.#accumulator.needsFallback(owner)) this.#askFallbackFor(owner);
   }
 
   /**
-   * Treats members that do not answer for a while as down, long before the deadline. Gossip may need longer than this
+   * Treats members that do not respond for a while as down, long before the deadline. Gossip may need longer than this
    * write to notice a dead member.
    */
-  #waitForSilence(now: number): void {
+  #watchForSilence(nowMs: number): void {
     if (!this.#fallbacks.isAllowed) return;
     const { clock, deadlines } = this.node;
     const { deadlineAtMs } = this.order.request;
-    const afterMs = Math.min(limits.fallbackAfterMs, (deadlineAtMs - now) / 4);
+    const afterMs = Math.min(limits.fallbackAfterMs, (deadlineAtMs - nowMs) / 4);
     if (afterMs <= 0) return;
-    this.#patience = deadlines.at(now + afterMs, () => {
+    this.#silenceTimer = deadlines.at(nowMs + afterMs, () => {
       const silent = this.#calls
-        .filter((call) => !(call instanceof SharedStore && call.isQueued(now, deadlineAtMs)))
+        .filter((call) => !(call instanceof SharedStore && call.isQueued(nowMs, deadlineAtMs)))
         .map(({ member }) => member);
       for (const name of silent) this.#accumulator.presumeSilent(name);
-      for (const name of silent) this.#replace(name);
-      if (!this.#answered) this.#waitForSilence(clock.monotonicMs());
+      for (const name of silent) this.#replaceByFallback(name);
+      if (!this.#hasResponded) this.#watchForSilence(clock.monotonicMs());
     });
   }
 
-  #waitForQuorum(nowMs: number): void {
+  #limitWaitForQuorum(nowMs: number): void {
     const waitMs = Math.min(limits.quorumWaitMs, (this.order.request.deadlineAtMs - nowMs) / 2);
-    this.#quorumWait = this.node.deadlines.at(nowMs + waitMs, () => {
-      this.#hasWaitedForQuorum = true;
-      this.#proceed();
+    this.#quorumTimer = this.node.deadlines.at(nowMs + waitMs, () => {
+      this.#isQuorumOverdue = true;
+      this.#respondIfDecided();
     });
   }
 
-  #proceed(): void {
-    if (this.#answered) return;
+  // Responding: acknowledge the write at W copies, or fail it.
+
+  /** The write is acknowledged here, as soon as the accumulator has counted W members with the state on disk. */
+  #respondIfDecided(): void {
+    if (this.#hasResponded) return;
     const { progress } = this.#accumulator;
-    if (progress === "impossible") this.#refuseSoon();
-    else if (progress !== "waiting" || (this.#hasWaitedForQuorum && this.#accumulator.received > 0)) this.#succeed();
+    if (progress === "impossible") this.#failSoon();
+    else if (progress === "done" || (this.#isQuorumOverdue && this.#accumulator.received > 0)) this.#acknowledge();
   }
 
-  #succeed(): void {
+  #acknowledge(): void {
     const { needed, received } = this.#accumulator;
     const fallbacks = this.order.sloppy ? this.#accumulator.fallbacks : 0;
-    this.#answer(ok({ value: this.#value as T, needed, received, fallbacks }));
+    this.#respond(ok({ value: this.#value as T, needed, received, fallbacks }));
   }
 
-  /** W is out of reach. Wait briefly for pending replies, so that the error reports the right `received`. */
-  #refuseSoon(): void {
+  /** W is out of reach. The driver waits briefly for the pending replies, so that the error says how many copies exist. */
+  #failSoon(): void {
     const atMs = this.node.clock.monotonicMs() + limits.failureGraceMs;
-    if (this.#accumulator.outstanding === 0) return this.#refuse();
-    if (this.#isLost || atMs >= this.order.request.deadlineAtMs) return;
-    this.#isLost = true;
+    if (this.#accumulator.outstanding === 0) return this.#fail();
+    if (atMs >= this.#failAtMs) return;
+    this.#failAtMs = atMs;
     this.#deadline.cancel();
-    this.#deadline = this.node.deadlines.at(atMs, () => this.#expire());
+    this.#deadline = this.node.deadlines.at(atMs, () => this.#stopWaiting());
   }
 
-  /**
-   * Too few members confirmed the write. Once it was sent, some may have it on disk anyway, so its effect is unknown.
-   */
-  #refuse(): void {
+  /** Too few members have confirmed the write. Once it was sent, some may have it on disk anyway, so its effect is unknown. */
+  #fail(): void {
     const { needed, received } = this.#accumulator;
-    const effect: Effect = this.#started ? "unknown" : "none";
+    const wasSent = this.#phase === "replicating";
+    const effect: Effect = wasSent ? "unknown" : "none";
     const full = this.#accumulator.count("full");
     if (full > this.#owners.length - needed) {
       const detail = `${full} of the key's ${this.#owners.length} replicas have no space`;
-      this.#answer(fail("storage-full", detail, effect, { needed, received }));
-      return;
+      return this.#respond(fail("storage-full", detail, effect, { needed, received }));
     }
     const busy = this.#accumulator.count("busy");
-    if (busy > 0 && received + busy >= needed) return this.#answer(tooBusy(busy, effect));
-    if (this.order.isOneEnough === true && this.#started && received > 0) return this.#succeed();
+    if (busy > 0 && received + busy >= needed) return this.#respond(tooBusy(busy, effect));
+    if (this.order.isOneEnough === true && wasSent && received > 0) return this.#acknowledge();
     const detail = `a write needs ${needed} of ${this.#owners.length} replicas and ${received} have it on disk; try again, or ask for fewer with w`;
-    this.#answer(fail("quorum-not-met", detail, effect, { needed, received }));
+    this.#respond(fail("quorum-not-met", detail, effect, { needed, received }));
   }
 
-  /** The deadline for the answer has passed, or, after the answer, that for the remaining replies. */
-  #expire(): void {
+  /** Gives up on the replies that are missing. Before the response, that fails the write. */
+  #stopWaiting(): void {
     for (const call of this.#calls.splice(0)) call.cancel();
-    if (!this.#answered) this.#refuse();
-    else this.#finish();
+    if (this.#hasResponded) this.#finish();
+    else this.#fail();
   }
 
-  #answer(outcome: Outcome<WriteResult<T>>): undefined {
-    this.#answered = true;
+  #respond(outcome: Outcome<WriteResult<T>>): undefined {
+    this.#phase = this.#phase === "preparing" ? "refused" : "draining";
     const { request } = this.order;
     request.answeredAtMs = this.node.clock.monotonicMs();
     if (request.isTold(request.answeredAtMs)) request.count(this.#accumulator.counted);
-    this.#patience?.cancel();
-    this.#quorumWait?.cancel();
+    this.#silenceTimer?.cancel();
+    this.#quorumTimer?.cancel();
     this.#deadline.cancel();
-    // From now on no further member is given the state.
     this.#body = NOTHING;
     this.done(outcome);
-    this.#waitForTheRest();
+    this.#drain();
   }
 
-  /**
-   * The client has its answer. Further replies only decide which owners need a hint, so the node waits briefly for
-   * them, and with limited memory.
-   */
-  #waitForTheRest(): void {
+  // Draining: wait for the remaining replies, and keep hints for the owners that lack the state.
+
+  /** Waits at most `hintWaitMs`, and not at all if too many writes are waiting already. */
+  #drain(): void {
     const { deadlines, hints, settings } = this.node;
-    const isOver = !this.#started || !settings.hints || (this.#calls.length === 0 && this.#own !== undefined);
-    this.#leaveWait = isOver ? undefined : hints.waits.enter(0);
-    if (this.#leaveWait === undefined) return this.#expire();
-    this.#deadline = deadlines.at(this.order.request.answeredAtMs + limits.hintWaitMs, () => this.#expire());
+    const isWorthWaiting = this.#phase === "draining" && settings.hints && !this.#hasAllReplies;
+    this.#leaveDraining = isWorthWaiting ? hints.waits.enter(0) : undefined;
+    if (this.#leaveDraining === undefined) return this.#stopWaiting();
+    this.#deadline = deadlines.at(this.order.request.answeredAtMs + limits.hintWaitMs, () => this.#stopWaiting());
   }
 
-  /**
-   * Keeps a hint for each owner that lacks the state and has no fallback. This node can deliver it later, because it
-   * has the state on its own disk.
-   */
   #finish(): void {
     this.#deadline.cancel();
-    this.#leaveWait?.();
-    this.#leaveWait = undefined;
-    // This node's own disk may answer last. Then this function runs again.
-    if (this.#isFinished || (this.#started && this.#own === undefined)) return;
-    this.#isFinished = true;
-    this.node.epochs.leave(this.#epochInFlight);
-    const { request } = this.order;
-    if (this.#own === "durable" && !this.#accumulator.isComplete) {
-      const missed = this.#owners.filter(
-        (owner) => owner !== this.node.self && !this.#owed.includes(owner) && !this.#accumulator.isStoredFor(owner),
+    this.#leaveDraining?.();
+    this.#leaveDraining = undefined;
+    // A hint needs this node's own copy. If its disk is the last to reply, that reply calls this method again.
+    if (this.#phase === "finished" || (this.#phase === "draining" && this.#ownStatus === undefined)) return;
+    this.#phase = "finished";
+    const { epochs, self } = this.node;
+    const { request, onSpread } = this.order;
+    epochs.leave(this.#inFlight);
+    if (this.#ownStatus === "durable" && !this.#accumulator.isComplete)
+      this.#hints.addAfterwards(
+        this.#owners.filter((owner) => owner !== self && !this.#accumulator.isStoredFor(owner)),
       );
-      this.node.hints.owe(request.key, missed);
-      if (missed.length > 0) this.#owed = [...this.#owed, ...missed];
-    }
-    this.node.hints.release(request.key.partition);
-    if (request.isTold(request.answeredAtMs)) this.#tellHints();
-    this.order.onSpread?.(this.#accumulator.isComplete);
+    this.#hints.close();
+    if (request.isTold(request.answeredAtMs))
+      request.hints = [...this.#accumulator.hinted, ...this.#hints.owners.map((owner) => ({ for: owner, on: self }))];
+    onSpread?.(this.#accumulator.isComplete);
     request.leave();
-  }
-
-  #tellHints(): void {
-    const hints = this.#accumulator.hinted;
-    for (const owner of this.#owed) hints.push({ for: owner, on: this.node.self });
-    this.order.request.hints = hints;
   }
 }
 
 const NOTHING = new Uint8Array();
 const NONE: readonly string[] = [];
-const NO_META: TakenHints["meta"] = [];
 
 const OWNERS_UNKNOWN = fail(
   "quorum-not-met",

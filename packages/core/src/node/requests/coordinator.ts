@@ -77,7 +77,7 @@ export class Coordinator {
   }
 
   get siblingWarnings(): number {
-    return this.#writes.siblingWarnings;
+    return this.#writes.versions.siblingWarnings;
   }
 
   get mergedUpdates(): number {
@@ -90,7 +90,7 @@ export class Coordinator {
   }
 
   get retiredActors(): number {
-    return this.#writes.retiredActors;
+    return this.#writes.versions.retiredActors;
   }
 
   get(request: Request, command: GetCommand, done: Reply<Got>): void {

@@ -1,19 +1,22 @@
 /** Gives a new version its change record, and marks it as a touch (decision 62). */
-import { computedHere, isOffloaded } from "../../base/computation.js";
+import { compute, computedHere, isOffloaded } from "../../base/computation.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
+import { waitFor, type Task } from "../../base/task.js";
 import { RECORD_CHANGES, type Recording } from "../../merging/write/patching.js";
 import { withReleases } from "../../merging/record/release-0.2.js";
 import { hasFoundNothing, type CausalContext } from "../../versions/context.js";
-import { isDead, newestStamp, type KeyState } from "../../versions/key-state.js";
+import { EMPTY_STATE, isDead, newestStamp, type KeyState } from "../../versions/key-state.js";
 import { seenVersions } from "../../versions/reading/seen-versions.js";
 import { withSharedExpiry } from "../../versions/shared-expiry.js";
 import { isExpired, type Extension, type Sibling, type Touch } from "../../versions/sibling.js";
 import { parseTouch } from "../../versions/touch.js";
 import type { VersionVector } from "../../versions/version-vector.js";
 import type { Request } from "../api/request.js";
+import type { PutPlan, VersionPlan } from "../plans/plans.js";
+import { recordOf } from "../replica/held.js";
 import type { RecentState } from "../replica/recent-states.js";
-import type { ExtensionParts } from "./collaborators.js";
-import type { VersionPlan } from "../plans/plans.js";
+import type { ExtensionParts, WriteParts } from "./collaborators.js";
+import type { Put } from "./write-order.js";
 
 interface Extended {
   readonly request: Request;
@@ -25,6 +28,37 @@ const NO_RULES = {};
 
 export function hasExtension({ plan }: Extended): boolean {
   return plan.changes !== undefined || (plan.touch !== undefined && plan.value !== undefined);
+}
+
+/**
+ * Returns the put's plan with its change record, if computing that record takes so long that a worker must do it. The record
+ * depends only on the put's context, so it can be computed before the key is locked. Short work is left to {@link extensionOf}.
+ * After three quarters of its remaining time, the put goes on without a change record.
+ */
+export function* recordChanges(node: WriteParts, put: Put): Task<PutPlan> {
+  const { request, plan } = put;
+  const { clock, putting, replica, states } = node;
+  if (states.primitives.offload === undefined || plan.changes !== "compare") return plan;
+  const changes = yield* waitFor<VersionPlan["changes"]>(undefined, (done) => {
+    let isOver = false;
+    let cancelWork: (() => void) | undefined;
+    const end = (result: VersionPlan["changes"]): void => {
+      if (isOver) return;
+      isOver = true;
+      deadline.cancel();
+      cancelWork?.();
+      done(result);
+    };
+    const deadline = putting.deadlines.at((clock.monotonicMs() + 3 * request.deadlineAtMs) / 4, () => end(undefined));
+    replica.read(request.key, (held) => {
+      if (isOver) return;
+      const record = recordOf(held);
+      const input = comparisonOf(node, put, record === undefined ? EMPTY_STATE : states.decode(record.body));
+      if (input === undefined || !isLongWork(node, input)) return end("compare");
+      cancelWork = compute(states.primitives, RECORD_CHANGES, input, (made) => end(made.ok ? made.value : undefined));
+    });
+  });
+  return { ...plan, changes };
 }
 
 /**
@@ -42,7 +76,7 @@ export function extensionOf(node: ExtensionParts, write: Extended, held: () => K
 }
 
 /** To compare with one version costs half as much as a merge. */
-export function isLongWork({ states }: ExtensionParts, input: Recording): boolean {
+function isLongWork({ states }: ExtensionParts, input: Recording): boolean {
   return isOffloaded(states.primitives, RECORD_CHANGES.weightOf(input) / (input.versions.length < 2 ? 2 : 1));
 }
 
@@ -54,7 +88,7 @@ export function touchOf({ plan, context }: Extended): Touch | undefined {
 }
 
 /** The new value, and what its writer had read. If that is forgotten, the record does not guess what the write has changed. */
-export function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
+function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, plan, context } = write;
   const { value, contentType, writer } = plan;
   if (value === undefined) return undefined;

@@ -25,7 +25,8 @@ import { receiptOf } from "../../../wire/operation-tag.js";
 import type { Reply } from "../../api/api.js";
 import type { FunctionParts } from "../collaborators.js";
 import type { DocumentPlan, VersionPlan } from "../../plans/plans.js";
-import type { WriteOrder, Writes } from "../../writes/put.js";
+import type { Writes } from "../../writes/put.js";
+import type { WriteOrder } from "../../writes/write-order.js";
 import type { Show } from "./documents.js";
 import type { Permits } from "./permits.js";
 import type { Rounds } from "./rounds.js";
@@ -81,7 +82,7 @@ export class ConditionalUpdates {
     if (version === undefined) return false;
     // The answer shows the state, with a context that serves the write too.
     request.wantsContext = false;
-    const fast = this.writes.fast({ request, plan: version, context, copies });
+    const fast = this.writes.versions.createFast({ request, plan: version, context, copies });
     if (fast === undefined) return false;
     const { confirmedStates, mergedUpdates, states } = this.node;
     const { body } = fast;
@@ -97,7 +98,7 @@ export class ConditionalUpdates {
       if (version.operation === undefined) confirmedStates.spread(key, states.copyOf(key, body).digest, isOnAllOwners);
       spread();
     };
-    this.writes.store({ request, w: plan.w, sloppy: plan.sloppy, onSpread }, fast, (outcome) => {
+    this.writes.replicateFast({ request, w: plan.w, sloppy: plan.sloppy, onSpread }, fast, (outcome) => {
       reply(outcome.ok ? ok(doneOf(outcome.value, this.show(key, body, outcome.value), fast.expiresAtMs)) : outcome);
       entry.leave();
     });

@@ -11,7 +11,7 @@ import type { Reply } from "../../api/api.js";
 import { checkPatch } from "../../plans/patch-check.js";
 import type { DocumentPlan } from "../../plans/plans.js";
 import type { WriteDone } from "../../quorums/put-driver.js";
-import type { WriteOrder } from "../../writes/put.js";
+import type { WriteOrder } from "../../writes/write-order.js";
 import type { Applied, Call } from "./call.js";
 import type { Rounds } from "./rounds.js";
 import { NOTHING_TO_FOLLOW } from "./versions-round.js";

@@ -16,7 +16,7 @@ import type { FunctionParts } from "../collaborators.js";
 import { kindRefusal } from "../../plans/kind-check.js";
 import type { Writes } from "../../writes/put.js";
 import type { Applied, Call } from "./call.js";
-import { attemptOn, orderOf } from "./new-versions.js";
+import { attemptOn, orderOf } from "./version-orders.js";
 import type { Settling } from "./settling.js";
 
 /** Its state must be stored at once. */
@@ -63,7 +63,7 @@ export class LoneCalls {
     if (!order.ok) return undefined;
     // The context is sealed below, where the answer to a document's write and the next read find it again.
     request.wantsContext = false;
-    const write = this.writes.fast(order.value);
+    const write = this.writes.versions.createFast(order.value);
     if (write === undefined) return undefined;
     mergedUpdates.met(key, state);
     const { body, expiresAtMs } = write;

@@ -7,7 +7,7 @@ import type { Reply } from "../../api/api.js";
 import { checkPatch } from "../../plans/patch-check.js";
 import type { PatchPlan } from "../../plans/plans.js";
 import type { WriteDone, WriteResult } from "../../quorums/put-driver.js";
-import type { WriteOrder } from "../../writes/put.js";
+import type { WriteOrder } from "../../writes/write-order.js";
 import type { Applied, Call } from "./call.js";
 import type { Rounds } from "./rounds.js";
 

@@ -23,7 +23,7 @@ import { LoneCalls } from "./lone-calls.js";
 import type { RoundPermit, Permits } from "./permits.js";
 import { isUnreached, livingOwners, readQuorumOrOne } from "./quorum-or-one.js";
 import { Settling, type Settled } from "./settling.js";
-import { reviveContexts } from "./new-versions.js";
+import { reviveContexts } from "./version-orders.js";
 import { VersionsRound, type Ahead, type Gathered, type Pending } from "./versions-round.js";
 
 interface Waiting extends Pending {

@@ -32,7 +32,7 @@ import { kindRefusal } from "../../plans/kind-check.js";
 import type { Writes } from "../../writes/put.js";
 import type { Applied, Call } from "./call.js";
 import { PASSED_ON_MAX } from "./confirmed-states.js";
-import { attemptOn, orderOf } from "./new-versions.js";
+import { attemptOn, orderOf } from "./version-orders.js";
 import { judgeRemembered } from "./remembered.js";
 import type { Settled } from "./settling.js";
 
@@ -98,7 +98,7 @@ export class VersionsRound {
     const own = recordOf(held);
     this.#stored = own?.body;
     const known = joined ?? (own && states.parse(own.body));
-    this.#change = known && writes.join(key, known, held);
+    this.#change = known && writes.versions.join(key, known, held);
     this.#local = { incomplete: held.kind === "unknown" && held.damaged, lifetime: undefined };
     this.#state = this.#change === undefined ? EMPTY_STATE : states.decode(this.#change.body);
     this.#firstState = this.#state;
@@ -355,10 +355,10 @@ export class VersionsRound {
       const order = orderOf(this.node, call, version, input, state, { name, passedOnMax });
       if (!order.ok) return order;
       const needs = { needsBody: at >= lastValue, isBounded };
-      const minted = this.writes.mint(order.value, state, change ?? this.#local, needs);
-      if (!minted.ok) return minted;
-      const { dot } = minted.value;
-      const sibling = minted.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
+      const created = this.writes.versions.create(order.value, state, change ?? this.#local, needs);
+      if (!created.ok) return created;
+      const { dot } = created.value;
+      const sibling = created.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
       // A touch may yield to a delete at once.
       if (sibling === undefined) continue;
       const { stamp, replaced } = sibling;
@@ -366,8 +366,8 @@ export class VersionsRound {
       const receipts = replaced === undefined ? [] : decodePast(replaced).slice(0, most);
       if (name !== undefined) unwritten = undefined;
       last = { dot, receipts: [...receipts, ...(last?.receipts ?? [])] };
-      state = withReplaced(minted.value.state, dot, undefined);
-      change = minted.value.change;
+      state = withReplaced(created.value.state, dot, undefined);
+      change = created.value.change;
       if (version.replaces === made.versions.at(-1)?.replaces)
         context = { vector: context?.vector.union(sibling.clock) ?? sibling.clock, stamp };
     }

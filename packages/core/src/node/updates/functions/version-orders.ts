@@ -14,7 +14,7 @@ import type { OperationTag } from "../../../wire/messages.js";
 import type { FunctionParts } from "../collaborators.js";
 import type { VersionPlan } from "../../plans/plans.js";
 import { isTooLarge, keepsRecord, tooLarge, ttlOf } from "../../plans/write-plan.js";
-import type { WriteOrder } from "../../writes/put.js";
+import type { WriteOrder } from "../../writes/write-order.js";
 import type { Call } from "./call.js";
 
 const NOTHING = new Uint8Array();
