@@ -1,7 +1,8 @@
 /**
- * Anti-entropy (Dynamo §4.7, decision 21): decides when this node compares its hash trees with which member. It
- * compares with every member that owns one of the same partitions: at an interval, on request, and soon after the
- * member has returned. There is one exchange at a time (exchange.ts).
+ * Anti-entropy (Dynamo §4.7, decision 21): decides when this node compares its Merkle trees with which member. It
+ * compares with every member that owns one of the same partitions: at an interval, on request, and soon after that
+ * member has come back up. One comparison, with the repair that follows, is called an *exchange* (exchange.ts). A node
+ * takes part in only one at a time.
  */
 import { Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -37,9 +38,11 @@ export class AntiEntropy {
   readonly #rng: Rng;
   readonly #writer: Writer;
   readonly #service: ExchangeService;
-  /** Members to compare with, and the time from which the exchange is due. */
+  /**
+   * The members with which an exchange is planned, each with the time from which it may begin, on the monotonic clock.
+   */
   readonly #due = new Map<string, number>();
-  /** By member: how many exchanges in a row have failed, or found it busy. */
+  /** For each member, how many consecutive exchanges with it have failed or found it busy. */
   readonly #tries = new Map<string, number>();
   /** Members that seemed dead at the last check. */
   readonly #away = new Set<string>();
@@ -101,7 +104,7 @@ export class AntiEntropy {
     };
   }
 
-  /** Answers a member that has begun an exchange with this node. */
+  /** Responds to a request from a member that has begun an exchange with this node. */
   handle(request: ExchangeQuestion, from: string, answer: (message: Message) => void): void {
     this.#scope.start(this.#service.answer(request, from), (reply) => {
       this.#count(reply);
@@ -109,7 +112,11 @@ export class AntiEntropy {
     });
   }
 
-  /** Notes which exchanges become due, also while one runs. If anti-entropy is turned off, only requested ones do. */
+  /**
+   * The background task that schedules exchanges: with all other owners at an interval, and with each member that has
+   * come back up. It keeps doing so while an exchange is running. If anti-entropy is turned off, only the exchanges
+   * that an operator requests take place.
+   */
   *#plan(): Task {
     const { settings, clock } = this.#options.environment;
     for (;;) {
@@ -126,7 +133,10 @@ export class AntiEntropy {
     }
   }
 
-  /** A member that has returned has missed writes, so an exchange with it is due soon. */
+  /**
+   * Schedules an exchange with each member that has come back up since the last check, because it has probably missed
+   * writes.
+   */
   #noteReturned(): void {
     const { environment, membership } = this.#options;
     const { self, clock } = environment;
@@ -140,7 +150,8 @@ export class AntiEntropy {
   /** The members with which an exchange may begin now. */
   #ready(): string[] {
     const { environment, trees } = this.#options;
-    // An exchange leaves out partitions without a tree, so a repair that was requested soon after the start would skip them.
+    // Wait until all Merkle trees are built. An exchange leaves out partitions without a tree, so a repair that is
+    // requested soon after the start would otherwise skip them.
     if (this.#current !== undefined || this.#service.isBusy || trees.lacksTrees) return [];
     const now = environment.clock.monotonicMs();
     return [...this.#due].filter(([, fromMs]) => fromMs <= now).map(([name]) => name);
@@ -151,7 +162,7 @@ export class AntiEntropy {
     for (;;) {
       let ready: string[];
       while ((ready = this.#ready()).length === 0) yield* this.#mayBegin.wait(IDLE);
-      // At random, because otherwise all members would begin with the same one.
+      // The peer is chosen at random, because otherwise all members would begin with the same one.
       const peer = this.#rng.pick(ready);
       this.#due.delete(peer);
       const exchange = (this.#current = new Exchange(this.#exchangeParts, peer));

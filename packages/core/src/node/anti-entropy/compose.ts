@@ -1,4 +1,7 @@
-/** Creates the parts that repair replicas without requests: hash trees, their exchanges, the scrub, and the repair of damaged records. */
+/**
+ * Creates the parts that repair replicas in the background: the Merkle trees, their comparison with other members, the
+ * scrub, and the repair of damaged records.
+ */
 import { Forest } from "../../merkle/forest.js";
 import type { NodeStats } from "../api/node-stats.js";
 import type { Jobs } from "../jobs.js";
@@ -23,7 +26,10 @@ export interface Repair {
   stats(): Pick<NodeStats, Counted>;
 }
 
-/** The trees are created first, because the replica updates them, and the other parts need the replica. */
+/**
+ * Creates the keeper of the Merkle trees. This is separate from `composeRepair`, because it must exist before the
+ * replica, which updates the trees, while the other parts need the replica.
+ */
 export function composeTrees(
   jobs: Jobs,
   { environment, storage, placements }: Pick<RepairOptions, "environment" | "storage" | "placements">,

@@ -1,6 +1,7 @@
 /**
- * Answers another owner that compares its hash trees with this node's. A node takes part in only one exchange at a
- * time. Otherwise two members could repair the same keys with a third one at the same time, and send each state twice.
+ * The responding side of an anti-entropy exchange, in which another owner compares its Merkle trees with this node's. A
+ * node takes part in only one exchange at a time. Otherwise two members could repair the same keys on a third one at
+ * the same time, and each state would be sent twice.
  */
 import { equalBytes } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -19,7 +20,10 @@ export type ExchangeQuestion = Exclude<ExchangeRequest, { readonly kind: "repair
 export interface ExchangeServiceOptions extends SharedPartitionsOptions {
   readonly environment: Environment;
   readonly store: ExchangeStore;
-  /** The exchange that this node has begun, if there is one. `isComparing`: it has found no difference yet. */
+  /**
+   * Returns the exchange that this node has begun itself, if there is one. `isComparing` is true as long as that
+   * exchange has found no difference.
+   */
   readonly own: () => { readonly peer: string; readonly isComparing: boolean } | undefined;
   /** Called when an exchange has changed the state of a key on this node. */
   readonly onRepaired: () => void;
@@ -84,8 +88,9 @@ export class ExchangeService {
   }
 
   /**
-   * Whether this node accepts an exchange with `from`. If both have begun one with each other at the same time, that of
-   * the member with the smaller name continues.
+   * Whether this node accepts an exchange that the member `from` wants to begin. It refuses if it takes part in another
+   * one. If the two nodes have begun an exchange with each other at the same time, the one begun by the member with the
+   * smaller name continues.
    */
   #admits(from: string): boolean {
     const { environment, own } = this.#options;
@@ -99,7 +104,11 @@ export class ExchangeService {
     if (this.#foreign?.peer === from) this.#foreign.untilMs = clock.monotonicMs() + limits.exchangeSilenceMs;
   }
 
-  /** Answers one step of the descent. A question without nodes ends the exchange, and an answer without nodes gives it up. */
+  /**
+   * Responds to one step of the other member's descent through the Merkle tree: for each tree node in the request, it
+   * returns how this node's tree compares, or the keys below that tree node. A request without tree nodes ends the
+   * exchange. An empty response means that this node has given the exchange up.
+   */
   *#branch({ nodes }: MessageOf<"branch">, from: string): Task<BranchedNode[]> {
     const { trees, store } = this.#options;
     const exchange = this.isBusy && this.#foreign?.peer === from ? this.#foreign : undefined;
@@ -118,7 +127,10 @@ export class ExchangeService {
     return yield* all(nodes.map(withKeys));
   }
 
-  /** Merges the other side's states. The reply has those to which this node has added something, and the wanted ones. */
+  /**
+   * Merges the states that the other side has sent. The reply contains the merged state of each key for which this node
+   * had something that the sender lacked, and the states of the keys whose hashes are in `wanted`.
+   */
   *#merge({ states, wanted }: MessageOf<"merge">, from: string): Task<Message> {
     const { store, onRepaired } = this.#options;
     const outcomes = yield* store.merge(from, states);

@@ -1,4 +1,7 @@
-/** This node's records as an exchange needs them: read by hash, as hash trees name them, and merged with the states that the other side sends. */
+/**
+ * Access to this node's records for an anti-entropy exchange: reads them by hash, which is how Merkle trees identify
+ * keys, and merges the states that the other side sends.
+ */
 import { partitionOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { wait, type Task } from "../../base/task.js";
@@ -23,14 +26,17 @@ export interface ExchangeStoreOptions {
   readonly trees: TreeKeeper;
 }
 
-/** What became of a state that the other side sent. */
+/** The result of merging one state that the other side of an exchange has sent. */
 export interface MergedState {
   readonly given: NamedState;
-  /** `refused`: this node or the other one does not own the key, or the bytes are no state. */
+  /**
+   * Whether the merged state was stored. It is `refused` if one of the two nodes does not own the key, or if the state
+   * is malformed.
+   */
   readonly status: StoredStatus;
-  /** The state that is here now: the given bytes themselves when this node had nothing to add. */
+  /** The key's state on this node after the merge. It equals the received bytes if this node had nothing to add. */
   readonly body: Uint8Array;
-  /** The state here is another one than before. */
+  /** Whether the merge has changed the key's state on this node. */
   readonly changed: boolean;
 }
 
@@ -41,7 +47,10 @@ export class ExchangeStore {
     this.#options = options;
   }
 
-  /** The keys below a prefix that lies within one partition, in the order of their hashes, up to {@link LISTED_KEYS_MAX} of them. */
+  /**
+   * Returns the hashes and digests of the keys below a node of the Merkle tree, in the order of their hashes, and at
+   * most {@link LISTED_KEYS_MAX}. The tree node's hash `prefix` must lie within one partition.
+   */
   keysUnder(prefix: Prefix): Task<readonly KeyDigest[]> {
     const { storage, trees } = this.#options;
     const { from, to } = hashesUnder(prefix);
@@ -67,7 +76,10 @@ export class ExchangeStore {
     return digests;
   }
 
-  /** The states at these hashes, until they fill a batch. `complete`: every state that is here and can be read is among them. */
+  /**
+   * Reads the states of the keys with these hashes, and stops when they fill one message. `complete` is false if it has
+   * stopped early for that reason.
+   */
   *statesAt(hashes: readonly bigint[]): Task<{ readonly states: readonly NamedState[]; readonly complete: boolean }> {
     const { replica } = this.#options;
     const states: NamedState[] = [];
@@ -86,7 +98,10 @@ export class ExchangeStore {
     return { states, complete: true };
   }
 
-  /** Merges states that the member `from` has sent into this node's records. Ends when all are on disk, or known not to be. */
+  /**
+   * Merges states that the member `from` has sent into this node's records. Ends when each state is on disk or has
+   * failed.
+   */
   *merge(from: string, arrived: readonly NamedState[]): Task<readonly MergedState[]> {
     const { placements, replica, states } = this.#options;
     const outcomes: MergedState[] = [];
@@ -96,7 +111,8 @@ export class ExchangeStore {
         done();
       };
       const key = placements.keyOf(given.id);
-      // An exchange is about partitions that both own. A member that errs may send others (I165).
+      // An exchange only covers partitions that both nodes own. States of other partitions are refused, so that a
+      // faulty member can harm only its own (I165).
       const isShared = placements.isOwner(key.partition) && placements.of(key.partition).all.includes(from);
       const state = isShared ? states.receive(given.body) : undefined;
       if (state === undefined) {
@@ -115,7 +131,10 @@ export class ExchangeStore {
   }
 }
 
-/** Works on all keys of a batch at once. Unlike `all`, it starts no task for each key. */
+/**
+ * Runs `work` on all items concurrently, and ends when all have finished. Unlike `all`, it does not create a task for
+ * each item.
+ */
 function forAll<T>(items: readonly T[], work: (item: T, done: () => void) => void): Task {
   return wait((done) => {
     let left = items.length;

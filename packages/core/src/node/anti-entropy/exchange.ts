@@ -1,7 +1,8 @@
 /**
- * One exchange with another owner, on the side that begins it (Dynamo §4.7, decision 21). It compares one sum over all
- * partitions that both own, and descends to the keys that differ (merkle/descent.ts). After a pause it compares these
- * keys again, and repairs those that still differ.
+ * One anti-entropy exchange with another owner, on the side that begins it (Dynamo §4.7, decision 21). It first
+ * compares a single checksum over all partitions that both nodes own. If that differs, it descends the Merkle trees to
+ * the keys that differ (merkle/descent.ts). After a pause it compares these keys again, and repairs those that still
+ * differ.
  */
 import { limits } from "../../base/limits.js";
 import { all, sleep, type Task } from "../../base/task.js";
@@ -25,7 +26,7 @@ import { sharedWith, type SharedPartitionsOptions } from "./shared-partitions.js
  */
 export interface Ending {
   readonly outcome: "same" | "repaired" | "busy" | "failed";
-  /** Why it failed. */
+  /** The reason, if the exchange has failed. */
   readonly why?: string;
 }
 
@@ -37,15 +38,21 @@ export interface ExchangeParts extends SharedPartitionsOptions, RepairParts {
   readonly onSend: (message: Message) => void;
 }
 
-/** How often the two sides may disagree about the partitions that both own. Such a difference lasts only moments. */
+/**
+ * How many times an exchange repeats its first request if the two sides disagree about which partitions both own. Such
+ * a disagreement lasts only moments.
+ */
 const SET_TRIES_MAX = 2;
-/** An empty question tells the other side that the exchange has ended. Otherwise it would wait for its time-out. */
+/**
+ * A `branch` request without tree nodes, which tells the other side that the exchange has ended. Otherwise that side
+ * would stay busy until its timeout.
+ */
 const FAREWELL = { kind: "branch", nodes: [] } as const;
 
 export class Exchange {
   readonly #parts: ExchangeParts;
   #partitions: PartitionSet;
-  /** True until the sums are known to differ. */
+  /** True until the two sides' checksums over all shared partitions are known to differ. */
   isComparing = true;
   /** The number of keys that differed in both comparisons, and how many of them were changed on this node. */
   differing = 0;
@@ -73,11 +80,15 @@ export class Exchange {
     return ending;
   }
 
-  /** Gives undefined if the sums differ, and the other side is ready for the descent. */
+  /**
+   * Agrees with the other side on the partitions to compare, and compares the checksum over all of them. Returns how
+   * the exchange has ended, or undefined if the checksums differ and the other side is ready to descend the trees.
+   */
   *#compareSums(): Task<Ending | undefined> {
     const { environment, trees } = this.#parts;
     for (let tries = 0; !this.#partitions.isEmpty; tries++) {
-      // The hash of the set is enough, unless the other side has named other partitions.
+      // The first request has only a hash of the set of partitions. The set itself is sent only if the other side turns
+      // out to have a different one.
       const set = tries === 0 ? undefined : this.#partitions.bytes;
       const sum = trees.forest.sum(this.#partitions, ROOT);
       const setHash = environment.primitives.hash64(this.#partitions.bytes);
@@ -92,7 +103,10 @@ export class Exchange {
     return { outcome: "same" };
   }
 
-  /** Descends until enough differing keys are found, repairs them, and goes on until the whole tree is compared. */
+  /**
+   * Descends the Merkle trees until a batch of differing keys is found, repairs those keys, and continues until the
+   * whole tree has been compared.
+   */
   *#descendAndRepair(): Task<Ending> {
     const { trees, budget, epochs } = this.#parts;
     const descent = new Descent(trees.forest, this.#partitions);
@@ -113,7 +127,8 @@ export class Exchange {
         if (differences === undefined) return failed("no answer to the second look");
         this.differing += differences.length;
 
-        // A state that is read now may be sent much later. Until then, no tombstone that covers it may be removed (I50).
+        // A state that is read now may be sent much later. It counts as in flight until the exchange ends, so that no
+        // tombstone that covers it is removed meanwhile (I50).
         epoch ??= epochs.enter();
         const why = yield* repairInBatches(this.#parts, this.peer, (message) => this.#ask(message), differences);
         if (why !== undefined) return failed(why);
@@ -131,7 +146,8 @@ export class Exchange {
     const mine = yield* store.keysUnder(prefix);
     const { from } = partitionsUnder(prefix, trees.forest.partitionBits);
     const differences = this.#partitions.has(from) ? differencesOf(...comparable(mine, theirs)) : [];
-    // The sums differ, but the keys do not. Either a key was written at this moment, or this node's tree is wrong.
+    // The leaf's checksums differ, but its keys do not. Either a key was just being written, or this node's tree is
+    // wrong, so have the tree checked.
     if (differences.length === 0) trees.checkNode(from, prefix);
     found.push(...differences);
   }
@@ -162,7 +178,10 @@ function failed(why: string): Ending {
   return { outcome: "failed", why };
 }
 
-/** Cuts both lists at the same hash. A list with {@link LISTED_KEYS_MAX} keys may be incomplete behind its last key. */
+/**
+ * Truncates both sides' lists of keys to the range of hashes for which both are complete. A list with
+ * {@link LISTED_KEYS_MAX} keys may have been cut off after its last key.
+ */
 function comparable<T extends { readonly hash: bigint }>(mine: readonly T[], theirs: readonly T[]): [T[], T[]] {
   const end = [mine, theirs]
     .filter((list) => list.length >= LISTED_KEYS_MAX)

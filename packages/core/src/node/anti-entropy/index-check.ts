@@ -1,6 +1,7 @@
 /**
- * Checks the store's index: compares its digests with the records that the scrub reads. Hash trees are built from the
- * index, so this checks them against the data too (I45). A difference counts only if it is still there after a pause.
+ * Checks the store's index: compares its digests with the records that the scrub reads. The Merkle trees are built from
+ * the index, so this also checks them against the data (I45). A difference counts only if it is still there after a
+ * pause.
  */
 import { all, sleep, wait, type Task } from "../../base/task.js";
 import type { KeyDigest } from "../../merkle/descent.js";
@@ -9,7 +10,10 @@ import type { Environment } from "../environment.js";
 import { treeDigest } from "../replica/index-entry.js";
 import type { Replica } from "../replica/replica.js";
 
-/** Long enough for writes to end that ran during the first comparison. */
+/**
+ * The pause before a record whose digest differs from the index is compared again. It is long enough for a concurrent
+ * write, which may have caused the difference, to end.
+ */
 const SECOND_LOOK_MS = 1_000;
 
 export interface IndexCheckOptions {
@@ -29,7 +33,10 @@ export class IndexCheck {
     this.#options = options;
   }
 
-  /** Takes the records that were just read: all readable ones of the partition in this range of hashes. */
+  /**
+   * Compares records with the store's index. `read` has the digests of all readable records of the partition in this
+   * range of hashes, which the scrub has just read.
+   */
   *compare(partition: number, fromHash: bigint, toHash: bigint, read: readonly KeyDigest[]): Task {
     const indexed = yield* this.#indexed(partition, fromHash, toHash);
     const differing = read.filter(({ hash, digest }) => indexed.get(hash) !== digest);

@@ -32,7 +32,10 @@ import { gather, spend } from "../rpc/waits.js";
 type Coverage = "all" | "readable" | "partial";
 
 interface Damaged {
-  /** The id is empty until another owner has told it: a scan finds only the hash of a damaged key. */
+  /**
+   * The damaged key. Its `id` may be empty at first, because a scan finds only the hash of a damaged record. It is then
+   * taken from another owner's record.
+   */
   key: KeyId;
   tries: number;
 }
@@ -68,14 +71,20 @@ export class RecordRepair {
   readonly #scope: Scope;
   /** The hashes of the records whose repair is not over. */
   readonly #pending = new Set<bigint>();
-  /** Those of them that do not wait for a retry, in order. */
+  /**
+   * The damaged records that are ready for an attempt at repair, in order. Those that wait for a retry are not in this
+   * queue.
+   */
   readonly #queue: Damaged[] = [];
   readonly #queued = new Signal();
-  /** The number of repaired records, and of those for which no intact copy was left, so that writes may be lost. */
+  /**
+   * `healed` counts the repaired records. `lost` counts those for which no intact copy was left, so that writes may be
+   * lost.
+   */
   healed = 0;
   lost = 0;
 
-  /** Works from now on, because a read may find damage before the node has started. */
+  /** Starts the repair task immediately, because a read may find damage before the node has finished starting. */
   constructor(options: RecordRepairOptions, scope: Scope) {
     this.#options = options;
     this.#scope = scope;
@@ -94,7 +103,7 @@ export class RecordRepair {
     if (this.#pending.size >= limits.damagedKeysMax) return onTooMany(key.partition);
     this.#pending.add(key.hash);
     this.#queue.push({ key: { ...key, id: key.id.slice() }, tries: 0 });
-    // Later, because the caller may be in the middle of a read or a scan.
+    // The repair is started from a timer, because the caller may be in the middle of a read or a scan.
     this.#scope.after(0, () => this.#queued.wake());
   }
 
@@ -104,7 +113,8 @@ export class RecordRepair {
     for (;;) {
       yield* this.#queued.until(IDLE, () => this.#queue.length > 0);
       const damaged = this.#queue.shift() as Damaged;
-      // The other owners' states count as in flight until they are merged, so that no tombstone is removed before (I50).
+      // The other owners' states count as in flight until they are merged here, so that no tombstone that covers them
+      // is removed meanwhile (I50).
       const epoch = epochs.enter();
       try {
         yield* spend(budget, "repair", limits.recordRepairBytes);
@@ -128,7 +138,10 @@ export class RecordRepair {
     return noteFailure(`a record of partition ${damaged.key.partition} is not repaired yet: ${retryReason}`);
   }
 
-  /** Only the key's hash is known. Another owner's record with this hash contains the key. */
+  /**
+   * Repairs a damaged record of which only the hash is known. It first asks the other owners for their record with this
+   * hash, to learn the key's id.
+   */
   *#identifyAndRepair(damaged: Damaged): Task<RetryReason> {
     const { key } = damaged;
     const { replies, coverage } = yield* this.#askOthers(key, { kind: "merge", states: [], wanted: [key.hash] });
@@ -148,7 +161,8 @@ export class RecordRepair {
     if (!isDamaged(held)) return void this.healed++;
     const { others, alive } = this.#othersOf(key);
     const areAllUp = alive.length === others.length;
-    // A readable record was merged with the owners that are up. It can only lack what the others have.
+    // If the record is readable again, an earlier attempt has already merged the states of the owners that are up. What
+    // it may still lack is on the owners that are down, so wait for them.
     if (recordOf(held) !== undefined && !areAllUp) return "another owner is down";
     const mayEnd = !isRegister(key.id) || (areAllUp && (yield* this.#outbid(key, others)));
 
@@ -170,7 +184,11 @@ export class RecordRepair {
     return undefined;
   }
 
-  /** A register's record may have been a vote. It stays incomplete until no round that counted on that vote can succeed. */
+  /**
+   * Makes the other owners promise a new consensus term, and returns whether that has succeeded. The damaged record of
+   * a register may have been a vote that this node has now forgotten. The record must stay incomplete until no round
+   * that has counted that vote can succeed.
+   */
   *#outbid({ partition }: KeyId, others: readonly string[]): Task<boolean> {
     const { outbidding } = this.#options;
     const result = yield* waitFor<Outbidden>("the other owners' promises", (done) =>
@@ -190,8 +208,8 @@ export class RecordRepair {
   }
 
   /**
-   * Removes the damaged record. No other owner has a state of the key that it can read, so this is the same as merging
-   * the key from all of them.
+   * Removes a damaged record for which no other owner has a readable state, and reports it as lost. An absent key is
+   * what merging the states of all other owners would give.
    */
   *#remove(key: KeyId): Task<RetryReason> {
     const isRemoved = yield* wait<boolean>((done) => {

@@ -23,7 +23,10 @@ export interface RepairParts {
   readonly onRepaired: () => void;
 }
 
-/** `ask` sends a request to `peer`. Gives the reason why the repair ended early, or undefined if all batches are done. */
+/**
+ * Repairs the keys that differ between this node and `peer`. `ask` sends a request to that peer. Returns the reason why
+ * the repair has ended early, or undefined if all batches are done.
+ */
 export function* repairInBatches(
   { placements, budget, store, onRepaired }: RepairParts,
   peer: string,
@@ -38,8 +41,8 @@ export function* repairInBatches(
     const held = batch.filter(({ mine }) => mine !== NO_DIGEST);
     const { states } = yield* store.statesAt(held.map(({ hash }) => hash));
     const sent = hashesOf(states);
-    // A full batch leaves the remaining states to the next one. If the batch is not full, the missing states could
-    // not be read on this node, so those of the other side are requested.
+    // Some of this node's states may be missing from `states`. If the message is full, they go into a later batch.
+    // Otherwise they could not be read here, so the other side's states are requested instead.
     const isFull = bytesOf(states) >= limits.repairBytesAtOnce;
     if (isFull) left.push(...held.filter(({ hash }) => !sent.has(hash)));
     const wanted = batch
@@ -55,7 +58,8 @@ export function* repairInBatches(
     for (const { changed } of outcomes) if (changed) onRepaired();
     if (outcomes.some(({ status }) => status !== "durable")) return "this store took not all that came";
     if (reply.kept < states.length) return "the other side's store took not all that was sent";
-    // If the reply had no room for all wanted states, a later batch asks for the others. Any digest stands for theirs.
+    // If the reply had no room for all wanted states, a later batch asks for the rest. `theirs: 1n` is a placeholder,
+    // since it only matters that the other side has some state.
     const came = hashesOf(reply.states);
     const missing = reply.complete || came.size === 0 ? [] : wanted.filter((hash) => !came.has(hash));
     left.push(...missing.map((hash) => ({ hash, mine: NO_DIGEST, theirs: 1n })));

@@ -1,6 +1,7 @@
 /**
- * Reads all records slowly, again and again, to find damage while other owners still have an intact copy to repair it
- * from (I49), and compares them with the order. Some time after a start it continues its round, or begins one (I573).
+ * The scrub: reads all records slowly, again and again, to find damage while other owners still have an intact copy to
+ * repair it from (I49). It also checks the records against the store's index and the sorted index. It saves its
+ * position, and continues from there some time after a restart (I573).
  */
 import { u64At, Writer } from "../../base/bytes.js";
 import { keyIdOfBytes, partitionOf, type KeyId } from "../../base/key-id.js";
@@ -34,7 +35,7 @@ export class Scrub {
   readonly #pacing: Pacing;
   #savedAtMs = 0;
   #hasPosition = false;
-  /** Whether a record that was checked in the last step lacked an entry. */
+  /** Whether a record in the previous step of the scrub lacked one of its entries in the sorted index. */
   #wasLacking = false;
   /** The number of records read. */
   records = 0;
@@ -72,7 +73,10 @@ export class Scrub {
     }
   }
 
-  /** The replica reports each damaged record that it reads or decodes, so reading is all that its repair needs. */
+  /**
+   * Reads and checks a partition's records, from the hash `first` on. Nothing here handles a damaged record, because
+   * the replica reports it for repair when it is read or decoded.
+   */
   *#readRecords(partition: number, first: bigint): Task {
     const { environment, replica, onUnreadable } = this.#options;
     const found: (KeyId & KeyDigest)[] = [];
@@ -90,14 +94,18 @@ export class Scrub {
       const read = found.splice(0);
       const last = read.at(-1);
       if (last === undefined) continue;
-      // In a task of its own, so that the scrub does not wait for the second comparison.
+      // The check of the index runs as a separate task, because it may pause before it compares a record again, and the
+      // scrub should not wait for that.
       this.#scope.start(this.#indexCheck.compare(partition, step.from, step.next ?? HASH_MAX, read));
       if (environment.clock.monotonicMs() - this.#savedAtMs >= SAVE_INTERVAL_MS) this.#save(last.hash);
       yield* this.#addMissingEntries(read);
     }
   }
 
-  /** Each entry costs a seek. So this checks one record of a step, and all of them for as long as it finds some lacking. */
+  /**
+   * Adds the entries that these keys lack in the sorted index. Checking an entry costs a disk seek, so normally only
+   * one sample key is checked. All keys are checked if the sample lacks an entry, or if a key in the previous step did.
+   */
   *#addMissingEntries(keys: readonly KeyId[]): Task {
     const { environment, entryCheck } = this.#options;
     const sample = keys[Math.floor(environment.clock.monotonicMs()) % keys.length] as KeyId;
@@ -107,8 +115,10 @@ export class Scrub {
   }
 
   /**
-   * A round ends with the entries that are counted, but that the reaper meets never, or only after the time for retries. A stale one
-   * would falsify the counts for so long.
+   * Removes the entries of the sorted index that no longer match their record, as the last step of each scrub. It
+   * checks the entries from which conflicts and expired keys are counted, except those that the reaper will check soon.
+   * The reaper visits the others never, or only when the time for retries has passed, and a stale one would falsify the
+   * counts until then.
    */
   *#removeStaleEntries(): Task {
     const { environment, storage, entryCheck } = this.#options;
@@ -131,7 +141,7 @@ export class Scrub {
       }
   }
 
-  /** The hash that an unfinished round has reached, or 0. */
+  /** Returns the hash that an unfinished scrub had reached before the restart, or 0. */
   #savedPosition(): Task<bigint> {
     const { environment, storage } = this.#options;
     return wait((done) =>

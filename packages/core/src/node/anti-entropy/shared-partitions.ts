@@ -1,6 +1,6 @@
 /**
- * The partitions that this node can compare with another member: both own them, and this node has all their data and
- * their hash trees.
+ * Finds the partitions that this node can compare with another member: both own them, and this node has all their data
+ * and their Merkle trees.
  */
 import { PartitionSet } from "../../merkle/partition-set.js";
 import type { Placements } from "../membership/placement/placements.js";

@@ -1,7 +1,7 @@
 /**
- * Keeps a hash tree for each partition that this node owns (I45, decision 21). Trees are built from the store's index,
- * one after the other, while the node serves requests. Trees that may be wrong, or have become too small, are built
- * again. This reads no values.
+ * Keeps a Merkle tree for each partition that this node owns (I45, decision 21). Trees are built from the store's
+ * index, one after the other, while the node serves requests. Trees that may be wrong, or have become too small, are
+ * built again. This reads no values.
  */
 import { IDLE, Signal, type Task } from "../../base/task.js";
 import type { Forest } from "../../merkle/forest.js";
@@ -18,7 +18,10 @@ export const WRONG_TREE = "a Merkle tree did not match the store; it was rebuilt
 
 /** A wrong tree is built anew after this delay, together with others that are wrong by then. */
 const REBUILD_DELAY_MS = 100;
-/** Up to this size, a doubt about one node has the whole tree checked. */
+/**
+ * If one node of a Merkle tree looks wrong, a tree with up to this many keys is checked completely. In a larger tree,
+ * only that node is checked.
+ */
 const SMALL_TREE_KEYS = 5_000;
 
 export interface TreeKeeperOptions {
@@ -29,7 +32,7 @@ export interface TreeKeeperOptions {
   readonly isOwned: (partition: number) => boolean;
 }
 
-/** A scan of the index: for a partition's tree, or for the keys below one of its nodes. */
+/** A scan of the store's index that builds a partition's whole Merkle tree, or only the part below `node`. */
 interface Build {
   readonly partition: number;
   readonly node?: Prefix;
@@ -37,7 +40,10 @@ interface Build {
 
 export class TreeKeeper implements TreesToKeep {
   readonly #due = new Set<number>();
-  /** Partitions whose trees have full leaves, and single nodes that are to be compared with the index. */
+  /**
+   * The partitions in which part of the Merkle tree must be rebuilt from the index: a leaf that has too many keys, or a
+   * tree node that looks wrong. `#doubted` has that tree node for each partition.
+   */
   readonly #deepening = new Set<number>();
   readonly #doubted = new Map<number, Prefix>();
   readonly #options: TreeKeeperOptions;
@@ -53,7 +59,7 @@ export class TreeKeeper implements TreesToKeep {
     this.#pacing = new Pacing(options.clock, INDEX_PACE);
   }
 
-  /** Builds one tree at a time. It must run before the first call that asks for a tree. */
+  /** The background task that builds the trees, one at a time. It must be started before any tree is requested. */
   *run(): Task {
     for (;;) {
       yield* this.#hasWork.wait(IDLE);
@@ -66,7 +72,10 @@ export class TreeKeeper implements TreesToKeep {
     return this.#options.forest;
   }
 
-  /** Whether an owned partition has no usable tree at the moment. An exchange that began now would leave it out. */
+  /**
+   * Whether an owned partition has no usable Merkle tree at the moment. An anti-entropy exchange that began now would
+   * leave that partition out.
+   */
   get lacksTrees(): boolean {
     const { forest } = this.#options;
     if (this.#building !== undefined && !forest.has(this.#building)) return true;
@@ -95,7 +104,10 @@ export class TreeKeeper implements TreesToKeep {
     else if (tree?.hasFullLeaves === true) this.#deepen(partition);
   }
 
-  /** An exchange needs the tree of an owned partition: starts to build it, if this has not begun. */
+  /**
+   * Called when an anti-entropy exchange needs the tree of an owned partition. Starts to build it, unless it exists or
+   * is being built.
+   */
   want(partition: number): void {
     const { forest } = this.#options;
     if (!forest.has(partition) && !forest.isBuilding(partition)) this.check(partition);
@@ -115,7 +127,11 @@ export class TreeKeeper implements TreesToKeep {
     this.#wake(0);
   }
 
-  /** Like {@link check}, but in a large partition only for one node: writes make some node look wrong in each exchange. */
+  /**
+   * Checks a tree node that looks wrong against the store's index. A small tree is rebuilt completely, as by
+   * {@link check}. In a large one only this node is, because concurrent writes make some node look wrong in every
+   * exchange.
+   */
   checkNode(partition: number, node: Prefix): void {
     if (this.#options.forest.keysOf(partition) <= SMALL_TREE_KEYS) return this.check(partition);
     this.#doubted.set(partition, node);
@@ -127,7 +143,10 @@ export class TreeKeeper implements TreesToKeep {
     this.#options.forest.forget(partition);
   }
 
-  /** The delay counts only if no build is running or about to begin. */
+  /**
+   * Wakes the task that builds trees, if it has work. The task first waits for `delayMs`, unless it is already building
+   * or about to begin.
+   */
   #wake(delayMs: number): void {
     this.#delayMs = delayMs;
     if (this.#due.size + this.#deepening.size > 0) this.#hasWork.wake();
@@ -148,7 +167,8 @@ export class TreeKeeper implements TreesToKeep {
       const doubted = this.#doubted.get(partition);
       this.#doubted.delete(partition);
       const tree = forest.has(partition) ? forest.treeOf(partition) : undefined;
-      // The tree may have been replaced by one that does not reach down to the node.
+      // A doubted tree node is skipped if the tree has since been replaced by one that is not deep enough to contain
+      // it.
       const node = tree && (doubted && doubted.level <= tree.levelAt(doubted) ? doubted : tree.takeFullLeaf());
       if (node !== undefined) return { partition, node };
       this.#deepening.delete(partition);
@@ -179,13 +199,14 @@ export class TreeKeeper implements TreesToKeep {
   }
 
   /**
-   * Replaces the old tree. If they differ, the old one was wrong, unless the scan could not read some records
-   * (`damaged`) that the old one contains.
+   * Puts a newly built tree, or part of a tree, in place of the old one. If the two differ, the old one was wrong,
+   * unless the scan could not read some records (`damaged`) that the old one includes.
    */
   #finish({ partition, node }: Build, damaged: number): void {
     const { forest, log } = this.#options;
     const wasRight = forest.finish(partition);
-    // The size of a large partition is only known after its first scan.
+    // Build the whole tree again if it has turned out too small, since a partition's size is only known after its first
+    // scan, or if the rebuilt part had been wrong.
     if (forest.isCrowded(partition) || (node !== undefined && !wasRight)) this.#due.add(partition);
     if (forest.hasFullLeaves(partition)) this.#deepening.add(partition);
     if (wasRight || damaged > 0 || node !== undefined) return;

@@ -1,4 +1,7 @@
-/** Walks over the keys of which this node has a record in a bucket, dead or alive. A key may come more than once (I571). */
+/**
+ * Iterates over all keys of a bucket of which this node has a record, including tombstones. A key may be visited more
+ * than once (I571).
+ */
 import { startsWith } from "../../base/bytes.js";
 import { countedAs, idPrefixOf, kindOfId, type KeyKind } from "../../base/key-id.js";
 import type { Task } from "../../base/task.js";
@@ -23,11 +26,14 @@ export interface KeyWalk {
   readonly pacing: Pacing;
   readonly bucket: string;
   readonly kind: KeyKind;
-  /** Works on the ids of one step. The walk ends early if it gives false. */
+  /** Processes the ids of the keys that one step has found. The iteration ends early if it returns false. */
   readonly take: (ids: readonly Uint8Array[]) => Task<boolean | void>;
 }
 
-/** Gives whether damaged records were left out. */
+/**
+ * Passes the ids of a bucket's keys to `walk.take`, in steps. Returns true if keys may have been missed because of
+ * damaged records.
+ */
 export function* walkKeys(parts: BucketKeysParts, walk: KeyWalk): Task<boolean> {
   const { environment, order } = parts;
   const { pacing, bucket, kind, take } = walk;
@@ -53,7 +59,10 @@ function idIn(entry: Uint8Array): Uint8Array {
   return entry[0] === spaces.name ? idInBucketEntry(entry) : idInPending(entry);
 }
 
-/** The walk cannot wait for the order: on a full disk, its build needs the space that deleting a bucket frees. */
+/**
+ * Finds the bucket's keys by scanning the records, for when the sorted index cannot be read. The caller cannot wait for
+ * that index to be built: on a full disk, the build needs the space that deleting the bucket frees.
+ */
 function* scanRecords(
   { environment, replica, stats }: BucketKeysParts,
   { pacing, bucket, kind, take }: KeyWalk,

@@ -1,6 +1,7 @@
 /**
- * Removes the records of deleted buckets from this node's store, in all partitions, also those that it keeps for other
- * members. They need no tombstones: the deletion itself keeps old copies out (replica/deleted-buckets.ts).
+ * Removes the records of deleted buckets from this node's store, in all partitions, including those that it keeps as a
+ * fallback. They need no tombstones, because the bucket's deletion itself makes replicas reject old copies
+ * (replica/deleted-buckets.ts).
  */
 import { stampMs } from "../../base/hlc.js";
 import { allCountedAs, isRegister, keyIdOfBytes, keyKinds, type KeyId, type KeyKind } from "../../base/key-id.js";
@@ -26,13 +27,19 @@ export interface BucketSweeperOptions extends BucketKeysParts {
   readonly overwritten: OverwrittenValues;
 }
 
-/** So many removals share one flush. Requests are served between two such steps. */
+/** The size of one step of the sweep. The removals of a step share one fsync, and requests are served between steps. */
 const PACE = { records: 512, bytes: Infinity };
-/** Bounds the memory, since the size of a value is known only when it has been read. */
+/**
+ * How many records are read concurrently. This limits memory, since the size of a value is known only after it has been
+ * read.
+ */
 const READS_AT_ONCE = 16;
-/** After a disk has refused a removal. */
+/** The pause before a sweep is repeated, after the disk has refused some of its removals. */
 const RETRY_MS = 5_000;
-/** The same within a pass. The log gives the space of earlier removals back as it merges, so the pass waits, and goes on where it is. */
+/**
+ * The successive pauses before removals that a full disk has refused are retried within the same sweep. Compaction
+ * gradually frees the space of the earlier removals, so it is worth waiting and continuing from the same place.
+ */
 const REFUSED_PAUSES_MS = [20, 100, 500, 1_000, 2_000];
 
 export class BucketSweeper {
@@ -42,9 +49,12 @@ export class BucketSweeper {
   readonly #added = new Signal();
   readonly #pacing: Pacing;
   #hasFailed = false;
-  /** Whether the pass has left out a damaged record. Then the next start repeats it. */
+  /**
+   * Whether the current sweep has skipped a damaged record. It is then not recorded as complete, so it is repeated
+   * after the next restart.
+   */
   #hasDoubts = false;
-  /** Carries out a DELETE as a client's. The node sets this when it is composed. */
+  /** Runs a DELETE in the same way as a client's request. The node sets this function when its parts are connected. */
   deleteVersions: (command: PutCommand, done: () => void) => void = (_, done) => done();
 
   constructor(options: BucketSweeperOptions) {
@@ -78,7 +88,10 @@ export class BucketSweeper {
     return this.#options.deleted.unswept.has(bucket);
   }
 
-  /** Sweeps all buckets that are due. Gives false if that must be repeated. */
+  /**
+   * Removes the records of all deleted buckets that are waiting. Returns false if that has not succeeded and must be
+   * repeated.
+   */
   *#pass(): Task<boolean> {
     const { storage, replica, deleted, overwritten } = this.#options;
     const buckets = [...this.#due];
@@ -88,12 +101,14 @@ export class BucketSweeper {
     const { retryReasons } = replica.writer;
     for (const bucket of buckets) for (const kind of keyKinds) yield* this.#sweep(bucket, kind);
     yield* this.#sweep(SYSTEM_BUCKET, "plain");
-    // The streams of other tables are there too, and may be large, so their pages are not read.
+    // A deleted table's stream is in the system bucket too. The streams of other tables are next to it and may be
+    // large, so keys are filtered by their ids before their records are read.
     if (buckets.some(isItemsBucket))
       yield* this.#sweep(SYSTEM_BUCKET, "ordered-consistent", (id) => deleted.deletions.isDropped(id));
     const isHistoryGone = yield* wait<boolean>((done) => overwritten.removeDeleted(done));
     const error = yield* wait((done) => storage.apply({}, done));
-    // A write that was undone may have put an old record back behind the walk.
+    // If a full disk has rolled back a write meanwhile, that may have restored an old record that the sweep had already
+    // passed.
     const isDone =
       isHistoryGone && error === undefined && !this.#hasFailed && retryReasons === replica.writer.retryReasons;
     if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
@@ -116,8 +131,11 @@ export class BucketSweeper {
   }
 
   /**
-   * A key that was written while the clock was far ahead has a stamp that the deletion does not cover. It gets an ordinary
-   * tombstone, but only while the deletion is so recent that this node's clock is evidently not the wrong one.
+   * Returns a DELETE command for a key that has survived its bucket's deletion because it was written while a clock was
+   * far ahead. Its timestamp is then later than the deletion's, so it needs an ordinary tombstone.
+   *
+   * This is only done if the deletion's timestamp is close to this node's current time. Otherwise this node's own clock
+   * might be the wrong one.
    */
   #deleteIfAhead(bucket: string, key: KeyId, body: Uint8Array): PutCommand[] {
     const { environment, deleted } = this.#options;
@@ -132,7 +150,10 @@ export class BucketSweeper {
     return [{ kind: "put", id: key.id, value: undefined, contentType: "", context, ...manner }];
   }
 
-  /** Repeats refused removals as long as some succeed. The others wait for the next pass. */
+  /**
+   * Removes the records, and retries those that a full disk refuses, for as long as the retries make progress. Any that
+   * remain are left to the next sweep.
+   */
   *#removePatiently(bucket: string, ids: readonly Uint8Array[]): Task {
     let refused = yield* this.#remove(bucket, ids);
     for (let at = 0; refused.length > 0 && at < REFUSED_PAUSES_MS.length && !this.#hasFailed;) {
@@ -144,7 +165,10 @@ export class BucketSweeper {
     this.#hasFailed ||= refused.length > 0;
   }
 
-  /** The next removal begins as soon as a record has been read, so that the writes of all share a flush. Gives the ids that the disk has refused. */
+  /**
+   * Removes the deleted versions of these keys, and returns the ids for which the disk has refused that. It moves on to
+   * the next key as soon as a record has been read, without waiting for its write, so that all writes share an fsync.
+   */
   *#remove(bucket: string, ids: readonly Uint8Array[]): Task<readonly Uint8Array[]> {
     const ended = new Signal();
     const refused: Uint8Array[] = [];
@@ -162,7 +186,10 @@ export class BucketSweeper {
     return refused;
   }
 
-  /** The replica shows a record without its deleted versions, so storing what it shows removes them. */
+  /**
+   * Removes a key's deleted versions, and returns false if the disk has refused that. `Replica.modify` passes the
+   * record without those versions, so it is enough to store what it passes, or to remove the record if nothing is left.
+   */
   *#removeOne(bucket: string, id: Uint8Array, onRead: () => void): Task<boolean> {
     const { environment, replica } = this.#options;
     const key = keyIdOfBytes(environment.primitives, environment.identity.partitions, id);
@@ -173,7 +200,8 @@ export class BucketSweeper {
         const left = recordOf(held);
         if (left !== undefined && !isRegister(id)) deletes = this.#deleteIfAhead(bucket, key, left.body);
         if (left !== undefined || held.kind !== "unknown" || !held.damaged) return left ?? { remove: true };
-        // A damaged record stays, since it may have contained later writes. Its repair stores no deleted version.
+        // A damaged record is left alone, since it may have contained writes from after the deletion. Its repair will
+        // not store any deleted version.
         done("left");
         return undefined;
       };

@@ -22,7 +22,7 @@ export interface Tombstones {
   readonly notes: Notes;
   readonly linkHolds: LinkHolds;
   readonly time: ReapTime;
-  /** Answers the reapers of other members. */
+  /** Responds to the requests of other members' reapers. */
   readonly service: ReapService;
   readonly reaper: Reaper;
   readonly bucketSweeper: BucketSweeper;

@@ -1,4 +1,7 @@
-/** Finds the dead records that may be reaped, by their entries in `due`. It reads no record before its time (I570). */
+/**
+ * Finds the tombstones and expired values that may be reaped now, from their entries in the `due` part of the sorted
+ * index, which are sorted by time. So no record is read before it is due (I570).
+ */
 import { stampMs } from "../../base/hlc.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import { wait, type Task } from "../../base/task.js";
@@ -29,11 +32,17 @@ import type { ReapTime } from "./reap-time.js";
 export interface FoundDead {
   /** By partition, the records that may be removed now, as far as this node can tell. */
   readonly due: Map<number, DeadRecord[]>;
-  /** The same for records that must stay, and have expired values that may go. */
+  /** By partition, the records that must stay, but have expired values that may be dropped from them. */
   readonly stale: Map<number, DeadRecord[]>;
-  /** The hashes of both. A record may have several entries. */
+  /**
+   * The hashes of the records in `due` and `stale`. They keep a record with several index entries from being taken
+   * twice.
+   */
   readonly taken: Set<bigint>;
-  /** The oldest of the dead records that are due next, and when it is, in milliseconds since the epoch. */
+  /**
+   * The oldest dead record found that is not due yet, for the report to operators. `sinceMs` is when it was written and
+   * `dueMs` when it may be reaped, in milliseconds since the epoch.
+   */
   notYet: { readonly id: Uint8Array; readonly sinceMs: number; readonly dueMs: number } | undefined;
 }
 
@@ -49,22 +58,35 @@ export interface DueRecordsOptions {
   readonly linkHolds: LinkHolds;
   readonly entryCheck: EntryCheck;
   readonly modeOf: (id: Uint8Array) => ConflictMode;
-  /** Gets each register whose value has expired. It must be deleted before it can be reaped. */
+  /** Called for each register whose value has expired. Such a register must be deleted before it can be reaped. */
   readonly onExpired: (id: Uint8Array) => void;
 }
 
-/** What reading a record costs of the background budget. Most of them are small tombstones. */
+/**
+ * The bytes that are charged to the background budget for reading one dead record. Most of these records are small
+ * tombstones.
+ */
 const RECORD_BYTES = 256;
 const PACE = { records: 256, bytes: Infinity };
-/** A round keeps its records in memory. It waits for a quiescence check, so smaller rounds would fall behind the deletes. */
+/**
+ * The most records that one round of reaping takes, and the most index entries that it reads. The records are kept in
+ * memory, so there must be a limit. It is high because each round waits for a quiescence check, and smaller rounds
+ * could not keep up with the deletes.
+ */
 const ROUND = { records: 131_072, entries: 524_288 };
 
 export class DueRecords {
   readonly #options: DueRecordsOptions;
   readonly #pacing: Pacing;
-  /** What is left of a *pass* over all entries, which may take several rounds. */
+  /**
+   * The range of the sorted index that the current *pass* has yet to read. A pass goes over all entries of dead records
+   * once, and may take several calls of `find`.
+   */
   #rest = ALL_DUE;
-  /** When the pass began. It leaves later entries to the next one, so that a busy bucket cannot hold it. */
+  /**
+   * When the current pass over the dead records began. Entries that become due later are left to the next pass, so that
+   * a bucket with constant deletes cannot keep this one from ending.
+   */
   #untilMs = 0;
   readonly held: HeldRecords;
 
@@ -78,13 +100,17 @@ export class DueRecords {
     return this.#rest !== ALL_DUE;
   }
 
-  /** `quotas`: the partitions of which this node reaps, each with the number of records to read at most. They are used up. */
+  /**
+   * Continues the pass over the index, and returns the next records that are due. `quotas` has the partitions that this
+   * node reaps now, each with the most records to read. The method counts these numbers down.
+   */
   *find(quotas: Map<number, number>): Task<FoundDead> {
     const { storage, budget, time } = this.#options;
     if (!this.isInPass) this.#untilMs = time.nowMs;
     const found: FoundDead = { due: new Map(), stale: new Map(), taken: new Set(), notYet: undefined };
     const left = { ...ROUND };
-    // The store is read directly, even while the order is being built: on a full disk, the build waits for what the reaper frees.
+    // The entries are read directly from the store, even while the sorted index is still being built. On a full disk,
+    // that build needs the space that the reaper frees.
     const walk = this.#pacing.inOrder(this.#rest, storage.range.bind(storage), (last) => this.#skipAfter(last));
     for (let step; left.entries > 0 && left.records > 0 && (step = yield* walk.next());) {
       const wanted = step.entries.filter((entry) => this.#isWanted(entry, quotas, found));
@@ -99,7 +125,11 @@ export class DueRecords {
     return found;
   }
 
-  /** A lane is sorted by time, so after an entry that is not due, the rest of its lane is skipped. So is that of a resting bucket. */
+  /**
+   * Returns the position to which the scan of the index can skip after this entry, or undefined if it must read on. A
+   * bucket's entries are in several *lanes*, each sorted by time. So the rest of a lane is skipped after an entry that
+   * is not due yet, and also while links to other sites hold back the bucket's records.
+   */
   #skipAfter(entry: Uint8Array): Uint8Array | undefined {
     const { lane, atMs } = dueIn(entry);
     const id = idInDue(entry);
@@ -117,7 +147,8 @@ export class DueRecords {
     const doubtMs = membership.ageDoubtMs;
     if (lane === lanes.kept || !placements.isOwner(partition)) return false;
     if (lane === lanes.register) {
-      // The proposer would keep a transaction's record, and be asked again at each round.
+      // While the age of records cannot be trusted, the proposer would refuse to delete an expired transaction record.
+      // So it is skipped here, or the proposer would be asked again in every round.
       const isKept = doubtMs > 0 && isRecordId(environment.primitives, idInDue(entry));
       return atMs <= this.#untilMs && quotas.has(partition) && !isKept;
     }
@@ -149,7 +180,11 @@ export class DueRecords {
     if (!isDue) yield* wait<void>((done) => entryCheck.suspect(key, entry, done));
   }
 
-  /** The record decides, since it may have changed. Returns false if it is not due. */
+  /**
+   * Checks whether a record is really due, since it may have changed after its index entry was read, and if so adds it
+   * to `found`. An expired register is reported instead, and a record that a link holds is only counted. Returns false
+   * if the record is not due, which suggests that its entry is stale.
+   */
   #take(
     { id, hash, partition }: KeyId,
     { body, digest, reaped, number }: LocalRecord,
@@ -182,10 +217,12 @@ export class DueRecords {
       sinceMs,
       expiredByMs,
       actors: isOfRegister ? [] : state.vector.lifetimes.map(({ instance }) => instance),
-      // Any member may be receiving an older state from another site.
+      // All members must confirm under last-write-wins, and in a linked bucket, where any member may be receiving an
+      // older state from another site.
       needsAll: modeOf(id) === "lww" || linkHolds.isLinked(id),
       retries: possibleRetries(state),
-      // A record is marked only after all owners have held it. Since then, some may have removed theirs.
+      // Every owner must have a register's tombstone before it is reaped. If it is already flagged `reaped`, that was
+      // checked before, and some owners may have removed theirs since.
       mustBeHeld: isOfRegister && reaped !== true,
     });
     return true;

@@ -1,4 +1,8 @@
-/** Says which expired values of a record may go before the record does, by this node's clock and links (I1165, I1166). */
+/**
+ * *Emptying* drops the bytes of an expired value from a record that must itself stay, for example for retries or for
+ * its other siblings. This file decides which values may be emptied, by this node's clock and by the times that linked
+ * sites have confirmed (I1165, I1166).
+ */
 import { limits } from "../../base/limits.js";
 import type { KeyId } from "../../base/key-id.js";
 import { expiringValues, withEmptied } from "../../versions/emptied.js";
@@ -15,7 +19,10 @@ export interface EmptyingParts {
   readonly modeOf: (id: Uint8Array) => ConflictMode;
 }
 
-/** The last expiry up to which all values of the record may be emptied; 0 if none may. */
+/**
+ * Returns the latest expiry time such that all values of the record that expire up to then may now be emptied (have
+ * their bytes dropped). Returns 0 if no value may.
+ */
 export function emptiableUntilMs({ states, time, linkHolds }: EmptyingParts, id: Uint8Array, body: Uint8Array): number {
   const values = expiringValues(states.decode(body), states.sharedFromMs());
   const waiting = values.find(
@@ -24,7 +31,7 @@ export function emptiableUntilMs({ states, time, linkHolds }: EmptyingParts, id:
   return values.findLast(({ endMs }) => endMs < (waiting?.endMs ?? Infinity))?.endMs ?? 0;
 }
 
-/** The state without the values that had expired by `untilMs`. */
+/** Returns the state in which each value that had expired by `untilMs` is replaced by a version without its bytes. */
 export function emptied({ states, modeOf }: EmptyingParts, { id }: KeyId, body: Uint8Array, untilMs: number): Parsed {
   const before = states.decode(body);
   const due = expiringValues(before, states.sharedFromMs()).flatMap(({ version, endMs }) =>

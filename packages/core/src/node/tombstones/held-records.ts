@@ -1,6 +1,10 @@
 /**
- * Spares the reaper the dead records that links hold, often for days (I661). Most are told by their entries, and not read.
- * A bucket in which a pass has found many *rests*: the next passes skip it, for a time in proportion to the wasted work.
+ * Keeps the reaper from wasting work on tombstones that links to other sites *hold*: they must stay, often for days,
+ * until the other site has had them long enough (I661). Most of them are recognized by the times in their index
+ * entries, without reading the record.
+ *
+ * If a pass of the reaper finds many held records in a bucket, the next passes skip that bucket, for a time in
+ * proportion to the wasted work. The bucket is then said to *rest*.
  */
 import { BucketNames } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -9,14 +13,24 @@ import type { Environment } from "../environment.js";
 import type { Horizon, LinkHolds } from "./link-holds.js";
 import { reasons, type Waiting } from "./reap-report.js";
 
-/** The rest that a held record earns, by what it has cost. */
+/**
+ * For how many milliseconds the reaper skips a linked bucket for each of its tombstones that could not be removed yet.
+ * That depends on the work that was wasted on the tombstone: only its index `entry` was looked at, or its record was
+ * `read`.
+ */
 const REST_MS = { entry: 5, read: 100 };
 
-/** What one pass has found in a linked bucket. */
+/**
+ * What one pass of the reaper has found in a linked bucket, and for how long later passes should therefore skip that
+ * bucket.
+ */
 interface Visit {
   readonly links: readonly SiteLink[];
   readonly horizon: Horizon;
-  /** Then the horizon of a key may be later than that of the bucket. */
+  /**
+   * Whether one of the bucket's links is limited to a key prefix. `horizon` is that of the link that is furthest
+   * behind, which then may not apply to every key.
+   */
   readonly hasPrefixes: boolean;
   readonly atMs: number;
   restMs: number;
@@ -39,7 +53,11 @@ export class HeldRecords {
     return [...this.#visits.values()].flatMap(({ oldest }) => oldest ?? []);
   }
 
-  /** A rest ends only before a pass over all partitions, or the bucket could miss each of those. */
+  /**
+   * Decides, at the start of a pass of the reaper, which linked buckets it skips. `isOverAll` is true for the
+   * occasional pass that also covers the partitions for which this node is not the first owner. A bucket's pause runs
+   * out only before such a pass. Otherwise the bucket might be skipped in every one of them.
+   */
   beginPass(isOverAll: boolean): void {
     const { clock, settings } = this.environment;
     for (const [bucket, visit] of this.#visits) {
@@ -55,19 +73,30 @@ export class HeldRecords {
     return this.#visitOf(id)?.isResting === true;
   }
 
-  /** Whether the times of a record's entry show that it need not be read yet. */
+  /**
+   * Whether a link to another site still holds this dead record, judged from its index entry alone, so that the record
+   * need not be read. `sinceMs` is when it was written, and `dueMs` when it could otherwise be reaped.
+   */
   isHeld(id: Uint8Array, sinceMs: number, dueMs: number): boolean {
     const visit = this.#visitOf(id);
     if (visit === undefined || visit.isResting) return visit !== undefined;
     const horizon = visit.hasPrefixes ? this.holds.horizonOf(this.#names.of(id), id) : visit.horizon;
     if (horizon === undefined) return false;
     const { link, writtenMs, otherMs } = horizon;
-    // A stamp from a clock that was far ahead does not tell when the record was written.
+    // A record that was written after the horizon is held. That does not apply to a timestamp in the future, which
+    // comes from a wrong clock and does not tell when the record was written.
     const isRecent = sinceMs > writtenMs && sinceMs <= this.environment.clock.wallMs() + limits.clockSkewMaxMs;
     return (isRecent || dueMs > otherMs) && this.note({ id, sinceMs }, link, "entry");
   }
 
-  /** Without `link`, another owner has not agreed: each member's feed is released by itself. False if the bucket is not linked. */
+  /**
+   * Records that a dead record cannot be reaped yet because `link` holds it. This extends the time for which its bucket
+   * is skipped, and may make it the oldest record in the report to operators. Returns false if the bucket is not
+   * linked.
+   *
+   * `link` is undefined if another owner has objected to the removal. That can happen because a link releases the
+   * records of each member separately.
+   */
   note(record: Waiting["record"], link: SiteLink | undefined, cost: keyof typeof REST_MS): boolean {
     const visit = this.#visitOf(record.id);
     if (visit === undefined) return false;
@@ -77,7 +106,10 @@ export class HeldRecords {
     return true;
   }
 
-  /** Counts work that has removed nothing. */
+  /**
+   * Extends the time for which the reaper will skip the key's bucket, if it is linked, because work on this key has
+   * removed nothing.
+   */
   charge(id: Uint8Array, cost: keyof typeof REST_MS): void {
     const visit = this.#visitOf(id);
     if (visit !== undefined) visit.restMs += REST_MS[cost];

@@ -1,4 +1,7 @@
-/** Keeps the dead records of a linked bucket until each of its links has released them (I648). */
+/**
+ * Keeps the tombstones and expired values of a linked bucket from being reaped until each of its links has *released*
+ * them, which it does when the other site has had them for long enough (I648).
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import { BucketNames, namesOf } from "../../base/key-id.js";
 import { seal, unseal } from "../../base/sealed.js";
@@ -12,26 +15,35 @@ import type { LinkFacts } from "../membership/link-facts.js";
 
 const PREFIX = "released/";
 
-/** How far the links of a bucket can have released its records, by their times. */
+/** An estimate, by time alone, of which tombstones the links of a bucket may have released for reaping. */
 export interface Horizon {
   /** The link that is furthest behind. */
   readonly link: SiteLink;
-  /** Records that were written later are held. Milliseconds since the epoch, as is `otherMs`. */
+  /**
+   * Tombstones that were written after this time are still held by a link. In milliseconds since the epoch, as is
+   * `otherMs`.
+   */
   readonly writtenMs: number;
-  /** The earliest of the times that the other sites have reported. */
+  /** The earliest of the clock readings that the linked sites have last reported. */
   readonly otherMs: number;
-  /** How often that link releases records. */
+  /** The interval at which `link` releases further records. */
   readonly stepMs: number;
 }
 
 export class LinkHolds {
   readonly #names: BucketNames;
-  /** By the name of their metadata; only what is on disk. */
+  /**
+   * For each link and bucket, how far the link has released this node's change feed for reaping. The key is the name of
+   * the metadata record. An entry is updated only once it is on disk.
+   */
   readonly #releases = new Map<string, { readonly pairing: string; readonly release: Release }>();
   readonly #saving = new Set<string>();
-  /** By link, the last time that the other site has reported, and the agreed `keepDeletes`. */
+  /**
+   * For each link, the last clock reading that the other site has reported, and for how long the two sites have agreed
+   * to keep deletes (`keepDeletes`).
+   */
   readonly #times = new Map<string, { readonly otherMs: number; readonly keepMs: number }>();
-  /** By link, up to when the edits of all sites behind it have arrived. */
+  /** For each link, the time up to which all edits that were made on its other side have arrived here. */
   readonly #editsMs = new Map<string, number>();
 
   constructor(
@@ -42,7 +54,10 @@ export class LinkHolds {
     this.#names = new BucketNames(environment.primitives);
   }
 
-  /** Until then, and where a release is damaged, all records are held. */
+  /**
+   * Reads from disk how far each link has released records for reaping. Until that is done, and for a link whose record
+   * is damaged, all tombstones stay.
+   */
   load(done: () => void): void {
     const { primitives } = this.environment;
     const unused: string[] = [];
@@ -62,7 +77,11 @@ export class LinkHolds {
     return !this.links.isEmpty && this.links.of(this.#names.of(id)).length > 0;
   }
 
-  /** A link for which the record must stay. The other site's clock must have reached `dueMs` too: one wrong clock must not empty all sites. */
+  /**
+   * Returns a link because of which a dead record must not be reaped yet, or undefined if there is none. The link must
+   * have released the record's `number` in the change feed. The other site's clock must also have reached `dueMs`, so
+   * that one wrong clock cannot remove values from all sites.
+   */
   holderOf(id: Uint8Array, number: FeedNumber | undefined, dueMs: number): SiteLink | undefined {
     if (this.links.isEmpty) return undefined;
     const bucket = this.#names.of(id);
@@ -73,14 +92,17 @@ export class LinkHolds {
   }
 
   /**
-   * The time that all links of the key have confirmed, so that values which expired before it may be emptied (I1166).
-   * `ofEdits`: an edit of another site may prolong one of this site, so that site's earlier writes must have arrived too.
+   * Returns the time that the other sites of all the key's links have confirmed by their clocks. The bytes of values
+   * that expired before it may be dropped (I1166).
+   *
+   * Set `ofEdits` for values that are edits of a document. A concurrent edit at another site can extend their life, so
+   * that site's edits up to the returned time must also have arrived.
    */
   confirmedMs(id: Uint8Array, ofEdits: boolean): number {
     return this.links.isEmpty ? Infinity : this.#confirmedBy(this.#linksOf(this.#names.of(id), id), ofEdits);
   }
 
-  /** No key in the bucket of `id` has a later {@link confirmedMs}. */
+  /** An upper bound on {@link confirmedMs} for all keys in the bucket of `id`. */
   mostConfirmedMs(id: Uint8Array, ofEdits: boolean): number {
     const whole = this.links.of(this.#names.of(id)).filter(({ terms }) => terms.prefix === "");
     return this.#confirmedBy(whole, ofEdits);
@@ -92,12 +114,18 @@ export class LinkHolds {
     return Math.min(...links.map(timeOf));
   }
 
-  /** All edits that were made behind this link before `atMs` are stored here. */
+  /**
+   * Records that all edits that were made on the other side of this link before `atMs` have been stored at this site.
+   */
   noteEdits({ id }: SiteLink, atMs: number): void {
     this.#editsMs.set(id, atMs);
   }
 
-  /** A link holds no key outside its prefix, so a device that is away delays only its own tombstones (I1071). */
+  /**
+   * Returns the bucket's links that replicate the key `id`, or all of them if no key is given. A link with a key prefix
+   * holds no tombstones outside that prefix, so a device that is offline delays only the reaping of its own keys
+   * (I1071).
+   */
   #linksOf(bucket: string, id: Uint8Array | undefined): readonly SiteLink[] {
     const all = this.links.of(bucket);
     if (id === undefined || all.every(({ terms }) => terms.prefix === "")) return all;
@@ -105,7 +133,10 @@ export class LinkHolds {
     return all.filter(({ terms }) => key.startsWith(terms.prefix));
   }
 
-  /** Of the whole bucket, or of one of its keys. Undefined if that is not linked. */
+  /**
+   * Estimates up to which time the links of a bucket have released its tombstones for reaping. With `id`, only the
+   * links that replicate that key count. Returns undefined if there is no such link.
+   */
   horizonOf(bucket: string, id?: Uint8Array): Horizon | undefined {
     let found: Horizon | undefined;
     for (const link of this.#linksOf(bucket, id)) {
@@ -117,7 +148,7 @@ export class LinkHolds {
     return found;
   }
 
-  /** How long the bucket's links hold a tombstone if they all work. */
+  /** For how long the bucket's links keep a tombstone from being reaped if all of them work normally. */
   usualHoldMs(bucket: string): number {
     return Math.ceil(Math.max(0, ...this.links.of(bucket).map((link) => this.#timesOf(link).keepMs)) * (1 + 2 / STEPS));
   }
@@ -131,7 +162,10 @@ export class LinkHolds {
     return pairing !== undefined && known?.pairing === pairingText(pairing) ? known.release : NO_RELEASE;
   }
 
-  /** The other site has saved this cursor. */
+  /**
+   * Called when the other site has durably saved its position `saved` in this node's change feed. The records up to
+   * there can be released for reaping `keepMs` later. `otherMs` is that site's current time.
+   */
   confirm(link: SiteLink, saved: Cursor, otherMs: number, keepMs: number): void {
     const { primitives, clock } = this.environment;
     const name = `${PREFIX}${link.id}/${saved.bucket}`;

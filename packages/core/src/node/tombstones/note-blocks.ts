@@ -1,4 +1,7 @@
-/** The bytes of the notes on copies. They are stored in blocks of neighbouring partitions, like the assignments. */
+/**
+ * The stored form of the notes on copies, which say to which non-owners this node has sent states of each partition
+ * (notes.ts). Like the assignments, they are stored in blocks of neighbouring partitions.
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
 import { seal, unseal } from "../../base/sealed.js";
@@ -9,10 +12,16 @@ import { readList, writeList } from "../../wire/codec-parts.js";
 const metaPrefix = "notes/";
 export const PARTITIONS_A_BLOCK = 256;
 
-/** The notes that were on disk at the start, by partition. Those that are missing were lost. */
+/**
+ * The notes on where this node has sent copies, as they were on disk at its start, by partition. If a partition is
+ * missing, its notes were lost.
+ */
 export type FoundNotes = ReadonlyMap<number, StoredNotes>;
 
-/** `boot`: the number of this start. */
+/**
+ * Encodes the notes of one block of partitions. `boot` is the number of the node's current start, by which the next
+ * start can tell that the notes are up to date.
+ */
 export function encodeNotes(
   primitives: Primitives,
   block: number,
@@ -31,8 +40,9 @@ export function encodeNotes(
 }
 
 /**
- * Reads the notes at the start with the number `boot`. Each start writes all blocks, and only those of the start before
- * count. A folder that was restored or reinstated skips numbers, and its notes may be older than what it has sent.
+ * Reads the notes on where this node has sent copies. `boot` is the number of the current start. Every start writes all
+ * blocks again, so only blocks from the start directly before are trusted. A data directory that was restored or
+ * reinstated skips start numbers, and its notes may not cover all copies that the node has sent.
  */
 export function loadNotes(
   primitives: Primitives,

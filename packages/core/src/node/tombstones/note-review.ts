@@ -1,6 +1,8 @@
 /**
- * Ends notes while the noted members are up, also in partitions without tombstones (I321). Otherwise a member that once
- * had a copy would hold up that partition's tombstones whenever it is away.
+ * A *note* records that this node has sent a copy of a partition's data to a member that is not an owner (notes.ts).
+ * This job removes notes that are no longer needed, while the noted members are up, even in partitions without
+ * tombstones (I321). Otherwise a member that once had a copy would block the reaping of that partition whenever it is
+ * down.
  */
 import { IDLE, noteFailure, sleep, type Task } from "../../base/task.js";
 import { EVERYONE } from "../../replication/copy-notes.js";
@@ -35,12 +37,15 @@ export class NoteReview {
     }
   }
 
-  /** A quiescence check shows that the noted members have no copies left. Those that have not confirmed stay noted. */
+  /**
+   * Runs a quiescence check to show that the members to which copies of these partitions were sent no longer have any,
+   * and then removes the notes about them. A member that has not confirmed keeps its note.
+   */
   *#review(due: readonly number[]): Task {
     const { placements, epochs, notes, quiescence } = this.#options;
     const partitions = due.map((partition) => ({ partition, epoch: placements.of(partition).epoch }));
     const members = due.flatMap((partition) => [...placements.of(partition).all, ...notes.copies.of(partition)]);
-    // The check does not cover the copies that this node sends from now on.
+    // Copies that this node sends from now on are not covered by the check, so their notes must stay.
     const since = epochs.turn();
     const check = yield* quiescence.prove(partitions, members);
     if (check === undefined)
@@ -52,7 +57,10 @@ export class NoteReview {
     }
   }
 
-  /** The partitions in which a check can end a note, or make up for the notes of members that have left. */
+  /**
+   * Returns the partitions for which a quiescence check is worthwhile now. Either it could remove a note about where
+   * copies were sent, or a member has left the cluster, and the check must replace the notes that were lost with it.
+   */
   #due(): number[] {
     const { placements, notes, quiescence } = this.#options;
     const { copies, departures } = notes;
@@ -61,7 +69,8 @@ export class NoteReview {
     for (const partition of departures === 0 ? [] : placements.owned) {
       if (copies.provenFor(partition) !== departures) due.add(partition);
     }
-    // Hints for an owner that is away, and for a partition that is changing owners, would let no check pass.
+    // Skip partitions with an owner that is down, or whose owners are changing. Their hints cannot be delivered, so the
+    // check could not succeed.
     return [...due].filter((partition) => {
       const { phase, all } = placements.of(partition);
       return phase === STABLE && all.every((owner) => quiescence.isUp(owner));

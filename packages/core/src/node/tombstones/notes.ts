@@ -1,7 +1,10 @@
 /**
- * Keeps this node's notes on copies (replication/copy-notes.ts) on disk. A note names a member that is no owner and was sent a
- * state, so that reapers know whether to wait for it while it is away. A crash must not lose that, so the state goes out only
- * when the note is durable (I320). Only the first state for a member and partition waits for a flush.
+ * Stores this node's *notes* on disk (replication/copy-notes.ts). A note says that a state of a partition was sent to a
+ * member that is not one of its owners. From the notes, a reaper knows whether it must wait for that member while it is
+ * down.
+ *
+ * A crash must not lose a note, so the state is sent only when its note is durable (I320). Only the first state for
+ * each member and partition has to wait for an fsync.
  */
 import type { Scope } from "../../base/scope.js";
 import type { Storage } from "../../ports/storage.js";
@@ -20,7 +23,7 @@ export interface NotesOptions {
   readonly storage: Storage;
   readonly placements: Placements;
   readonly epochs: InFlightEpochs;
-  /** The number of this start. */
+  /** The number of the node's current start. */
   readonly boot: number;
   readonly found: FoundNotes;
 }
@@ -28,7 +31,7 @@ export interface NotesOptions {
 type Answer = (message: Message) => void;
 type Noted = (isNoted: boolean) => void;
 
-/** After the disk has refused notes. */
+/** The pause before notes that the disk has refused are written again. */
 const RETRY_MS = 1_000;
 
 export class Notes {
@@ -56,7 +59,10 @@ export class Notes {
     }
   }
 
-  /** Identifies the set of instances that were removed or replaced; 0 if there is none. */
+  /**
+   * A checksum of the set of instances that were removed or replaced, or 0 if there are none. Members compare it to see
+   * whether they know of the same departures.
+   */
   get departures(): number {
     const { ring } = this.#options.placements;
     if (this.#departures?.ring !== ring) {
@@ -74,14 +80,18 @@ export class Notes {
     }
   }
 
-  /** Calls `send` when a state of the partition may go to this member, or with false if the disk refuses the note. */
+  /**
+   * Call this before sending a state of the partition to the member `name`. If that member is not an owner, the fact
+   * that it gets a copy is first recorded on disk. `send` is called with true when the state may be sent, or with false
+   * if the disk has refused the note.
+   */
   before(partition: number, name: string, send: Noted): void {
     const note = this.copies.sending(partition, name);
     if (note === "new") this.#changed(partition);
     const isStored = note === "needless" || !this.#unstored.has(blockOf(partition));
     if (isStored) return send(true);
     this.#waiting.push((isNoted) => {
-      // A check may have ended the note while the disk was busy.
+      // A quiescence check may have removed the note while it was being written. It must then be written again.
       if (isNoted && this.copies.sending(partition, name) === "new") {
         this.#changed(partition);
         this.before(partition, name, send);
@@ -90,7 +100,11 @@ export class Notes {
     this.#writeAfter(0);
   }
 
-  /** Wraps the function that answers a member's request. `id`: the key that was asked for, if the reply does not name it. */
+  /**
+   * Wraps the callback that responds to a request from the member `name`. If the response contains states, it is
+   * delayed until this node has recorded on disk that this member gets copies. `id` is the requested key, for responses
+   * that do not contain it.
+   */
   answering(name: string, answer: Answer, id?: Uint8Array): Answer {
     return (reply) => {
       const ids = idsIn(reply, id);
@@ -107,7 +121,9 @@ export class Notes {
     };
   }
 
-  /** See {@link CopyNotes.end}. */
+  /**
+   * Removes a partition's notes after a successful quiescence check, and stores the result. See {@link CopyNotes.end}.
+   */
   end(partition: number, since: number, left: readonly string[]): void {
     this.copies.end(partition, since, left, this.departures);
     this.#changed(partition);
@@ -118,7 +134,10 @@ export class Notes {
     this.#writeAfter(0);
   }
 
-  /** Never at once: the caller may hold a record that is only valid until the store is used. */
+  /**
+   * Schedules a write of the changed notes. It is never done synchronously, because the caller may hold a record that
+   * is valid only until the store is next used.
+   */
   #writeAfter(delayMs: number): void {
     if (this.#isDue) return;
     this.#isDue = delayMs === 0;

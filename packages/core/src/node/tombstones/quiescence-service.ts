@@ -1,4 +1,7 @@
-/** This node's answers in a quiescence check: whether older states are still in flight here, and where copies went. */
+/**
+ * This node's responses in a quiescence check (quiescence.ts): whether older states are still in flight here, and to
+ * which members it has sent copies.
+ */
 import type { Scope } from "../../base/scope.js";
 import { all, wait, type Task } from "../../base/task.js";
 import { HASH_MAX, type Storage } from "../../ports/storage.js";
@@ -18,15 +21,18 @@ export interface QuiescenceServiceOptions {
   readonly epochs: InFlightEpochs;
   readonly hints: Pick<HintQueue, "hasHintUpTo" | "awaited">;
   readonly notes: Notes;
-  /** See boot/ticks.ts. */
+  /**
+   * Waits until other members have recorded how far this node's data has advanced, so that they would recognize an
+   * older snapshot of its disk (boot/ticks.ts).
+   */
   readonly ticks: { untilWitnessed(): Task<boolean> };
-  /** The number of this start. */
+  /** The number of the node's current start. */
   readonly boot: number;
   /** Deletes this node's copies of a partition that it does not own, except those that hints need. */
   readonly sweep: (partition: number) => void;
 }
 
-/** Why an in-flight epoch has not ended, as text for people. */
+/** The reason, as text for people, why work that this node began before a quiescence check may still be in flight. */
 const reasons: Readonly<Record<EpochState, string>> = {
   drained: "",
   open: "has not finished older requests or repairs",
@@ -47,7 +53,11 @@ export class QuiescenceService {
     this.scope.start(this.#replyTo(question), answer);
   }
 
-  /** The first question ends this node's epoch of messages. Later ones name that epoch, and ask whether it has drained. */
+  /**
+   * Responds to one request of a quiescence check. The first request makes this node begin a new *in-flight epoch*,
+   * which separates the work that it has begun so far from later work. The following requests name the old epoch, and
+   * ask whether all its work has ended.
+   */
   *#replyTo({ boot: askedBoot, epoch: askedEpoch, about }: AskQuiescence): Task<Message> {
     const { environment, epochs, notes, ticks, boot } = this.#options;
     const epoch = askedBoot === boot ? askedEpoch : epochs.turn();
@@ -64,7 +74,9 @@ export class QuiescenceService {
     const state = epochs.stateOf(epoch, environment.clock.monotonicMs());
     if (state !== "drained") return say(reasons[state]);
     const held = yield* this.#held(about ?? this.#everything(), epoch);
-    // A snapshot of this disk may have what the tombstones have replaced. Once they are gone, only a tick can keep it out (I1151).
+    // A snapshot of this disk may contain the values that the tombstones have replaced. Once the tombstones are gone,
+    // restoring that snapshot would bring the values back. So other members must first have recorded that this node's
+    // data has advanced, which lets them reject the snapshot (I1151).
     if (!(yield* ticks.untilWitnessed())) return say("waits for other members to store how far its disk has come");
     if (about === undefined) return say(held.size > 0 ? HOLDS : "");
     return say("", this.#repliesTo(about, held));
@@ -89,7 +101,11 @@ export class QuiescenceService {
     });
   }
 
-  /** Finds the partitions of which this node has older hints, or may have copies that the sender does not expect here. */
+  /**
+   * Returns the partitions for which this node cannot confirm the quiescence check: it has hints or unfinished work
+   * from the in-flight epoch `upTo` or before, it has copies although it is not an owner, or it is an owner with a
+   * different assignment than the asking member.
+   */
   *#held({ partitions }: QuiescenceScope, upTo: number): Task<ReadonlySet<number>> {
     const { storage, placements, hints, epochs } = this.#options;
     const held = new Set<number>();
@@ -103,7 +119,8 @@ export class QuiescenceService {
     }
     if (foreign.length === 0) return held;
     yield* all(foreign.map((partition) => this.#lookForCopies(partition, held)));
-    // Removals that are not flushed yet would be undone by a crash. An empty batch becomes durable after them.
+    // Copies may have been removed without an fsync so far, and a crash would bring them back. An empty batch becomes
+    // durable only after those removals.
     const error = yield* wait((done) => storage.apply({}, done));
     return error === undefined ? held : new Set([...held, ...foreign]);
   }
@@ -114,7 +131,7 @@ export class QuiescenceService {
       return false;
     };
     yield* wait((done) => this.#options.storage.scan(partition, 0n, HASH_MAX, found, done));
-    // The sweeper has passed over copies that hints needed at the time.
+    // The sweeper may have skipped these copies while hints still needed them, so make it look again.
     if (held.has(partition)) this.#options.sweep(partition);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Proves that no older state of some partitions is in flight: asks the reachable members, round after round, until each has
- * finished all that it had begun before. The rounds and their rules are in replication/quiescence-check.ts (decision 23).
+ * Runs a *quiescence check*, which proves that no older state of some partitions is still in flight anywhere. It asks
+ * the reachable members, round after round, until each has finished all work that it had begun before. The rounds and
+ * their rules are in replication/quiescence-check.ts (decision 23).
  */
 import { limits } from "../../base/limits.js";
 import { all, sleep, type Task } from "../../base/task.js";
@@ -18,9 +19,15 @@ import type { QuiescenceService } from "./quiescence-service.js";
 /** If members still have older states in flight, they are asked again soon, and then after longer and longer pauses. */
 const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 2_000;
-/** A member that seems up is skipped when so many questions in a row had no answer, if that has taken a while. */
+/**
+ * A quiescence check continues without a member that seems up if this many consecutive requests to it got no response,
+ * and the round has lasted longer than `reapStepMs`.
+ */
 const SILENCES_MAX = 2;
-/** Or when a round has waited for it so much longer than messages live. */
+/**
+ * A quiescence check also continues without a member if one round has waited for it this much longer than the maximum
+ * lifetime of a message.
+ */
 const PATIENCE_MS = 60_000;
 
 export interface QuiescenceOptions {
@@ -31,7 +38,7 @@ export interface QuiescenceOptions {
   readonly service: QuiescenceService;
 }
 
-/** For each member, the number of questions in a row that it has not answered. */
+/** For each member, the number of consecutive requests in a quiescence check to which it has not responded. */
 type Silences = Map<string, number>;
 
 export class Quiescence {
@@ -42,8 +49,11 @@ export class Quiescence {
   }
 
   /**
-   * Asks this node, `members`, which may include EVERYONE, and the members that their notes name. Gives undefined if a member
-   * was removed meanwhile, or if this node has not confirmed itself. `onWait` is told what holds the check up, as text for people.
+   * Runs a quiescence check, which shows that no older state of these partitions is in flight. It asks this node,
+   * `members` (which may include EVERYONE), and all members to which any of those has sent copies of the partitions.
+   *
+   * Returns undefined if a member was removed from the cluster meanwhile, or if this node itself has not confirmed.
+   * `onWait` is told what the check is waiting for, as text for people.
    */
   *prove(
     partitions: QuiescenceScope["partitions"],
@@ -78,7 +88,7 @@ export class Quiescence {
     return undefined;
   }
 
-  /** The members that have not confirmed in this check. Without a check, those that seem down. */
+  /** Returns the members that have not confirmed in this quiescence check or, without a check, those that seem down. */
   away(check?: QuiescenceCheck): AwayMember[] {
     const members = this.#options.membership.memberTable.members();
     const away = members.filter(({ name }) => !(check?.members.has(name) ?? this.isUp(name)));
@@ -90,14 +100,18 @@ export class Quiescence {
     return name === environment.self || (membership.memberTable.isMember(name) && membership.seemsAlive(name));
   }
 
-  /** Whether a note with this name means a member that was removed. Another unknown name is that of a new member. */
+  /**
+   * Whether the member with this name is known to have been removed. A name that this node does not know at all is not:
+   * it belongs to a new member whose join has not arrived yet.
+   */
   isRemoved(name: string): boolean {
     return !this.#options.membership.memberTable.isCounted(name);
   }
 
   /**
-   * The members that have not confirmed and may hold a copy of the partition, by the notes. Undefined if the notes name a
-   * member that this node has not heard of yet.
+   * Returns the members that have not confirmed in the check, but may hold a copy of the partition according to the
+   * members' notes on where they have sent copies. Returns undefined if those notes name a member that this node has
+   * not heard of yet.
    */
   left(check: QuiescenceCheck, partition: number): string[] | undefined {
     const noted = check.noted(partition);
@@ -106,7 +120,10 @@ export class Quiescence {
     return left.every((name) => this.#options.membership.memberTable.isMember(name)) ? left : undefined;
   }
 
-  /** A fallback keeps a hint for each write that it coordinates, and members gossip the age of their oldest hint. */
+  /**
+   * Returns the time up to which a member has passed on all writes that it has coordinated as a fallback, or 0 if that
+   * is unknown. A fallback keeps a hint for each such write, and members gossip the age of their oldest hint.
+   */
   #handedOverUntilMs(name: string): number {
     const { environment, membership } = this.#options;
     const report = membership.backlogOf(name);
@@ -119,7 +136,10 @@ export class Quiescence {
     return [...new Set([...names, ...members.map(({ name }) => name)])].filter((name) => this.isUp(name));
   }
 
-  /** Goes on without what keeps a round from ending: partitions that members hold, and members that do not confirm. */
+  /**
+   * Lets a round of the check continue without whatever has blocked it for too long. Partitions of which a member still
+   * has older hints or copies are left out, and members that do not confirm are skipped.
+   */
   #waitLess(check: QuiescenceCheck, silences: Silences, waitedMs: number): void {
     const isLate = waitedMs > this.#options.environment.settings.messageLifeMs + PATIENCE_MS;
     const isSlow = waitedMs > limits.reapStepMs;
@@ -132,7 +152,10 @@ export class Quiescence {
     }
   }
 
-  /** A member that was sent a copy may pass it on, so it must confirm too. */
+  /**
+   * Adds the reachable members that were sent copies of the partitions to the check. They may pass those copies on, so
+   * they must confirm too.
+   */
   #includeNoted(check: QuiescenceCheck): void {
     const noted = this.#reachable([...check.partitions].flatMap((partition) => [...check.noted(partition)]));
     const further = noted.filter((name) => !check.members.has(name) && !check.skipped.has(name));

@@ -6,7 +6,10 @@ import { HOLDS } from "../../replication/quiescence-check.js";
 import type { AwayHolders, DeadRecord, ReapWait } from "../../replication/reaping.js";
 import type { OldestTombstone } from "../api/api.js";
 
-/** Records that an earlier owner has to remove are not reported here, because that owner reports the actual reason. */
+/**
+ * The texts for an owner's objections to the removal of a tombstone. There is none for a tombstone that an earlier
+ * owner in the preference list is responsible for, because that owner reports the actual reason.
+ */
 const ofOwners: Readonly<Partial<Record<ReapWait["reason"], (owner: string) => string>>> = {
   "owner-away": (owner) => `${owner}, a replica, is not responding`,
   "owner-differs": (owner) => `${owner} holds another state of it`,
@@ -36,7 +39,10 @@ export const reasons = {
     `the link ${name} holds it, until the other site has had it for the time of --keep-deletes, or the link is removed`,
   tooEarly: (leftMs: number): string =>
     `it may go in ${durationText(Math.max(1_000, leftMs))} at the earliest: until then clients may retry a write of it, or clocks may differ`,
-  /** `skipped`: members that seemed up when the check began, with the reason why they have not confirmed. */
+  /**
+   * Says which absent members a tombstone waits for, and why. `skipped` has the members that seemed up when the
+   * quiescence check began, with the reason why they have not confirmed.
+   */
   away: ({ reason, names }: AwayHolders, skipped?: ReadonlyMap<string, string>): string =>
     `${names.map((name) => `${name} ${skipped?.get(name) ?? "is away"}`).join(", ")}: ${ofHolders[reason]}`,
 };
@@ -48,10 +54,13 @@ export interface Waiting<Record = Pick<DeadRecord, "id" | "sinceMs">> {
 
 export class ReapReport {
   readonly #oldest = new Map<number, Waiting<DeadRecord>>();
-  /** One of those that wait only for their time. */
+  /** The oldest dead record that was found to be waiting only because it is not due yet. */
   notYet: Waiting | undefined;
 
-  /** A new check of the partition begins: the tombstone that was reported may be gone. */
+  /**
+   * Forgets the partition's reported tombstone when the reaper begins to look at the partition again, since that
+   * tombstone may be gone.
+   */
   begin(partition: number): void {
     this.#oldest.delete(partition);
   }
@@ -64,7 +73,8 @@ export class ReapReport {
   }
 
   waits(partition: number, record: DeadRecord, why: string): void {
-    // Such a record may be no tombstone at all, or one that a link holds on purpose.
+    // A record that only waits to have expired values dropped is not reported. It may not be a tombstone at all, or may
+    // be one that a link keeps on purpose.
     if (record.expiredByMs !== undefined) return;
     const known = this.#oldest.get(partition);
     const isSame = known !== undefined && known.record.hash === record.hash && known.record.digest === record.digest;

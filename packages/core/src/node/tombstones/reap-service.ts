@@ -1,4 +1,7 @@
-/** Carries out the steps of reaping on this node's records, for the owner that asks. */
+/**
+ * Carries out the steps of reaping (ask, mark, remove) on this node's records, at the request of the owner that runs
+ * the reaper.
+ */
 import { isRegister } from "../../base/key-id.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
 import type { Storage } from "../../ports/storage.js";
@@ -15,11 +18,11 @@ import type { QuiescenceService } from "./quiescence-service.js";
 
 type Answer = (message: Message) => void;
 
-/** A record with the digest of its expected state. */
+/** Identifies a record to reap: its key's id, and the digest of the state that it is expected to have. */
 export interface NamedRecord {
   readonly id: Uint8Array;
   readonly digest: bigint;
-  /** See `DeadRecord`. */
+  /** Set if the record itself stays, and only the values that had expired by this time are dropped from it. */
   readonly expiredByMs?: number | undefined;
 }
 
@@ -52,13 +55,13 @@ export class ReapService {
   }
 
   /**
-   * Carries out one step for these records. `done` receives one answer for each, in their order, when everything that
-   * the answers depend on is on disk.
+   * Carries out one step of reaping for these records. `done` receives one response for each, in their order, when
+   * everything that the responses depend on is on disk.
    */
   take(step: ReapStep, records: readonly NamedRecord[], done: (answers: readonly ReapAnswer[]) => void): void {
     const answers: ReapAnswer[] = records.map(() => "unsure");
     let waiting = records.length;
-    // The records that were read may not be flushed yet. An empty batch becomes durable after them.
+    // The records that were read may not be on disk yet. An empty batch becomes durable only after them.
     const finish = (): void =>
       this.#options.storage.apply({}, (error) => done(error === undefined ? answers : answers.map(() => "unsure")));
     if (waiting === 0) return finish();

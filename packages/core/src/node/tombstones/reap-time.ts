@@ -1,7 +1,7 @@
 /**
- * The time by which tombstones and expired values are removed. It follows the cluster's time, but not if that leaps
- * ahead. If a clock is set a year ahead, all values with a TTL are hidden immediately, and must be there again when it
- * is corrected. A leap is accepted only after a day.
+ * The time by which tombstones and expired values are removed. It follows the cluster's time, except when that jumps
+ * ahead. If the clocks are set a year ahead by mistake, all values with a TTL are hidden immediately, but they must be
+ * there again when the clocks are corrected. So a jump (a *leap*) is accepted only after it has lasted for a day.
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import { durationText } from "../../base/duration-text.js";
@@ -22,13 +22,16 @@ export interface ReapTimeOptions {
   readonly storage: Storage;
   readonly log: Log;
   /**
-   * Whether a member that was running all the time has sent this node the time. Then the time cannot have leapt while
-   * this node was down.
+   * Whether another member, which was already running before this node's start, has told it the time. If so, the time
+   * that seems to have passed while this node was down is real, and not a jump of its clock.
    */
   readonly wasTold: () => boolean;
 }
 
-/** What is stored on disk: the cluster's time at that moment, and the leaps that were not accepted yet. */
+/**
+ * What is stored on disk: the cluster's time at that moment, by how much it has jumped ahead without being accepted yet
+ * (`leaptMs`), and for how long the node has run since that jump (`heldMs`).
+ */
 interface Saved {
   readonly wallMs: number;
   readonly leaptMs: number;
@@ -49,7 +52,7 @@ export class ReapTime {
     this.#options = options;
   }
 
-  /** Reads what the last start has stored. Nothing may be removed before that. */
+  /** Reads the state that was saved before the restart. Nothing may be reaped until that is done. */
   load(): Task {
     const { primitives, storage } = this.#options;
     return wait((done) =>
@@ -63,7 +66,10 @@ export class ReapTime {
     );
   }
 
-  /** Must be called from time to time, as soon as the cluster's time is known. */
+  /**
+   * Checks whether the cluster's time has jumped, and occasionally saves the state. Must be called regularly, once the
+   * cluster's time is known.
+   */
   look(): void {
     if (this.#last === undefined) this.#begin();
     this.#follow();
@@ -71,14 +77,20 @@ export class ReapTime {
     if (nowMs - this.#savedAtMs >= SAVE_INTERVAL_MS) this.#save(nowMs);
   }
 
-  /** Milliseconds since the epoch; 0 before the first call of `look`. */
+  /**
+   * The time to use for reaping, in milliseconds since the epoch: the cluster's time minus any jump ahead that is not
+   * accepted yet. It is 0 before the first call of `look`.
+   */
   get nowMs(): number {
     if (this.#last === undefined) return 0;
     this.#follow();
     return this.#last.wallMs - this.#leaptMs;
   }
 
-  /** The cluster's time `wallMs` without the leaps that are in doubt. 0 while that cannot be told. Needs the time to be known. */
+  /**
+   * Subtracts any jump ahead that is not accepted yet from the cluster's time `wallMs`. Returns 0 until the saved state
+   * has been loaded. Call this only when the cluster's time is known.
+   */
   beforeLeap(wallMs: number): number {
     if (!this.#isLoaded) return 0;
     if (this.#last === undefined) this.look();
@@ -102,8 +114,8 @@ export class ReapTime {
     const downMs = wallMs - this.#saved.wallMs;
     this.#leaptMs = this.#saved.leaptMs;
     this.#heldMs = this.#saved.heldMs;
-    // The node may have been off for a while. If that seems to be days, its clock may as well be days ahead, so this
-    // counts as a leap.
+    // If the node seems to have been off for more than a day, its clock may just as well be that far ahead. Unless a
+    // running member has confirmed the time, this counts as a jump.
     if (downMs < 0 || (downMs > limits.leapHeldMs && !wasTold())) this.#leapt(downMs);
   }
 

@@ -1,11 +1,12 @@
 /**
- * Removes tombstones and expired values (decision 23). A tombstone keeps older states of its key from coming back, so it
- * may go only when no member can still deliver one (I50). `#reap` has the steps that prove this, and
- * replication/reaping.ts the rules that judge the answers.
+ * Removes tombstones and expired values (decision 23). A tombstone keeps older states of its key from coming back, so
+ * it may be removed only when no member can still deliver such a state (I50). `#reap` has the steps that prove this,
+ * and replication/reaping.ts has the rules that judge the members' responses.
  *
- * There is no queue. Dead records are found in the order, and the marks are in the records, so the work
- * continues after a restart. The first owner of a partition removes the records that it has. Later owners check less
- * often, for records that the first one lacks.
+ * The reaper keeps no queue of its own, so its work continues after a restart: it finds the *dead* records (tombstones
+ * and expired values) in the sorted index, and stores its progress as a flag in each record. One *pass* goes over all
+ * of them, in *rounds* of limited size. A partition's first owner removes the records that it has. The other owners
+ * look less often, to find records that the first one lacks.
  */
 import { limits } from "../../base/limits.js";
 import type { ReapStep, ReapAnswer } from "../../base/reap-answers.js";
@@ -27,11 +28,20 @@ import type { Quiescence } from "./quiescence.js";
 import { ReapReport, reasons } from "./reap-report.js";
 import type { ReapService } from "./reap-service.js";
 
-/** While an earlier owner of a partition seems alive, a later one checks the tombstones only once in this many passes. */
+/**
+ * A partition's tombstones are normally reaped by the first of its owners that is up. Each later owner looks at them
+ * only once in this many passes over its tombstones.
+ */
 const LATER_EVERY = 6;
-/** While an owner is away, no record of its partitions can be removed. This many of each are read, to report the oldest. */
+/**
+ * While one of a partition's owners is down, or its owners are changing, none of its tombstones can be removed. This
+ * many are still read, so that the oldest can be reported to operators.
+ */
 const BLOCKED_READS = 16;
-/** The pause before the next round, if this one did not reach the end of the pass. */
+/**
+ * The pause before the reaper continues, if it has stopped partway through the due records because one round can hold
+ * only so many.
+ */
 const AGAIN_MS = 100;
 
 export interface ReaperOptions extends DueRecordsOptions {
@@ -42,7 +52,7 @@ export interface ReaperOptions extends DueRecordsOptions {
   readonly stats: PartitionStats;
   readonly notes: Notes;
   readonly quiescence: Quiescence;
-  /** Gives this node's own answers, as one of the owners. */
+  /** Carries out the steps of reaping on this node's own records, since it is one of the owners. */
   readonly service: ReapService;
 }
 
@@ -51,7 +61,10 @@ export class Reaper {
   readonly #due: DueRecords;
   readonly #report = new ReapReport();
   #passes = 0;
-  /** Why this round has last left a record out. */
+  /**
+   * The most recent reason for which a record could not be reaped in the current round. It is shown as the job's
+   * failure.
+   */
   #obstacle: string | undefined;
 
   constructor(options: ReaperOptions) {
@@ -72,23 +85,29 @@ export class Reaper {
     }
   }
 
-  /** A record that fails a step is taken out of its batch, and a later round finds it again. */
+  /**
+   * Removes the records in these batches from all owners, after proving that this is safe. A record that fails a step
+   * is taken out of its batch, and a later round finds it again.
+   */
   *#reap(batches: readonly ReapBatch[]): Task {
-    // Each owner has this very state on disk, or nothing.
+    // Check that each owner has either exactly this state on disk, or no record of the key.
     yield* this.#step("ask", batches);
-    // No member has an older state in flight.
+    // Prove that no member still has an older state of these keys in flight.
     yield* this.#prove(batches);
-    // Each owner marks the record if it is unchanged. A state that arrives afterwards clears the mark.
+    // Each owner sets the flag `reaped` on the record if it is unchanged. A state that arrives afterwards clears the
+    // flag.
     yield* this.#step(
       "mark",
       batches.filter(({ isEmptying }) => !isEmptying),
     );
-    // Emptying needs no mark, since the key keeps its vector. But an edit that has arrived during the proof may prolong the value.
+    // Some records stay, and only lose their expired values ("emptying"). They need no flag, because the key keeps its
+    // version vector. But the owners are asked again, because an edit that has arrived during the proof may have
+    // extended a value's life.
     yield* this.#step(
       "ask",
       batches.filter(({ isEmptying }) => isEmptying),
     );
-    // Each owner removes the record if it is still marked, or empties the values if it is unchanged.
+    // Each owner removes the record if it still has the flag, or drops its expired values if it is unchanged.
     yield* this.#step("remove", batches);
   }
 
@@ -99,7 +118,11 @@ export class Reaper {
     return { count, reaped: service.removed, oldest: count === 0 ? null : this.#report.oldest(primitives, held) };
   }
 
-  /** For alarms. Links hold tombstones for days on purpose, so these are left out, and that time does not count afterwards. */
+  /**
+   * Like `view`, but for alarms about tombstones that stay too long. Links to other sites keep tombstones for days on
+   * purpose. So tombstones that a link is still holding are left out, and a link's usual holding time does not count
+   * towards the age of the others.
+   */
   overdue(): TombstonesView {
     const { environment, linkHolds } = this.#options;
     const { oldest, ...counts } = this.view([]);
@@ -137,7 +160,10 @@ export class Reaper {
     return [...due, ...stale].flatMap(([partition, records]) => this.#batchesOf(partition, records));
   }
 
-  /** How many of the partition's records this round may read. */
+  /**
+   * How many of the partition's dead records this round may read: none if another owner is responsible for them, a few
+   * for the report if none can be removed now, and otherwise any number.
+   */
   #quotaOf(partition: number): number {
     const { environment, placements, membership } = this.#options;
     const { all, phase } = placements.of(partition);
@@ -147,7 +173,11 @@ export class Reaper {
     return isBlocked ? BLOCKED_READS : Infinity;
   }
 
-  /** Whether it is this node's turn: all earlier owners seem down, or the pass looks for records that they lack. */
+  /**
+   * Whether this node should reap a partition in this pass. `place` is its position among the `owners`. It should if
+   * all owners before it seem down, and otherwise in every `LATER_EVERY`th pass, to find tombstones that those owners
+   * lack.
+   */
   #isMine(owners: readonly string[], place: number): boolean {
     if (place > 0 && this.#passes % LATER_EVERY === 0) return true;
     return owners.slice(0, place).every((owner) => !this.#options.membership.seemsAlive(owner));
@@ -184,12 +214,16 @@ export class Reaper {
         const why = reasons.owner(objection);
         if (why !== undefined) this.#postpone(batch, record, why);
       }
-      // This node removes its own copy last. As long as it has it, it will ask the others again.
+      // This node removes its own copy last. As long as it has the tombstone, a later round finds it and asks the other
+      // owners again.
       if (step === "remove" && batch.records.length > 0) yield* wait((done) => service.take(step, batch.records, done));
     }
   }
 
-  /** Gives each owner's answers, in the order of the records. Those of an owner that has not replied are undefined. */
+  /**
+   * Asks the owners to carry out one step of reaping for the batch. Returns each owner's responses, in the order of the
+   * records, or undefined for an owner that has not replied.
+   */
   *#askOwners(step: ReapStep, batch: ReapBatch): Task<Map<string, readonly ReapAnswer[] | undefined>> {
     const { environment, peers, service } = this.#options;
     const { self, clock } = environment;
@@ -206,7 +240,10 @@ export class Reaper {
     return answers;
   }
 
-  /** One quiescence check serves all batches. */
+  /**
+   * Proves that no member has an older state of these records in flight, with one quiescence check for all batches.
+   * Records for which that cannot be shown are taken out of their batch.
+   */
   *#prove(asked: readonly ReapBatch[]): Task {
     const { quiescence } = this.#options;
     const batches = asked.filter(({ records }) => records.length > 0);
@@ -233,8 +270,11 @@ export class Reaper {
   }
 
   /**
-   * Leaves out the records that wait for a member that has not confirmed in the check. Before the check, this spares
-   * the work for those that this node knows to be waiting for a member that seems down.
+   * Takes those records out of the batch of which an absent member may hold an older version. `notes` names the members
+   * that may have been sent copies of the partition.
+   *
+   * With `check`, a member is absent if it has not confirmed in that quiescence check. Without it, a member is absent
+   * if it seems down. That is used before the check, to save the work for records that would fail it anyway.
    */
   #withoutAwaited(batch: ReapBatch, notes: Iterable<string>, check?: QuiescenceCheck): void {
     const { quiescence } = this.#options;

@@ -1,6 +1,7 @@
 /**
- * Which deletions of buckets this node has carried out. The marks are entries of the order, so they go with it when the log
- * loses records or a backup is restored, which may bring deleted versions back (I571).
+ * Records which deletions of buckets this node has completely carried out, so that it need not repeat them after a
+ * restart. Each such *mark* is an entry in the sorted index. That index is discarded when the log loses records or a
+ * backup is restored. Both can bring deleted versions back, and the bucket is then swept again (I571).
  */
 import { Writer } from "../../base/bytes.js";
 import { idOf } from "../../base/key-id.js";
@@ -10,7 +11,10 @@ import { entryText, spaces } from "../../ordering/spaces.js";
 import type { Storage } from "../../ports/storage.js";
 import type { DeletedBuckets } from "../replica/deleted-buckets.js";
 
-/** The mark of the bucket's deletion, as this node knows it now. */
+/**
+ * Returns the entry for the sorted index that records that this node has removed a deleted bucket's records. It
+ * includes the deletion's timestamp, so it does not match a later deletion of the same bucket.
+ */
 export function sweptMark({ states, deletions }: DeletedBuckets, bucket: string): Uint8Array {
   const writer = new Writer(states.primitives.text);
   writer.u8(spaces.open);
@@ -21,7 +25,10 @@ export function sweptMark({ states, deletions }: DeletedBuckets, bucket: string)
   return writer.take();
 }
 
-/** At a start: gives the deleted buckets that need no sweep, and removes the marks of all other deletions. */
+/**
+ * Called at the node's start. Returns the deleted buckets whose records were completely removed before, according to
+ * the marks in the sorted index. Marks that match no current deletion are removed.
+ */
 export function* loadSwept(storage: Storage, deleted: DeletedBuckets): Task<string[]> {
   const span = openSpan(openKinds.swept);
   const marks = yield* wait<readonly Uint8Array[]>((done) => storage.range(span, Infinity, (all = []) => done(all)));
