@@ -1,6 +1,6 @@
 /**
- * The current start of this node: asks other members to confirm that its data folder is not an old copy (I55, decision
- * 25), and stores what the next start needs to know.
+ * The current start of this node: asks the other members to confirm that its data directory is not an old copy (I55,
+ * decision 25), and stores what the next start needs to know.
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -23,7 +23,7 @@ import type { Ticks } from "./ticks.js";
 
 export interface BootOptions {
   readonly environment: Environment;
-  /** Owns the clone check. */
+  /** The scope of the tasks that ask other members whether the data directory is an old copy. */
   readonly scope: Scope;
   readonly storage: Storage;
   readonly peers: Peers;
@@ -32,18 +32,25 @@ export interface BootOptions {
   readonly actors: Actors;
   readonly catchUp: CatchUp;
   readonly ticks: Ticks;
-  /** The record of this start. It is already on disk. */
+  /** The boot record of the current start, which is already on disk. */
   readonly record: BootRecord;
-  /** This start, after the earlier ones that no other member had confirmed when it began. */
+  /**
+   * The node's current start (last), preceded by the earlier starts for which the cluster had not confirmed that the
+   * data directory is not an old copy.
+   */
   readonly starts: readonly StartMark[];
   readonly facts: FactStore;
   readonly links: { readonly isEmpty: boolean };
   readonly hasEnded: () => boolean;
-  /** This node's folder is a copy, or another process runs on a copy of it: this node must end. */
+  /** Called when this node must exit, because its data directory is a copy, or another process runs on a copy of it. */
   readonly onDisowned: (reason: string) => void;
 }
 
-/** `drawn` is the random number of this start, by which it differs from the start of a copy. */
+/**
+ * Returns the starts that this node reports to other members: the current one, and earlier ones that they have not
+ * confirmed. `drawn` is the random id of the current start, by which it differs from a start of a copy of the data
+ * directory.
+ */
 export function startsToReport(record: BootRecord, drawn: number): readonly StartMark[] {
   return record.unproven.length > 0 ? record.unproven : [{ boot: record.boot, start: drawn }];
 }
@@ -53,16 +60,23 @@ const WITNESSES_MAX = 16;
 export class Boot {
   readonly #options: BootOptions;
   readonly #check: CloneCheck;
-  /** Starts that no other member has confirmed, including this one. The next start asks about them too. */
+  /**
+   * The starts, including the current one, for which the cluster has not confirmed that the data directory is not an
+   * old copy. They are stored, and the next start asks about them too.
+   */
   #unproven: readonly StartMark[];
   /**
-   * Another process has created dots with this instance's actors. So none of these actors may be used after a restart.
+   * Whether a process on another copy of this data directory is known to have run. It may have created dots with this
+   * node's actors, so none of these actors may be used after a restart.
    */
   #isImitated = false;
-  /** The number of starts. It is higher if another member claimed a higher one, and this node had to exceed it. */
+  /**
+   * The number of the current start. It normally counts the starts of the data directory, but is raised if this node
+   * must override another member's false claim of a later start.
+   */
   #number: number;
   #isContradicting = false;
-  /** The process of each other instance. */
+  /** The random id of each other member's current process, by instance id. */
   readonly #processes = new Map<number, number>();
 
   constructor(options: BootOptions) {
@@ -79,7 +93,8 @@ export class Boot {
         addressOf: (name) => memberTable.addressOf(name)?.address,
         isCaughtUp: () => options.catchUp.isDone(),
         ask: (name) => this.#ask(name),
-        // The marks of earlier starts can't be recognised, if the folder has its key only since this one.
+        // A claim of a later start normally needs a proof that is signed with the data directory's key. If the key was
+        // only created at this start, no such proof can be verified, so the claim is believed.
         onClaim: () => {
           if (record.isKeyNew === true) this.disown(refusals.copied(self));
         },
@@ -96,18 +111,21 @@ export class Boot {
     return this.#check.isOpen;
   }
 
-  /** Whether other members have confirmed that it is none. */
+  /** Whether the other members have confirmed that the data directory is not an old copy. */
   get isConfirmed(): boolean {
     return this.#check.isConfirmed;
   }
 
-  /** Whether one of the folder's starts needs no further confirmation. */
+  /**
+   * Whether the cluster has accepted this node's start with the number `boot`, that is, whether that start is no longer
+   * suspected of running on an old copy of the data directory.
+   */
   isAccepted(boot: number): boolean {
     const { record, starts } = this.#options;
     return boot === record.boot ? this.isConfirmed : !starts.some((unproven) => unproven.boot === boot);
   }
 
-  /** Only at its first start is a folder certain to be no copy. */
+  /** Whether this is the data directory's first start, the only one at which it is certain not to be an old copy. */
   get isFirst(): boolean {
     return this.#options.record.boot === 1;
   }
@@ -116,28 +134,41 @@ export class Boot {
     return this.#check.isHearing;
   }
 
-  /** Calls `run` when every member that is up has answered, or after `withinMs`. */
+  /**
+   * Calls `run` when every reachable member has said whether it knows of a later start of this node, or after
+   * `withinMs`.
+   */
   whenHeard(withinMs: number, run: () => void): void {
     this.#check.whenHeard(withinMs, run);
   }
 
-  /** Whether the member may get this node's records. Those of an old copy would bring deleted keys back (I1152). */
+  /**
+   * Whether this node may send its records to the member. It may not while its data directory could be an old copy,
+   * whose records would bring deleted keys back (I1152).
+   */
   mayShareWith(name: string): boolean {
     return !this.#isImitated && this.#check.mayShareWith(name);
   }
 
-  /** Starts to ask, as soon as the members are known. */
+  /**
+   * Starts to ask the other members whether the data directory is an old copy. It asks again once gossip has brought
+   * this node's list of members up to date.
+   */
   begin(): void {
     this.#check.begin();
     this.#options.catchUp.whenDone(limits.cloneCheckMs, () => this.#check.ask());
   }
 
-  /** Asks the members that have not answered yet. */
+  /** Asks the members that have not confirmed this start yet whether they know of a later one. */
   ask(): void {
     this.#check.ask();
   }
 
-  /** Must be called for each member that gossips, or answers the question about this start. */
+  /**
+   * Must be called for each member that gossips with this node, or responds to its question about this start. It notes
+   * that the member is up, and which process it runs. If that process was already running before this node's last stop,
+   * the cluster has not been copied as a whole.
+   */
   hear({ name, instance, process }: Hello): void {
     const { actors, record } = this.#options;
     this.#processes.set(instance, process);
@@ -145,7 +176,10 @@ export class Boot {
     this.#check.heardFrom(name);
   }
 
-  /** What this start leaves for the next one. `clean`: each dot that it minted is on disk, or known not to be. */
+  /**
+   * Returns the boot record that this start leaves for the next one. `clean` means that every write for which this node
+   * has created a dot has either reached the disk or is known to have failed.
+   */
   shutdownRecord(clean: boolean): BootRecord {
     const { actors, record } = this.#options;
     const closing = actors.closing(clean && !this.#isImitated);
@@ -154,7 +188,8 @@ export class Boot {
   }
 
   /**
-   * Records were lost whose keys are unknown. So no existing actor may create another dot, also after a restart (I5).
+   * Retires all of this node's actors, and stores that, so that none creates another dot even after a restart. Called
+   * when records were lost, because the node may then have forgotten dots that it has created (I5).
    */
   retireActors(): void {
     this.#options.actors.retireAll();
@@ -162,16 +197,17 @@ export class Boot {
   }
 
   /**
-   * Another member claimed to speak for this one, with that number of starts, and others believed it. They ignore what
-   * this node gossips until it has a higher number. The number is written to disk first, since the next start must
-   * exceed it. If the disk is full, the next round of gossip brings the claim again.
+   * Overrides a false claim that this node has been started `claimed` times. The members that believe it ignore this
+   * node's gossip until it uses a higher number. That number is written to disk first, since the next start must exceed
+   * it. If the disk is full, the next round of gossip brings the claim again, and this is retried.
    */
   contradict(claimed: number): void {
     const { environment, storage, facts, hasEnded } = this.#options;
     if (hasEnded() || this.#isContradicting || claimed < facts.gossip.self.boot) return;
     this.#isContradicting = true;
     this.#number = Math.max(this.#number, claimed + 1);
-    // The claim is true if this process was put back with its memory. Then the witnesses have the proof.
+    // The claim may be true, if this process was resumed from a snapshot that included its memory. The members that
+    // store this node's ticks then have the proof (ticks.ts), so ask them.
     this.#options.ticks.sendToAll();
     environment.log("warn", "another member gossiped in this one's name; contradicting it", { claimed });
     storage.apply(
@@ -184,8 +220,8 @@ export class Boot {
   }
 
   /**
-   * Ends the node, because its data folder is a copy, or because another process uses a copy. The folder is refused at
-   * all later starts.
+   * Makes the node exit, because its data directory is a copy, or because another process runs on a copy of it. The
+   * reason is stored, so that the directory is also refused at later starts.
    */
   disown(reason: string): void {
     const { environment, storage, hasEnded, onDisowned } = this.#options;
@@ -218,7 +254,8 @@ export class Boot {
     if (confirmed) {
       this.#unproven = [];
       this.#writeRecord();
-      // Twins of a linked site are likely to meet, so it keeps the births with more random bits.
+      // A node with links to other sites keeps its large, random birth numbers. A link is how its writes could meet
+      // those of a copy of this cluster, so their actors need more random bits to differ.
       return actors.proven(links.isEmpty ? smallBirth(environment.rng.fork("small births").float()) : undefined);
     }
     if (memberTable.members().length <= 1) return;

@@ -1,15 +1,18 @@
 /**
- * Finds out whether this node's data folder is an old copy that was put back (I55, decision 25). The other members
- * remember how often this instance was started, and some how far it had counted its ticks, so the node asks each of them.
+ * Finds out whether this node's data directory is an old copy, such as a restored snapshot (I55, decision 25). The
+ * other members remember how often this node was started, and some also how far its data had advanced (ticks.ts), so
+ * the node asks each of them.
  *
- * It hears every member that it can reach, because a single one may know better, and meanwhile gives out none of its
- * records (I1152). Until half of them have also confirmed that they know of nothing later, it creates no dots that it may
- * have created before, and proves no key absent. After three seconds it continues anyway, because a cluster must be able
- * to start when its other members are gone. Members that return later are still asked, and registers wait for their word.
+ * It waits for every member that it can reach, because a single one may know better, and meanwhile sends none of its
+ * records to others (I1152). Until half of them have also confirmed that they know of nothing later, it creates no dots
+ * that it may have created before, and its "not found" does not count in a quorum. After three seconds it continues
+ * anyway, because a cluster must be able to start when its other members are gone. Members that come back later are
+ * still asked, and registers wait for their confirmation.
  *
- * A member that knows of a later start sends the marks of this instance's starts before its answer. Only a process with
- * this folder's key can have made them (start-proof.ts), and a mark of another start ends this node. An answer without
- * such a mark only leaves the start unconfirmed: that member may err, or may have believed one that errs (I165).
+ * A member that knows of a later start sends the signed records of this node's starts before its response. Only a
+ * process with this directory's key can have signed them (start-proof.ts), so a valid record of a later start makes
+ * this node exit. A claim without such a proof only leaves the start unconfirmed: that member may be faulty, or may
+ * have believed a faulty one (I165).
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -23,19 +26,27 @@ export interface CloneCheckOptions {
   /** All other members' names. */
   readonly others: () => readonly string[];
   readonly addressOf: (name: string) => string | undefined;
-  /** Whether gossip has had its chance to bring the members and addresses that an old copy does not know. */
+  /**
+   * Whether gossip has had time to bring this node the current members and addresses, which an old copy of the data
+   * directory may not know.
+   */
   readonly isCaughtUp: () => boolean;
-  /** Asks a member about this start. Gives undefined if no answer arrives. */
+  /** Asks a member whether it knows of a later start of this node. Returns undefined if no response arrives. */
   readonly ask: (name: string) => Task<StartAnswer | undefined>;
-  /** Called when a member claims to know of a later start, or of another one with the same number. */
+  /**
+   * Called when a member claims to know of a later start of this node, or of a different start with the same number.
+   */
   readonly onClaim: () => void;
-  /** Called once at the end. `confirmed` is false if the time was up, or if there is no other member. */
+  /**
+   * Called once, when the check has ended. `confirmed` says whether the members have confirmed that the data directory
+   * is not an old copy. It is false after a timeout, and if there is no other member.
+   */
   readonly onOver: (confirmed: boolean) => void;
 }
 
 export class CloneCheck {
   readonly #options: CloneCheckOptions;
-  /** Members that have confirmed this start. */
+  /** The members that have responded that they know of no later start of this node. */
   readonly #confirmed = new Set<string>();
   /** Members that claim to know of a later start. */
   readonly #claiming = new Set<string>();
@@ -49,14 +60,17 @@ export class CloneCheck {
   #isHearing: boolean;
   #isConfirmed: boolean;
 
-  /** `isNeeded` is false for the first start of a folder, which cannot be a copy. */
+  /** `isNeeded` is false at the first start of a data directory, which cannot be an old copy. */
   constructor(options: CloneCheckOptions, isNeeded: boolean) {
     this.#options = options;
     this.#isNeeded = this.#open = this.#isHearing = isNeeded;
     this.#isConfirmed = !isNeeded;
   }
 
-  /** Whether half of the other members have confirmed this start, however late. True for a cluster's only member. */
+  /**
+   * Whether at least half of the other members have confirmed that they know of no later start of this node, even if
+   * only after the timeout. True for a cluster's only member.
+   */
   get isConfirmed(): boolean {
     return this.#isConfirmed;
   }
@@ -66,26 +80,34 @@ export class CloneCheck {
     return this.#open;
   }
 
-  /** Whether a member that may be up has not answered yet. */
+  /** Whether this node is still waiting for a member that may be up to say whether it knows of a later start. */
   get isHearing(): boolean {
     return this.#isHearing;
   }
 
-  /** Whether the member may get this node's records. While few have confirmed the start, one that returns is heard first. */
+  /**
+   * Whether this node may send its records to the member. Once the cluster has confirmed that the data directory is not
+   * an old copy, it may. If the wait has ended without that confirmation, only members that have responded get records.
+   * So a member that comes back is first asked whether it knows of a later start.
+   */
   mayShareWith(name: string): boolean {
     return this.#isConfirmed || (!this.#isHearing && this.#answered.has(name));
   }
 
-  /** Calls `run` when the members are heard, or after `withinMs`. */
+  /**
+   * Calls `run` when every reachable member has said whether it knows of a later start of this node, or after
+   * `withinMs`.
+   */
   whenHeard(withinMs: number, run: () => void): void {
     if (!this.#isHearing) return run();
     const what = "the other members to respond to this start";
     const heard = this.#progress.until(what, () => !this.#isHearing);
-    // Not in the scope: the caller's request must be answered also if the node stops meanwhile.
+    // This task is not started in the scope, which is cancelled when the node stops. The caller's request must get a
+    // response in that case too.
     runTask(first(heard, sleep(this.#options.clock, withinMs, what)), run);
   }
 
-  /** Starts to ask, as soon as the members are known. */
+  /** Starts the check and its timeout, and asks all known members whether they know of a later start. */
   begin(): void {
     if (this.#isNeeded) this.#options.scope.start(this.#awaitConfirmation());
     this.ask();
@@ -95,12 +117,15 @@ export class CloneCheck {
   ask(): void {
     const { scope, others } = this.#options;
     if (!this.#isNeeded || scope.isStopped) return;
-    // Members that did not answer may have been removed.
+    // Count again, because members that did not respond may have been removed from the cluster since.
     if (!this.#isConfirmed) this.#countConfirmations();
     for (const name of others()) this.#askOnce(name);
   }
 
-  /** The member has sent a message. So it is up, even if it could not be reached before. */
+  /**
+   * Called when a member has sent a message. If it could not be reached before, it is evidently up now, and is asked
+   * again about this node's start.
+   */
   heardFrom(name: string): void {
     if (!this.#answered.has(name) && this.#unreached.delete(name)) this.#askOnce(name);
   }
@@ -138,15 +163,20 @@ export class CloneCheck {
     this.#countConfirmations();
   }
 
-  /** Half of the others are enough, if the rest cannot be reached. */
+  /**
+   * Updates whether the start counts as confirmed. That needs a confirmation from at least half of the other members,
+   * and no claim of a later start. Until the timeout, all remaining members must also have responded or proved
+   * unreachable.
+   */
   #countConfirmations(): void {
     const { scope, addressOf, isCaughtUp } = this.#options;
-    // The node has ended because of an answer.
+    // A response may just have made the node exit.
     if (scope.isStopped) return;
     const others = this.#options.others();
     const isHeard = (name: string): boolean =>
       this.#answered.has(name) || (this.#unreached.has(name) && this.#unreached.get(name) === addressOf(name));
-    // A member that could not be reached may have come up since, and is then waited for again.
+    // This is computed anew each time, because a member that could not be reached may have come up since, and must then
+    // be waited for again.
     const areAllHeard = !this.#open || (others.every(isHeard) && isCaughtUp());
     if (areAllHeard) this.#isHearing = false;
     const confirmed = others.filter((name) => this.#confirmed.has(name)).length;

@@ -1,7 +1,10 @@
 /**
- * Keeps a cluster and a copy of its data folders apart (I1550, decision 104). Both have the same ids and keys, so members
- * compare in their greetings which starts of each other they know. The side that has opened a connection sends nothing
- * else before it has judged the answer. So no fact, record or hint passes between a copy and the original.
+ * Keeps a cluster apart from a second cluster that runs on copies of its data directories (I1550, decision 104). Both
+ * have the same ids and keys, and differ only in their starts since the copy was made. So in a connection's handshake
+ * (the *greeting*), members exchange the *marks* that they know of each other: signed records of a node's starts.
+ *
+ * The side that has opened a connection sends nothing else before it has checked the response. So no fact, record or
+ * hint passes between the copy and the original.
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -27,18 +30,24 @@ export interface CopyGateOptions {
   readonly boot: Boot;
   readonly ticks: Ticks;
   readonly witness: Witness;
-  /** Ends this process, and leaves its folder usable. */
+  /** Makes this process exit, but does not mark its data directory as refused, so it can be started again. */
   readonly onRefused: (reason: string) => void;
 }
 
-/** Members of earlier releases cannot read a greeting with marks. */
+/**
+ * The first protocol version whose handshake can contain the signed records (marks) of starts. Members of earlier
+ * releases cannot read such a handshake.
+ */
 export const MARKS_PROTOCOL = 6;
 
 export class CopyGate {
   readonly #options: CopyGateOptions;
-  /** By instance, the process that was admitted last, and how many of its connections are open. */
+  /**
+   * For each member's instance id, the process whose connection was accepted last, and how many of its connections are
+   * open.
+   */
   readonly #connected = new Map<number, { readonly process: number; open: number }>();
-  /** The addresses for which the first attempt of this start to connect has ended. */
+  /** The seeds, and this node's former address, for which the first connection attempt since the start has ended. */
   readonly #tried = new Set<Address>();
   readonly #log: ThrottledLog;
 
@@ -48,7 +57,11 @@ export class CopyGate {
     this.#log = new ThrottledLog(log, () => clock.monotonicMs());
   }
 
-  /** The marks for the greeting to `address`. Any member may have that address now, so they are those of many. */
+  /**
+   * Returns the data for this node's handshake with `address`: the signed record of the last known start of other
+   * members, from which the receiver can tell whether this node knows a copy of it. Any member may have that address by
+   * now, so the records of many are included. Returns undefined if the receiver may be too old to read them.
+   */
   marksFor(address: Address): Uint8Array | undefined {
     const { environment, membership, releases } = this.#options;
     const { memberTable } = membership;
@@ -64,12 +77,18 @@ export class CopyGate {
     });
   }
 
-  /** The marks for the answer to a greeting. The connection is accepted in any case, so that its opener can read them. */
+  /**
+   * Returns the data for the response to another member's handshake: whether this node has detected a copy, and the
+   * last start and the ticks that it knows of that member. The connection is accepted even if a copy was detected, so
+   * that the other member can read this and draw its own conclusion.
+   */
   answerTo(hello: Hello): Uint8Array | undefined {
     const { environment, boot, witness } = this.#options;
     if (hello.marks === undefined) return undefined;
     const finding = this.#findingAbout(hello);
-    // The opener has not reached a stranger by a seed: it expects its own member here, and knows a better folder of it.
+    // The other member knows a start of another copy of this node, and has expected this very member at this address,
+    // so it has not just reached a different cluster through a seed. If this node's start is not confirmed, its data
+    // directory is then the outdated copy.
     if (finding === "knows-copy" && hello.sought === environment.self && !boot.isConfirmed)
       boot.disown(refusals.copied(environment.self));
     if (finding === "second-process") this.#checkFirst(hello);
@@ -77,7 +96,11 @@ export class CopyGate {
     return this.#encode({ finding, starts: this.#markOf(hello.instance), ticks });
   }
 
-  /** The reason to refuse a greeting without marks. Ask this last: a connection that is accepted counts until it closes. */
+  /**
+   * Decides about an incoming connection. Returns a reason for refusing it if another process of the same member is
+   * still connected, and the handshake has no records of starts. (A handshake with them learns that from `answerTo`.)
+   * Call this after all other checks, because an accepted connection is counted as open until it closes.
+   */
   admit(hello: Hello, remote: Remote | undefined): string | undefined {
     if (hello.role !== "member") return undefined;
     const finding = this.#findingAbout(hello);
@@ -87,9 +110,14 @@ export class CopyGate {
     return refusals.stillConnected(hello.name, this.#options.environment.self);
   }
 
-  /** The reason to close a connection that this node has opened, by the answer to its greeting. May end this node. */
+  /**
+   * Checks the response to this node's handshake on a connection that it has opened. Returns the reason for closing the
+   * connection, or undefined. If the response proves that this node runs on an old copy of its data directory, the node
+   * exits.
+   */
   doubt(answer: Hello, remote: Remote | undefined): string | undefined {
-    // A twin has answered with a challenge. Its refusal follows the proof.
+    // The response comes from a process with this node's own instance id. It has only sent its authentication challenge
+    // so far, and will refuse the connection once this node has met it.
     if (answer.instance === this.#options.environment.identity.instance) return undefined;
     const address = remote?.address ?? "";
     const reason = this.#judge(answer, address);
@@ -98,7 +126,10 @@ export class CopyGate {
     return reason;
   }
 
-  /** The process at `address` has proved that it runs on a copy of this node's folder. Only the newcomer ends. */
+  /**
+   * Called when the process at `address` has proved that it runs on a copy of this node's data directory. Of the two,
+   * only the one that has just started exits. If it met the other merely as a seed, its directory stays usable.
+   */
   metTwin(address: Address, reason: string): void {
     const { environment, membership, boot, onRefused } = this.#options;
     if (!this.#isNewcomerAt(address)) return;
@@ -118,7 +149,8 @@ export class CopyGate {
     const isExpected = membership.memberTable.addressOfInstance(answer.instance)?.address === address;
     const isReplaced = starts.some((mark) => proof.isOfCopy(mark));
     if (isReplaced && finding !== "knows-copy" && (isExpected || !boot.isConfirmed)) {
-      // The member belongs to this node's cluster, which has gone on with another folder of this node.
+      // The other member belongs to this node's own cluster, which has continued with another copy of this node's data
+      // directory. So this copy is outdated.
       boot.disown(refusals.copied(self));
       return refusals.copied(self);
     }
@@ -128,7 +160,9 @@ export class CopyGate {
       else this.#warn(reason);
       return reason;
     }
-    // A process that answers at its member's address has taken the place of the one that was there.
+    // Check whether either side is a second process of a member whose first process is still connected. That is not
+    // assumed of a process that responds at its member's known address, because it must have replaced the one that was
+    // there.
     const second =
       finding === "second-process" ? self : !isExpected && this.#isSecond(answer) ? answer.name : undefined;
     if (second === undefined)
@@ -144,21 +178,31 @@ export class CopyGate {
     return this.#isSecond(hello) ? "second-process" : "none";
   }
 
-  /** Whether another process of the same instance is connected, and runs or may only be paused. */
+  /**
+   * Whether a different process of the same member is still connected to this node, and was heard from so recently that
+   * it may be running or merely paused.
+   */
   #isSecond({ name, instance, process }: Hello): boolean {
     const first = this.#connected.get(instance);
     if (first === undefined || first.process === process || first.open === 0) return false;
     return (this.#options.membership.health(name).heardMsAgo ?? Infinity) < limits.placeKeptMs;
   }
 
-  /** After a power cut, the connections of the first process stay open until they are used. */
+  /**
+   * Sends gossip to the member's known address, to find out whether its earlier process is still there. After a power
+   * cut, that process's connections look open until they are used.
+   */
   #checkFirst({ instance }: Hello): void {
     const { membership } = this.#options;
     const address = membership.memberTable.addressOfInstance(instance)?.address;
     if (address !== undefined) membership.gossipAt(address);
   }
 
-  /** Only the first process can prove that this one is a copy. It may have been paused when this start greeted it. */
+  /**
+   * Contacts the address at which an earlier process of this node may still be running, after a member has reported
+   * one. Only that process can prove that this one runs on a copy. It may have been paused when this node first
+   * contacted it at the start.
+   */
   #lookForFirst(): void {
     const { membership } = this.#options;
     const { formerAddress } = membership;
@@ -175,7 +219,11 @@ export class CopyGate {
     remote.hangup.watch(() => entry.open--);
   }
 
-  /** Whether this node has come second. Other members may confirm its start before a slow seed has answered. */
+  /**
+   * Whether this node is the one that has just started, when it meets a copy at `address`. That is so while its start
+   * is not confirmed. It is also so at its first contact with a seed or its former address, because other members may
+   * confirm the start before a slow seed has responded.
+   */
   #isNewcomerAt(address: Address): boolean {
     return !this.#options.boot.isConfirmed || (this.#isGreetedAtStart(address) && !this.#tried.has(address));
   }

@@ -1,11 +1,17 @@
-/** Writes small records in the flush of the node's next data, so that no request waits behind a flush that is only for them. */
+/**
+ * Writes small metadata records together with the node's next batch of data, so that they share its fsync. Otherwise a
+ * request could have to wait behind an fsync that is only for such a record.
+ */
 import { limits } from "../../base/limits.js";
 import { first, sleep, wait, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
 import type { MetaWrite, StorageError } from "../../ports/storage.js";
 import type { WatchedStorage } from "../replica/watched-storage.js";
 
-/** A client's next write may wait for a few flushes of other members, whose disks are about as slow as this one. */
+/**
+ * How long to wait for a batch of data to join, as a multiple of the duration of the last write. A client's next write
+ * may come only after a few fsyncs on other members, whose disks are about as slow as this one.
+ */
 const FLUSHES_TO_WAIT = 4;
 const WAIT_MAX_MS = 3_000;
 
@@ -17,7 +23,10 @@ export class SharedFlush {
     private readonly storage: WatchedStorage,
   ) {}
 
-  /** Ends when the store is given data, or when none seems to come. What the caller then writes shares the flush of that data. */
+  /**
+   * Waits until the store is about to apply a batch of data, or until a timeout. A record that the caller writes
+   * immediately afterwards shares that batch's fsync.
+   */
   next(): Task {
     const waitMs = Math.min(Math.max(limits.tickFlushWaitMs, FLUSHES_TO_WAIT * this.#lastWriteMs), WAIT_MAX_MS);
     return first(this.storage.changed.wait(undefined), sleep(this.clock, waitMs, "a flush to share"));
@@ -27,7 +36,8 @@ export class SharedFlush {
     const sinceMs = this.clock.monotonicMs();
     const attempt = (): Task<StorageError | undefined> => wait((done) => this.storage.applyBeside(record, done));
     let error = yield* attempt();
-    // The disk may have refused only the data beside it.
+    // A full disk may have refused the batch only because of the data that this record had joined, so try the record by
+    // itself.
     if (error === "full") error = yield* attempt();
     this.#lastWriteMs = this.clock.monotonicMs() - sinceMs;
     return error;

@@ -1,6 +1,7 @@
 /**
- * The random numbers of a data folder's latest starts (decision 104). Two copies of a folder count the same starts, but
- * draw different numbers for them. So a copy still recognises the marks of its original after many restarts.
+ * Stores the random ids of a data directory's latest starts (decision 104). Two copies of a directory give their starts
+ * the same numbers, but different random ids. With this history, a node can tell that a start belongs to another copy
+ * even after many restarts of its own.
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -11,7 +12,10 @@ import type { StartMark } from "../../wire/start-messages.js";
 
 export const startHistoryMetaName = "starts";
 
-/** `starts` have consecutive numbers, oldest first. */
+/**
+ * Encodes the history of starts. `starts` must have consecutive numbers, oldest first, because only the first number is
+ * stored.
+ */
 export function encodeStartHistory(primitives: Primitives, starts: readonly StartMark[]): MetaWrite {
   const kept = starts.slice(-limits.startHistoryMax);
   const writer = new Writer(primitives.text);
@@ -21,8 +25,9 @@ export function encodeStartHistory(primitives: Primitives, starts: readonly Star
 }
 
 /**
- * The starts up to the one with the number `lastBoot`. There are none if the record is missing or damaged, or if the
- * count has jumped since: `reinstate` and `restore` declare that the folder goes on, whatever has happened to its copies.
+ * Decodes the history of starts, which must end with the start number `lastBoot`. Returns none if the record is missing
+ * or damaged, or if the start number has jumped since. Such a jump comes from `reinstate` or `restore`, by which the
+ * operator declares that this directory is valid, whatever its copies have done.
  */
 export function decodeStartHistory(primitives: Primitives, outcome: ReadOutcome, lastBoot: number): StartMark[] {
   const bytes = outcome.kind === "found" ? unseal(primitives, startHistoryMetaName, outcome.value) : undefined;

@@ -1,4 +1,8 @@
-/** What a data folder stores about ticks (decision 25): how far its own starts have counted, and the marks of other members. */
+/**
+ * The stored form of *ticks*, the counter that a node raises whenever its data has changed (ticks.ts, decision 25). A
+ * data directory stores its own last tick for each recent start, and the signed ticks (*marks*) that it keeps for other
+ * members.
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -11,7 +15,10 @@ import { tickMark, type Tick, type TickMark } from "../../wire/start-messages.js
 export const ownTicksMetaName = "ticks";
 const WITNESSED_PREFIX = "witnessed/";
 
-/** `ticks`: the last tick of each of the folder's latest starts, oldest first. */
+/**
+ * Encodes this node's own ticks, which count the changes of its data. `ticks` has the last tick of each of its latest
+ * starts, oldest first.
+ */
 export function encodeOwnTicks(primitives: Primitives, ticks: readonly Tick[]): MetaWrite {
   const writer = new Writer(primitives.text);
   for (const { boot, tick } of ticks.slice(-limits.startsMax)) {
@@ -21,7 +28,10 @@ export function encodeOwnTicks(primitives: Primitives, ticks: readonly Tick[]): 
   return { name: ownTicksMetaName, value: seal(primitives, ownTicksMetaName, writer.take()) };
 }
 
-/** A missing or damaged record names no start, so no mark can prove anything against the folder. */
+/**
+ * Decodes this node's last tick for each of its latest starts. Returns none if the record is missing or damaged. The
+ * ticks that other members have kept of those starts then cannot show that the data directory is an old copy.
+ */
 export function decodeOwnTicks(primitives: Primitives, outcome: ReadOutcome): Tick[] {
   const bytes = outcome.kind === "found" ? unseal(primitives, ownTicksMetaName, outcome.value) : undefined;
   const reader = new Reader(primitives.text, bytes ?? new Uint8Array());
@@ -37,7 +47,7 @@ export function encodeWitnessed(primitives: Primitives, instance: number, marks:
   return { name, value: seal(primitives, name, writer.take()) };
 }
 
-/** The writes that remove all marks of other members. */
+/** Returns the writes that remove all signed ticks that this node keeps for other members. */
 export function* witnessedRemovals(storage: Storage): Task<MetaWrite[]> {
   const removals: MetaWrite[] = [];
   const visit = (name: string): void => void removals.push({ name, value: undefined });
@@ -45,7 +55,10 @@ export function* witnessedRemovals(storage: Storage): Task<MetaWrite[]> {
   return removals;
 }
 
-/** The marks of other members, by instance. A damaged record is left out, and the member's next tick replaces it. */
+/**
+ * Reads the signed ticks that this node keeps for other members, by instance id. A damaged record is skipped, and that
+ * member's next tick replaces it.
+ */
 export function* loadWitnessed(primitives: Primitives, storage: Storage): Task<Map<number, readonly TickMark[]>> {
   const witnessed = new Map<number, readonly TickMark[]>();
   const visit = (name: string, value: Uint8Array): void => {

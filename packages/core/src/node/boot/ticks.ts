@@ -1,7 +1,8 @@
 /**
- * Lets other members see how far this node's disk has come, so that a snapshot of it is noticed when it is put back
- * (I1150, decision 25). After its data has changed, the node counts a *tick* on its disk, and then sends a signed mark
- * of it to a few members, its *witnesses*. A mark that is ahead of the disk proves that the disk has gone back in time.
+ * Lets other members record how far this node's data has advanced, so that they notice if its disk is replaced by an
+ * earlier snapshot (I1150, decision 25). After its data has changed, the node raises a counter on its disk, the *tick*.
+ * It then sends the tick with a signature (a *mark*) to a few members, its *witnesses*. If a witness has a mark that is
+ * ahead of the tick on the disk, the disk has gone back in time.
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -26,30 +27,45 @@ export interface TicksOptions {
   readonly membership: Membership;
   readonly releases: Releases;
   readonly proof: StartProof;
-  /** The number of this start. */
+  /** The number of the node's current start. */
   readonly boot: number;
-  /** The last tick of each earlier start, as this start has found it on disk. */
+  /** The last tick of each earlier start of the node, as found on disk at this start. */
   readonly earlier: readonly Tick[];
   readonly isInQuestion: () => boolean;
-  /** Whether the start with this number was confirmed by other members, or stands for the operator's `reinstate`. */
+  /**
+   * Whether the node's start with this number is accepted as valid: other members have confirmed it, or the operator
+   * has declared it with `reinstate`.
+   */
   readonly isAccepted: (boot: number) => boolean;
-  /** The member `witness` has proved that this node's disk has gone back in time. */
+  /** Called when the member `witness` has proved that this node's disk was replaced by an earlier snapshot. */
   readonly onWentBack: (witness: string) => void;
-  /** The same, but the folder was accepted after it had gone back. So the node goes on, and may lack earlier writes. */
+  /**
+   * Called instead of `onWentBack` if the cluster has accepted a start of this node since its disk went back to an
+   * earlier snapshot. The node then keeps running, but may lack earlier writes.
+   */
   readonly onLackingWrites: (witness: string) => void;
 }
 
 export class Ticks {
   readonly #options: TicksOptions;
-  /** The last tick that was given to the store, and the last that may be sent. */
+  /**
+   * `#counted` is the last tick that was passed to the store. `#flushed` is the last one that is safely on disk, and so
+   * may be sent to other members.
+   */
   #counted = 0;
   #flushed = 0;
-  /** The store's count of changes that the last tick covers. At first none, because the last process may have ended before its tick. */
+  /**
+   * The value that `storage.changes` had at the last tick. A new tick is due when the two differ. It begins as -1, so
+   * that one is due at once: the previous process may have ended between a change and its tick.
+   */
   #covered = -1;
   #isRefused = false;
-  /** The earlier starts against which marks can still prove something. */
+  /**
+   * The last tick of each earlier start of this node, for comparison with the ticks that other members have kept.
+   * Starts whose lost writes are already being made up for are dropped.
+   */
   #earlier: readonly Tick[];
-  /** The last tick that each witness has stored, by instance. */
+  /** For each member that keeps this node's ticks, by instance id, the last tick that it has confirmed as stored. */
   readonly #stored = new Map<number | undefined, number>();
   readonly #progress = new Signal();
 
@@ -63,7 +79,8 @@ export class Ticks {
     const { clock, settings } = environment;
     for (;;) {
       while (isInQuestion() || this.#witnesses().length === 0) yield* this.#progress.wait(IDLE);
-      // The first change after a pause wakes this task before its batch is applied, so the tick becomes part of it.
+      // If no tick is due, the next change wakes this task just before its batch is applied, so the tick is written as
+      // part of that batch.
       if (this.#isDue) yield* flush.next();
       else yield* storage.changed.wait(IDLE);
       this.#isRefused = !(yield* this.#count());
@@ -73,21 +90,30 @@ export class Ticks {
     }
   }
 
-  /** To be called at each round of gossip: a witness may be new, or may have missed the last tick. */
+  /**
+   * Sends the last tick to each live witness (a member that keeps this node's ticks) that has not stored it yet,
+   * because it is new or has missed it. Call this in each round of gossip.
+   */
   look(): void {
     for (const name of this.#liveWitnesses())
       if (this.#storedBy(name) < this.#flushed) this.#options.scope.start(this.#send(name));
     this.#progress.wake();
   }
 
-  /** Each witness responds with the marks that it has, so this also finds out whether the process has gone back with its disk. */
+  /**
+   * Sends the last tick to all members that keep this node's ticks. Each responds with those that it has. So this also
+   * detects if the running process was resumed from a snapshot, together with its disk.
+   */
   sendToAll(): void {
     for (const name of this.#witnesses()) this.#options.scope.start(this.#send(name));
   }
 
   /**
-   * Compares the marks that a member has of this node with its disk. Returns false if they prove that it has gone back,
-   * and must end. A folder that was accepted since may hold the only copies of newer writes, so it goes on (I1533).
+   * Compares the signed ticks that the member `witness` has kept for this node with the ticks on this node's disk.
+   * Returns false if they prove that the disk has gone back to an earlier snapshot, so that the node must exit.
+   *
+   * If the cluster has accepted a later start of this node since, the disk may hold the only copies of newer writes.
+   * The node then keeps running, and merges its partitions from the other owners (I1533).
    */
   agreeWith(witness: string, marks: readonly TickMark[] = []): boolean {
     const { environment, proof, isAccepted, onWentBack, onLackingWrites } = this.#options;
@@ -100,15 +126,17 @@ export class Ticks {
       return false;
     }
     onLackingWrites(witness);
-    // One merge makes up for all those starts. The next tick takes them off the disk too.
+    // One merge of all partitions makes up for all starts before the accepted one, so forget their ticks. The next
+    // tick, which is made due here, removes them from the disk too.
     this.#earlier = this.#earlier.filter(({ boot }) => boot >= accepted);
     this.#covered = -1;
     return true;
   }
 
   /**
-   * Waits until half of the live witnesses can tell the disk as it is now from every earlier snapshot (I1151). Gives
-   * false if that takes too long. It does not wait for a disk that has no room for a tick, nor for members of 0.4.
+   * Waits until at least half of the live witnesses (the members that keep this node's ticks) have stored a tick that
+   * follows all changes so far. They would then recognize any earlier snapshot of this disk (I1151). Returns false
+   * after a timeout. It does not wait if the disk has no room for a tick, nor for members of release 0.4.
    */
   *untilWitnessed(): Task<boolean> {
     const needed = this.#counted + (this.#isDue ? 1 : 0);
@@ -130,7 +158,11 @@ export class Ticks {
     return [...this.#earlier, { boot: this.#options.boot, tick: this.#counted }];
   }
 
-  /** A tick is flushed twice, for the reason that start/folder-boot.ts gives for a start. Gives false if the disk refuses it. */
+  /**
+   * Raises the tick and stores it. Returns false if the disk refuses it. The tick is written twice, with an fsync each,
+   * because recovery discards a damaged last write. If the only copy of a tick that others know were lost that way, the
+   * disk would look like an old snapshot (see start/folder-boot.ts).
+   */
   *#count(): Task<boolean> {
     const { environment, storage, flush } = this.#options;
     this.#counted++;
@@ -158,7 +190,10 @@ export class Ticks {
     return this.#stored.get(this.#options.membership.memberTable.instanceOf(name)) ?? 0;
   }
 
-  /** The members that follow this one in the list of members, with those that seem alive first. */
+  /**
+   * Returns the *witnesses*, the few members that keep this node's ticks. They are those that follow this node in the
+   * list of members, with preference for those that seem alive.
+   */
   #witnesses(): string[] {
     const { environment, membership, releases } = this.#options;
     const names = membership.memberTable.members().map(({ name }) => name);
@@ -174,7 +209,11 @@ export class Ticks {
   }
 }
 
-/** Whether the mark is of a tick that the folder has not counted, or of a start that it has skipped. `own` is sorted. */
+/**
+ * Whether a tick that another member has kept (`mark`) is ahead of this node's disk: it is higher than the last tick of
+ * the same start, or belongs to a start that is missing between those on the disk. `own` has the last tick of each
+ * start, sorted by start.
+ */
 function isAhead(mark: Tick, own: readonly Tick[]): boolean {
   const at = own.findIndex(({ boot }) => boot >= mark.boot);
   return own[at]?.boot === mark.boot ? own[at].tick < mark.tick : at > 0;

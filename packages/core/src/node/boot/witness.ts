@@ -1,4 +1,8 @@
-/** Keeps the marks of other members' ticks, and shows each member its own (I1150). Only that member can verify them. */
+/**
+ * Stores the signed ticks (*marks*) by which other members report how far their data has advanced (ticks.ts), and sends
+ * each member its own back. From them, a member can tell that its disk was replaced by an earlier snapshot (I1150).
+ * Only that member can verify the signatures.
+ */
 import type { Scope } from "../../base/scope.js";
 import type { Task } from "../../base/task.js";
 import { TICK_MARKS_MAX, type StartAnswer, type StartSaid, type TickMark } from "../../wire/start-messages.js";
@@ -15,28 +19,37 @@ export interface WitnessOptions {
   readonly flush: SharedFlush;
   readonly memberTable: MemberTable;
   /**
-   * By instance, the highest mark of each of its latest starts. One would not do: a snapshot that runs while this node
-   * is down counts ticks of a later start, and these must not replace the mark that proves it old.
+   * For each member's instance id, the highest signed tick of each of its latest starts. Keeping only the newest would
+   * not be enough. An old snapshot of that member may be started while this node is down, and its ticks then belong to
+   * a later start. They must not replace the tick that proves the snapshot old.
    */
   readonly marks: Map<number, readonly TickMark[]>;
 }
 
 export class Witness {
   readonly #options: WitnessOptions;
-  /** With a slow disk, the sender has given up before the response. It asks again, and that must need no further flush. */
+  /**
+   * The signed ticks that are known to be on disk. If this disk is slow, their sender times out and sends the same tick
+   * again, which must not need another fsync.
+   */
   readonly #stored = new WeakSet<TickMark>();
 
   constructor(options: WitnessOptions) {
     this.#options = options;
   }
 
-  /** Members of 0.4 send no marks, so they get none. */
+  /**
+   * Returns the response to a member's question about its start, or to its tick. It includes the signed ticks that this
+   * node keeps for that member. Members of release 0.4 send no ticks, so they get none.
+   */
   said(instance: number, answer: StartAnswer): StartSaid {
     const ticks = this.#options.marks.get(instance);
     return { kind: "start-said", answer, ...(ticks && { ticks }) };
   }
 
-  /** Responds when the mark, or a later one of the same start, is on disk. */
+  /**
+   * Stores a signed tick from another member. Responds when that tick, or a later one of the same start, is on disk.
+   */
   take(instance: number, mark: TickMark, answer: (said: StartSaid) => void): void {
     const { scope, memberTable, marks } = this.#options;
     if (memberTable.nameOf(instance) === undefined) return answer(this.said(instance, "unknown"));
@@ -45,7 +58,10 @@ export class Witness {
     scope.start(this.#store(instance), () => answer(this.said(instance, "fine")));
   }
 
-  /** With a full disk the mark stays in memory only: it must neither use up the reserve, nor hold up the removals that make room. */
+  /**
+   * Writes the signed ticks that this node keeps for a member to disk. On a full disk they stay only in memory: they
+   * must neither use up the disk's reserve, nor delay the removals that free space.
+   */
   *#store(instance: number): Task {
     const { environment, storage, flush, marks } = this.#options;
     if (marks.get(instance)?.every((mark) => this.#stored.has(mark)) === true) return;

@@ -1,11 +1,13 @@
 /**
- * Leads partitions through the change of their owners (I57). For each partition one member is the author of its
- * assignments. It sends the current assignment to the participants, waits until all have it on disk and the new owners
- * have received the data, proposes the next one to them, and then puts that in force. ring/assignment-step.ts decides
- * what is due, and participant-calls.ts does the asking.
+ * Leads partitions through the change of their owners (I57). For each partition, one member drives the change: it is
+ * the *author* of the partition's assignments. It sends the current assignment to the *participants*, the old and new
+ * owners. It waits until all have it on disk and the new owners have received the data, proposes the next assignment to
+ * them, and then puts that into effect. ring/assignment-step.ts decides which step is due, and participant-calls.ts
+ * sends the messages.
  *
- * Answers, finished writes and changes of the ring arrive in any order, and one message serves many partitions. So no
- * task follows a partition through its phases: each event starts a run, which takes the next step of all open ones.
+ * Responses, finished writes and changes of the ring arrive in any order, and one message serves many partitions. So
+ * there is no task that follows a partition through its phases. Instead, each event starts a *run* (`#run`), which
+ * takes the next step for all partitions that have one.
  */
 import { assert } from "../../base/assert.js";
 import { limits } from "../../base/limits.js";
@@ -18,7 +20,7 @@ import type { Membership } from "../membership/membership.js";
 import { ParticipantCalls, type ParticipantCallsParts, type ToTell } from "./participant-calls.js";
 
 const RETRY_MS = 200;
-/** The pause while all that is left waits for members that seem down. */
+/** The pause before the next attempt, if all remaining changes of owners wait for members that seem down. */
 const RETRY_DOWN_MS = 1_000;
 
 export interface AssignmentDriverOptions extends ParticipantCallsParts {
@@ -29,9 +31,9 @@ export class AssignmentDriver {
   readonly #options: AssignmentDriverOptions;
   readonly #scope: Scope;
   readonly #calls: ParticipantCalls;
-  /** Partitions for which this node may have something to do as their author. */
+  /** The partitions whose change of owners this node may have to drive, and for which a step may be due. */
   readonly #open = new Set<number>();
-  /** Partitions whose next assignment is being written to disk, as a proposal or to be in force. */
+  /** The partitions whose next assignment is being written to disk, either as a proposal or to take effect. */
   readonly #writing = new Set<number>();
   #ringVersion = "";
   #scheduled = false;
@@ -43,7 +45,10 @@ export class AssignmentDriver {
     this.#calls = new ParticipantCalls(options, scope, (isNews) => (isNews ? this.#schedule() : this.#runIn(RETRY_MS)));
   }
 
-  /** The ring has changed, so any partition may have to move, and may have another author. */
+  /**
+   * Called when the ring has changed. Any partition may now have to move, and a different member may be responsible for
+   * driving that, so all are checked again.
+   */
   ringChanged(): void {
     const { ring } = this.#options.memberTable;
     if (ring.version !== this.#ringVersion) this.#calls.ringChanged();
@@ -74,7 +79,8 @@ export class AssignmentDriver {
 
   #run(): void {
     const { environment, table, membership, memberTable } = this.#options;
-    // The next change of the ring starts another run.
+    // While members may be missing from the ring, do nothing. When their joins arrive, the ring changes, which calls
+    // this method again.
     if (memberTable.isIncomplete) return;
     const next: PartitionAssignment[] = [];
     const proposed: PartitionAssignment[] = [];
@@ -102,7 +108,8 @@ export class AssignmentDriver {
       if (step.kind === "go") {
         next.push({ partition, assignment: step.next });
       } else if (step.kind === "unaccepted" && by.includes(environment.self)) {
-        // The author stores its proposal first, so that it cannot make another one after a restart.
+        // This node stores its own proposal before it sends it to others, so that it cannot propose a different
+        // assignment for the same epoch after a restart.
         (isMoving || !isOpen(step.next) ? proposed : opening).push({ partition, assignment: step.next });
       } else {
         for (const name of by.filter((each) => !down.has(each))) {
@@ -111,8 +118,9 @@ export class AssignmentDriver {
         }
       }
     }
-    // Few partitions change owners at once, because each write to them goes to two sets of owners. Those that wait for a
-    // member that is down do not count: they would keep all others from moving.
+    // Only a limited number of partitions change owners at once, because each write to them goes to two sets of owners.
+    // Partitions that wait for a member that is down do not count towards the limit, or they would keep all others from
+    // moving.
     proposed.push(...opening.slice(0, Math.max(0, limits.partitionsChangingMax - moving)));
     if (proposed.length > 0) this.#scope.start(this.#write(proposed, "proposals"));
     if (next.length > 0) this.#scope.start(this.#write(next, "assignments"));
@@ -121,8 +129,8 @@ export class AssignmentDriver {
   }
 
   /**
-   * Returns a function that computes the next step of a partition, or undefined if another member is its author. It is
-   * valid only for the current ring.
+   * Returns a function that computes the next step in a partition's change of owners, or undefined if another member
+   * drives that change. The function is valid only for the current ring.
    */
   #steps(down: ReadonlySet<string>): (partition: number) => AssignmentStep | undefined {
     const { environment, memberTable, table, transfers } = this.#options;
@@ -130,7 +138,8 @@ export class AssignmentDriver {
     const { ring } = memberTable;
     const members = ring.members.map(({ name }) => name);
     const isMember = (name: string): boolean => memberTable.isMember(name);
-    // This node may have missed the join of such an owner. Only if all members have the same log is there no such join.
+    // An assignment may name an owner whose join this node has missed. In that case the step needs all members
+    // (`needsAll`): only if all have the same membership log is it certain that there is no such join.
     const isUnheardOf = (name: string): boolean => !isMember(name) && memberTable.isCounted(name);
     const instanceOf = (name: string): number => memberTable.instanceOf(name) ?? -1;
     return (partition) => {
@@ -152,7 +161,10 @@ export class AssignmentDriver {
     };
   }
 
-  /** Stores the next assignments of partitions, as proposals or to be in force. Runs skip those partitions meanwhile. */
+  /**
+   * Stores the next assignments of partitions, either as proposals or to take effect. `#run` skips these partitions
+   * until the write has ended.
+   */
   *#write(next: readonly PartitionAssignment[], as: "proposals" | "assignments"): Task {
     const { table } = this.#options;
     for (const { partition, assignment } of next) {
@@ -169,7 +181,10 @@ export class AssignmentDriver {
     this.#runIn(RETRY_MS);
   }
 
-  /** Plans a run for the case that no event starts one, unless an earlier run is planned. */
+  /**
+   * Schedules a call of `#run` in `inMs`, in case no event triggers one before. Does nothing if such a call is already
+   * scheduled with the same or a shorter delay.
+   */
   #runIn(inMs: number): void {
     if (this.#retry !== undefined && this.#retry.inMs <= inMs) return;
     this.#retry?.cancel();

@@ -1,7 +1,7 @@
 /**
- * Keeps this node's assignments up to date (I57). It learns of newer ones in three ways: the author of an assignment
- * sends it to the participants, gossip shows that another member knows others, or a replica refuses a request
- * (membership/placement/fence.ts). All of them are stored in the assignment table.
+ * Keeps this node's assignments up to date (I57). It learns of newer ones in three ways: the member that drives a
+ * change of owners sends them to the old and new owners, gossip shows that another member has different assignments, or
+ * a replica refuses a request (membership/placement/fence.ts). All of them are stored in the assignment table.
  */
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, Signal, sleep, wait, type Task } from "../../base/task.js";
@@ -16,12 +16,12 @@ import { ask } from "../rpc/waits.js";
 import type { Transfers } from "./transfers.js";
 
 /**
- * If gossip shows a difference, this node asks only after a delay, because the assignments are usually on their way
- * already.
+ * If gossip shows that another member has different assignments, this node waits this long before it asks for them,
+ * because they are usually on their way already.
  */
 const SYNC_DELAY_MS = 200;
 const SYNC_TIMEOUT_MS = 2_000;
-/** The delay if all members with other assignments seem down. */
+/** The pause before the next check, if all members with different assignments seem down. */
 const SYNC_DOWN_MS = 2_000;
 
 type Answer = (message: Message) => void;
@@ -36,7 +36,7 @@ export interface AssignmentSyncOptions {
 
 export class AssignmentSync {
   readonly #options: AssignmentSyncOptions;
-  /** Members whose digest differs from this node's, with the digest. */
+  /** The members whose gossiped digest of their assignments differs from this node's, with that digest. */
   readonly #differing = new Map<string, bigint>();
   /** Whether gossip has shown a difference, or a request has ended, since `run` last chose a member. */
   #isDue = false;
@@ -66,16 +66,21 @@ export class AssignmentSync {
     }
   }
 
-  /** Stores the assignments and proposals that their author has sent, and answers when they are on disk. */
+  /**
+   * Handles a message from the member that drives a change of owners. Stores the assignments and proposals in it,
+   * starts the transfers that it asks for, and responds when everything is on disk.
+   */
   told(message: MessageOf<"owners">, answer: Answer): void {
     const { membership, table, transfers } = this.#options;
     const told = this.#decode(message.records);
-    // The sender of another log may not be the author any more, and its successor may have asked for proposals already.
+    // Proposals are only accepted from a sender with the same membership log. Otherwise that sender may no longer be
+    // the one that drives the change, and its successor may already have asked this node for its proposals.
     const isHeeded = message.proposed !== undefined && message.ring === membership.memberTable.ring.version;
     const proposed = (isHeeded ? this.#decode(message.proposed) : []).filter(
       ({ partition, assignment }) => assignment.epoch === table.record(partition).epoch + 1,
     );
-    // Without an answer the author asks again: what is not on this disk must not count.
+    // If the disk refuses, no response is sent, so the sender asks again. It must not count anything that is not on
+    // this node's disk.
     table.proposals.keep(proposed, (isProposed) =>
       table.take(told, (kept) => {
         if (!isProposed || !kept) return;
@@ -87,7 +92,10 @@ export class AssignmentSync {
     );
   }
 
-  /** This node has merged a partition from every source. Tells the author immediately, so that it need not ask. */
+  /**
+   * Called when this node, as a new owner, has received a partition's data from all old owners. Tells `author`, the
+   * member that drives the change, at once, so that it need not poll.
+   */
   confirmed(partition: number, author: string): void {
     const { peers, table } = this.#options;
     const placed = { partition, assignment: table.record(partition) };

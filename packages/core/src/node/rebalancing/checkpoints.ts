@@ -6,7 +6,7 @@ import type { MetaWrite, Storage } from "../../ports/storage.js";
 
 const metaPrefix = "transfer/";
 
-/** The whole partition was merged from this source. */
+/** The checkpoint of a transfer that has finished: the whole partition was merged from that source. */
 export const ENDED = "ended";
 
 export interface TransferId {
@@ -25,7 +25,7 @@ export interface Checkpoint extends TransferId {
 }
 
 export class Checkpoints {
-  /** By partition and source. */
+  /** The checkpoints, by partition and then by the member from which the data is copied. */
   readonly #known = new Map<number, Map<string, Checkpoint>>();
 
   constructor(
@@ -72,7 +72,10 @@ export class Checkpoints {
     if (meta.length > 0) this.storage.apply({ meta }, () => {});
   }
 
-  /** Removes them from memory, and returns the writes that remove them from disk. */
+  /**
+   * Like {@link forget}, but removes the partition's checkpoints only from memory, and returns the writes that remove
+   * them from disk.
+   */
   forgotten(partition: number, except?: number): MetaWrite[] {
     const known = this.#known.get(partition);
     if (known === undefined) return [];
@@ -93,7 +96,7 @@ function nameOf({ partition, from }: TransferId): string {
   return `${metaPrefix}${partition.toString(16).padStart(4, "0")}/${from}`;
 }
 
-/** partition u16, epoch uvarint, from string, ended u8, hash u64. */
+/** Encodes a checkpoint as: partition u16, epoch uvarint, from string, ended u8, hash u64. */
 function encode(primitives: Primitives, { partition, epoch, from, fromHash }: Checkpoint): Uint8Array {
   const writer = new Writer(primitives.text);
   writer.u16(partition);

@@ -1,8 +1,9 @@
 /**
- * Moves partitions to their new owners when the ring changes (decision 18). It leads assignments through their phases
- * (assignment-driver.ts) and learns those of other authors (assignment-sync.ts), merges the data of new partitions
- * (transfers.ts), deletes that of partitions which other members own now (sweeper.ts), and ends a member that has handed
- * over everything (departure.ts). This file creates those parts, and tells them of each change.
+ * Moves partitions to their new owners when the ring changes (decision 18). Its parts lead assignments through their
+ * phases (assignment-driver.ts), learn the assignments that other members have made (assignment-sync.ts), merge the
+ * data of new partitions (transfers.ts), delete the data of partitions that other members own now (sweeper.ts), and let
+ * a member leave once it has handed everything over (departure.ts). This file creates those parts, and tells them of
+ * each change.
  */
 import type { Task } from "../../base/task.js";
 import { STABLE, authorOf, isSameList } from "../../ring/assignment.js";
@@ -51,7 +52,10 @@ export class Rebalancing {
     table.onChange = (partitions) => this.#assignmentsChanged(partitions);
   }
 
-  /** Starts the jobs that are loops. The others start their tasks when the ring or an assignment changes. */
+  /**
+   * Starts the background jobs that run as permanent loops. The other parts start tasks when the ring or an assignment
+   * changes.
+   */
   start(): void {
     const { jobs } = this.#options;
     jobs.add("assignment sync", this.assignmentSync.run(jobs.scope("assignment sync")));
@@ -69,7 +73,10 @@ export class Rebalancing {
     this.departure.ringChanged();
   }
 
-  /** Merges a partition from a member once, for a proposer that wants to answer reads alone (consensus/terms.ts). */
+  /**
+   * Merges a partition's data from one member, in a single attempt, and returns whether that succeeded. A proposer does
+   * this to catch up, so that it can serve reads from its own copy (consensus/terms.ts).
+   */
   mergeFrom(partition: number, from: string): Task<boolean> {
     return new TransferSource(this.#options, partition, from).run();
   }
@@ -91,7 +98,10 @@ export class Rebalancing {
     return count;
   }
 
-  /** The members that seem down, or are `silent`, and without which partitions cannot reach their owners in `ring`. */
+  /**
+   * Returns the unreachable members without which partitions cannot move to their owners in `ring`. A member counts as
+   * unreachable if it seems down or is listed in `silent`.
+   */
   waitingFor(ring: Ring = this.#options.placements.ring, silent: readonly string[] = []): readonly Awaited[] {
     const { membership, table } = this.#options;
     const seemsDown = (name: string): boolean =>

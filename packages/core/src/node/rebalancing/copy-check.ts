@@ -1,6 +1,7 @@
 /**
- * Decides whether this node may delete copies of keys that it does not own (I614, decision 83). Each owner that seems
- * alive reads its own records, and is sent the states that it cannot confirm. A copy may go when a majority has it.
+ * Decides whether this node may delete its copies of keys that it does not own (I614, decision 83). Each owner that
+ * seems alive compares the copies' digests with its own records, and is sent the states that it cannot confirm. A copy
+ * may be deleted when a majority of the owners has it.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -40,14 +41,21 @@ export class CopyCheck {
     this.#options = options;
   }
 
-  /** Whether a check can pass now. An old copy of a data folder must send nothing: its values may be deleted and reaped. */
+  /**
+   * Whether the partition's copies can be offered to its owners now: the owners are not changing, and a majority of
+   * them is up. This node must also know that its data directory is not an old copy. Otherwise it could send values
+   * whose tombstones have already been reaped.
+   */
   isPossible(partition: number): boolean {
     const { placements } = this.#options;
     if (placements.isFolderInQuestion || placements.of(partition).phase !== STABLE) return false;
     return this.#alive(partition).length >= this.#needed(partition);
   }
 
-  /** Gives the copies that may go, as long as the partition keeps its epoch and they keep their digests. */
+  /**
+   * Returns those of the `copies` that a majority of the owners has on disk. They may be deleted, as long as neither
+   * they nor the partition's assignment have changed since.
+   */
   *run(partition: number, copies: Copies): Task<ReadonlySet<ForeignCopy>> {
     if (!this.isPossible(partition)) return new Set();
     const needed = this.#needed(partition);
@@ -60,7 +68,11 @@ export class CopyCheck {
     return placements.of(partition).all.filter((owner) => membership.seemsAlive(owner));
   }
 
-  /** Removed owners count until they are replaced, so that a removal does not make one disk enough. */
+  /**
+   * How many owners must have a copy before this node may delete it: a majority. Owners that were removed from the
+   * cluster still count towards the total until they are replaced, so that a removal does not make a single disk
+   * enough.
+   */
   #needed(partition: number): number {
     const { placements } = this.#options;
     return majority(placements.of(partition).named.reads.length);
@@ -79,7 +91,10 @@ export class CopyCheck {
     return new Set([...held, ...lacking.filter((_, at) => isStored[at])]);
   }
 
-  /** Gives for each copy whether the owner has the same state, or undefined if the owner does not say. */
+  /**
+   * Returns for each copy whether the owner has the same state on disk, or undefined if the owner has not responded
+   * with that.
+   */
   *#verify(owner: string, partition: number, copies: Copies): Task<readonly boolean[] | undefined> {
     const { peers, placements, fence } = this.#options;
     const records = copies.map(({ key, digest }) => ({ id: key.id, digest }));
@@ -87,12 +102,16 @@ export class CopyCheck {
       const { epoch } = placements.of(partition);
       const reply = yield* ask(peers, owner, { kind: "verify", partition, epoch, records }, limits.handoffTimeoutMs);
       if (reply.kind !== "fenced" || !mayRepeat) return reply.kind === "verify-reply" ? reply.held : undefined;
-      // This node may have learned of the end of a change just before the owner.
+      // The owner has a different epoch, perhaps because this node learned of the end of a change just before it.
+      // Exchange assignments, and ask once more.
       yield* reconcile(fence, owner, partition, reply);
     }
   }
 
-  /** Gives whether the owner has stored the copy. One that has changed since it was found is not sent. */
+  /**
+   * Sends a copy to an owner, and returns whether the owner has stored it. A copy that has changed since it was found
+   * is not sent.
+   */
   *#send(owner: string, { key, digest }: ForeignCopy): Task<boolean> {
     const record = recordOf(yield* wait<Held>((done) => this.#options.replica.read(key, done)));
     return record?.digest === digest && (yield* sendToOwner(this.#options, owner, key, record.body));

@@ -1,7 +1,8 @@
 /**
- * Ends a member that was asked to leave (decision 20). When it owns no partition and has no hints or copies, and all members know
- * that, it lets its clients go and records its own removal. It waits until the others have learned of it, then ends its
- * process. If the process ends earlier, its next start tells the others: otherwise they would wait for this member forever.
+ * Takes this member out of the cluster when it was asked to leave (decision 20). Once it owns no partition, has no
+ * hints or copies, and all members know its last assignments, it sends its clients elsewhere and records its own
+ * removal. It waits until the others have learned of the removal, and then exits. If the process ends before that, it
+ * tells them at its next start. Otherwise they would wait for this member forever.
  */
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, sleep, type Task } from "../../base/task.js";
@@ -14,14 +15,14 @@ import type { Sweeper } from "./sweeper.js";
 
 const LOOK_MS = 100;
 /**
- * For this time the member waits until all others have learned of its removal. After that one is enough, because it
- * will tell those that return.
+ * For this long after recording its removal, a leaving member waits until all reachable members have learned of it.
+ * After that, one member is enough, because it will tell the others.
  */
 const FAREWELL_MS = 5_000;
 
 /**
- * Sends clients to other members, and calls `done` when they have gone. The result is called if the member stays after
- * all, before or after `done`.
+ * Tells the clients to use other members, and calls `done` when they have disconnected. It returns a function that is
+ * called if the member stays after all, which may be before or after `done`.
  */
 export type DismissClients = (done: () => void) => () => void;
 
@@ -46,10 +47,13 @@ export class Departure {
   isRemoved = false;
   readonly #options: DepartureOptions;
   readonly #scope: Scope;
-  /** Owns the task of the leave. Undefined while this member stays. */
+  /** The scope of the task that takes this member out of the cluster. Undefined unless the member is leaving. */
   #leaving: Scope | undefined;
   #recallClients: (() => void) | undefined;
-  /** Whether another member has refused this node because it has left. So that member knows of the removal. */
+  /**
+   * Whether another member has refused this node's connection because this node has left. That shows that the other
+   * member knows of the removal.
+   */
   #wasRefused = false;
 
   constructor(options: DepartureOptions, scope: Scope) {
@@ -57,7 +61,7 @@ export class Departure {
     this.#scope = scope;
   }
 
-  /** Begins or cancels the leave, as the ring says. */
+  /** Starts or cancels this member's departure, depending on whether the new ring shows it as leaving. */
   ringChanged(): void {
     const { environment, membership, handoff } = this.#options;
     const { self, log } = environment;
@@ -72,7 +76,10 @@ export class Departure {
     this.#leaving?.start(this.#leave());
   }
 
-  /** This member recorded its removal before this start. Tells the other members, if they have not learned of it. */
+  /**
+   * Called at the start if this member had already recorded its own removal. Tells the other members, in case they have
+   * not learned of it.
+   */
   resume(): void {
     const { environment, hints, onLeftBefore } = this.#options;
     this.isRemoved = hints.isClosed = true;
@@ -89,12 +96,14 @@ export class Departure {
     const { environment, sweeper, dismissClients, onDeparted } = this.#options;
     yield* this.#until("its partitions and hints to reach other members", () => this.#ownsNothing());
 
-    // The sweeper may have passed over a copy for a hint that a full disk has refused afterwards.
+    // Make the sweeper check all partitions again. It may have skipped a copy because of a hint that a full disk then
+    // refused to store.
     sweeper.placementsChanged(Array(environment.identity.partitions).keys());
     const isEmpty = (): boolean => this.#ownsNothing() && sweeper.isDone;
     yield* this.#until("other members to confirm its copies", isEmpty);
 
-    // Clients go before the removal, because from then on most requests are refused. Their last writes may leave new hints.
+    // The clients are sent away before the removal is recorded, because most requests are refused after it. Their last
+    // writes may leave new hints, so those are waited for again.
     let haveClientsGone = dismissClients === undefined;
     this.#recallClients = dismissClients?.(() => void (haveClientsGone = true));
     let removedAtMs;
@@ -118,7 +127,7 @@ export class Departure {
     return membership.allKnowAssignments() && hints.isEmpty;
   }
 
-  /** Gives whether the removal is on this node's disk. */
+  /** Records this member's own removal as a membership event, and returns whether it is on disk. */
   *#recordRemoval(): Task<boolean> {
     const { environment, membership, hints } = this.#options;
     const { instance } = environment.identity;
@@ -137,14 +146,17 @@ export class Departure {
         this.ringChanged();
       },
     );
-    // This sleeps at least once, so that a disk that refuses at once is not asked again without a pause.
+    // This loop sleeps at least once, so that a disk that refuses immediately is not retried in a busy loop.
     do yield* sleep(environment.clock, LOOK_MS, "the disk");
     while (isKept === undefined);
     if (!isKept) yield* noteFailure("its removal could not be stored");
     return isKept;
   }
 
-  /** Spreads the removal until all other members know of it. From `lateAtMs` on, one is enough. */
+  /**
+   * Gossips this member's removal until all reachable members know of it. From `lateAtMs` on, one member that knows is
+   * enough.
+   */
   #announce(lateAtMs: number): Task {
     const { environment, membership } = this.#options;
     return this.#until("other members to learn of its removal", () => {

@@ -1,4 +1,7 @@
-/** Sends an author's assignments and proposals to the members that its steps wait for, and records their answers. */
+/**
+ * The messages of the member that drives a change of owners. It sends assignments and proposals to the old and new
+ * owners for which a step is waiting, and records their responses.
+ */
 import type { Scope } from "../../base/scope.js";
 import { noteFailure, wait, type Task } from "../../base/task.js";
 import { decodeAssignments, encodeAssignments } from "../../ring/assignment-codec.js";
@@ -13,13 +16,16 @@ import { ask } from "../rpc/waits.js";
 import type { Transfers } from "./transfers.js";
 
 const ANSWER_TIMEOUT_MS = 2_000;
-/** After this time, a new owner that has not confirmed is asked again. */
+/**
+ * A new owner that was told to fetch a partition, and has not confirmed that it has the data, is asked again after this
+ * time.
+ */
 const ASK_AGAIN_MS = 1_000;
 const ASSIGNMENTS_AT_ONCE = 256;
 
 /**
- * What members have answered about an assignment. They are identified by instance, because a new instance with the same
- * name has seen nothing.
+ * What the members have responded about one assignment of a partition. They are identified by instance id, because a
+ * new instance that replaces a member under the same name has stored nothing yet.
  */
 export interface Progress {
   readonly epoch: number;
@@ -31,11 +37,17 @@ export interface Progress {
   readonly begunAtMs: Map<number, number>;
   /** Members that have this node's proposal on disk. */
   readonly accepted: Set<number>;
-  /** A proposal that another member has. */
+  /**
+   * A proposal for the next assignment that another member has reported as stored, possibly from an earlier driver of
+   * the change.
+   */
   reported: Assignment | undefined;
 }
 
-/** An assignment whose step waits for a member. */
+/**
+ * A partition whose change of owners cannot take its next `step` until a certain member has responded. `record` is the
+ * partition's current assignment.
+ */
 export interface ToTell {
   readonly partition: number;
   readonly record: Assignment;
@@ -55,10 +67,16 @@ export class ParticipantCalls {
   readonly #scope: Scope;
   readonly #onEnded: (isNews: boolean) => void;
   readonly #progress = new Map<number, Progress>();
-  /** Members that have not answered the last message. Their answer starts the next run, which sends the rest. */
+  /**
+   * The members to which a request is outstanding. They get no further one meanwhile: whatever else is due is sent when
+   * that request has ended.
+   */
   readonly #asking = new Set<string>();
 
-  /** `onEnded` is called when a call has ended: with false if the member did not answer, or has another ring. */
+  /**
+   * `onEnded` is called whenever a request to a member has ended. Its argument says whether the next steps can be taken
+   * at once. It is false if the member did not respond, or has a different ring.
+   */
   constructor(parts: ParticipantCallsParts, scope: Scope, onEnded: (isNews: boolean) => void) {
     this.#parts = parts;
     this.#scope = scope;
@@ -74,7 +92,10 @@ export class ParticipantCalls {
     return progress;
   }
 
-  /** What members have seen and accepted counts only together with the ring that they had. */
+  /**
+   * Forgets which members have stored the assignments and proposals. Those responses count only as long as this node
+   * has the same ring as they were given for.
+   */
   ringChanged(): void {
     for (const { seen, accepted } of this.#progress.values()) {
       seen.clear();
@@ -116,7 +137,10 @@ export class ParticipantCalls {
     }
   }
 
-  /** Gives whether the answer lets the author take its next steps at once. */
+  /**
+   * Sends assignments and proposals to a member, and records its response. Returns whether that response lets this node
+   * take the next steps at once.
+   */
   *#ask(name: string, instance: number, told: readonly ToTell[]): Task<boolean> {
     const { environment, peers, memberTable, table } = this.#parts;
     const { primitives, clock } = environment;
@@ -169,7 +193,10 @@ export class ParticipantCalls {
     return atMs === undefined || this.#parts.environment.clock.monotonicMs() - atMs >= ASK_AGAIN_MS;
   }
 
-  /** Undefined if the partition has another assignment by now. */
+  /**
+   * Returns the members' responses about the partition's assignment with this epoch. Returns undefined if the partition
+   * has another assignment by now.
+   */
   #progressAt(partition: number, epoch: number): Progress | undefined {
     const known = this.#progress.get(partition);
     return known?.epoch === epoch ? known : undefined;

@@ -1,7 +1,8 @@
 /**
- * Deletes this node's copies of keys that it does not own, those of a former owner and those of a fallback, as far as
- * copy-check.ts allows it. No other code gives up a readable copy of a live key. The key's local lifetime is deleted
- * with the copy. So if this node gets the key again later, it writes it with new actors (I5).
+ * Deletes this node's copies of keys that it does not own, which it has as a former owner or as a fallback, once
+ * copy-check.ts has confirmed that the owners have them. No other code deletes a readable copy of a live key. The key's
+ * lifetime on this node is deleted with the copy. So if this node gets the key again later, it writes it with new
+ * actors, and reuses no dot (I5).
  */
 import { all, noteFailure, Signal, wait, type Task } from "../../base/task.js";
 import { NO_DIGEST } from "../../merkle/sum.js";
@@ -13,7 +14,10 @@ import { spend } from "../rpc/waits.js";
 import { bytesOf, CopyCheck, type CopyCheckOptions, type ForeignCopy } from "./copy-check.js";
 
 const PACE = { records: 256, bytes: 1024 * 1024 };
-/** The pause before copies that had to stay are tried again. It doubles while some of them still have to. */
+/**
+ * The first pause before the sweeper tries again to delete copies that it had to keep. The pause doubles for as long as
+ * some remain.
+ */
 const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 8_000;
 
@@ -25,9 +29,12 @@ export interface SweeperOptions extends CopyCheckOptions {
 export class Sweeper {
   readonly #options: SweeperOptions;
   readonly #check: CopyCheck;
-  /** What to look at in each partition: some copies, or all. */
+  /**
+   * For each partition that the sweeper must look at, the specific copies to check, or "all" for a scan of the whole
+   * partition.
+   */
   readonly #due = new Map<number, ForeignCopy[] | "all">();
-  /** Partitions with copies that had to stay. */
+  /** The partitions with copies that could not be deleted yet, and that wait for a retry. */
   readonly #postponed = new Set<number>();
   readonly #moreDue = new Signal();
   readonly #morePostponed = new Signal();
@@ -54,12 +61,15 @@ export class Sweeper {
     this.#moreDue.wake();
   }
 
-  /** Looks at the partition again, unless that is planned already. */
+  /** Schedules a sweep of the partition, unless it is already waiting for a retry. */
   sweep(partition: number): void {
     if (!this.#postponed.has(partition)) this.placementsChanged([partition]);
   }
 
-  /** A hint has ended. Naming its copy spares a scan, which would read all copies that still have hints. */
+  /**
+   * Schedules the deletion of one copy, whose hint has just been delivered. Passing the copy avoids a scan of its
+   * partition, which would also read all copies that still have hints.
+   */
   add(copy: ForeignCopy): void {
     const { partition } = copy.key;
     const due = this.#due.get(partition) ?? [];
@@ -70,7 +80,7 @@ export class Sweeper {
     this.#moreDue.wake();
   }
 
-  /** Gives up the copies of one partition after the other. */
+  /** The background task that deletes the copies that are no longer needed, one partition after the other. */
   *run(): Task {
     for (;;) {
       while (this.#due.size === 0) yield* this.#moreDue.wait(undefined);
@@ -91,7 +101,10 @@ export class Sweeper {
     }
   }
 
-  /** Makes the partitions whose copies had to stay due again, after a pause. */
+  /**
+   * The background task that schedules another sweep, after a pause, for the partitions whose copies could not be
+   * deleted yet.
+   */
   *retry(): Task {
     const { environment, placements } = this.#options;
     for (;;) {
@@ -100,7 +113,7 @@ export class Sweeper {
       yield* this.#pacing.rest(this.#retryMs, "the next attempt to give up copies");
       const partitions = [...this.#postponed];
       this.#postponed.clear();
-      // The log gets one line for each long wait.
+      // Log once, when the pause is about to reach its maximum, and not at every retry.
       if (2 * this.#retryMs === RETRY_MAX_MS) {
         const owners = [...new Set(partitions.flatMap((partition) => placements.of(partition).all))];
         const fields = { partitions: partitions.length, owners };
@@ -111,7 +124,7 @@ export class Sweeper {
     }
   }
 
-  /** Reads the partition in steps, and gives up the copies of each step. */
+  /** Reads a partition that this node does not own, in steps, and tries to delete the copies that each step finds. */
   *#scan(partition: number): Task {
     const { replica } = this.#options;
     const found: ForeignCopy[] = [];
@@ -122,7 +135,8 @@ export class Sweeper {
     const walk = this.#pacing.byHash<StoredRecord>(
       (from, visit, done) => {
         if (!this.#isForeign(partition)) return done({ damaged: 0 });
-        // The first record postpones a partition that must wait. An empty one has nothing to wait for.
+        // If the copies cannot be deleted now, the scan stops at the first record and schedules a retry. An empty
+        // partition needs no retry.
         replica.scan(partition, from, HASH_MAX, this.#mustWait(partition) ? postpone : visit, done);
       },
       (stored) => {
@@ -144,14 +158,19 @@ export class Sweeper {
     yield* all(copies.map((copy) => this.#remove(copy, spare.has(copy) ? epoch : undefined)));
   }
 
-  /** `spareIn`: the epoch whose owners have confirmed the copy, if enough have. */
+  /**
+   * Deletes a copy if that is still safe, and otherwise schedules a retry. `spareIn` is the epoch of the assignment
+   * whose owners have confirmed the copy, or undefined if too few have.
+   */
   *#remove(copy: ForeignCopy, spareIn: number | undefined): Task {
     const { placements, replica } = this.#options;
     const isRemoved = yield* wait<boolean>((done) => {
-      // In the step that removes the record, because the record or its owners may have changed since the check.
+      // The conditions are checked again atomically with the removal, because the record or its owners may have changed
+      // since the owners confirmed it.
       const decide = (held: Held): Decided => {
         const record = recordOf(held);
-        // Damaged, deleted with its bucket, or reaped.
+        // A record needs no confirmation if it is damaged, was deleted with its bucket, or is a tombstone that is being
+        // reaped.
         const isWorthless = record === undefined || record.reaped === true;
         const isSpare = record?.digest === copy.digest && placements.of(copy.key.partition).epoch === spareIn;
         if ((isWorthless || isSpare) && this.#isUnneeded(copy)) return { remove: true };
@@ -178,7 +197,10 @@ export class Sweeper {
     return this.#isForeign(key.partition) && !this.#options.hints.queue.hasHintFor(key);
   }
 
-  /** A write that this node still coordinates may need its copy for a hint (I483). */
+  /**
+   * Whether the partition's copies must be kept for now. Either the owners cannot confirm them at the moment, or this
+   * node still coordinates a write that may need its copy for a hint (I483).
+   */
   #mustWait(partition: number): boolean {
     return this.#options.hints.areExpectedIn(partition) || !this.#check.isPossible(partition);
   }

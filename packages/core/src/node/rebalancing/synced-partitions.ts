@@ -11,7 +11,10 @@ export const syncedMetaName = "whole";
 
 export class SyncedPartitions {
   readonly #synced: Set<number>;
-  /** Only in a folder that 0.2.0 has restored: they were synced in the backup, and are being merged again. */
+  /**
+   * The partitions that were complete in the backup from which this data directory was restored, and are being merged
+   * from the other owners again. Only a restore by release 0.2.0 leaves any.
+   */
   readonly #restored: Set<number>;
 
   constructor(synced: Iterable<number> = [], restored: Iterable<number> = []) {
@@ -19,7 +22,7 @@ export class SyncedPartitions {
     this.#restored = new Set(restored);
   }
 
-  /** None if the record is damaged. */
+  /** Decodes the stored set. If its record is missing or damaged, no partition counts as merged. */
   static decode(primitives: Primitives, outcome: ReadOutcome): SyncedPartitions {
     const bytes = outcome.kind === "found" ? unseal(primitives, syncedMetaName, outcome.value) : undefined;
     if (bytes === undefined) return new SyncedPartitions();
@@ -43,7 +46,7 @@ export class SyncedPartitions {
     return this.#synced.has(partition);
   }
 
-  /** Whether this node has every write of the partition that it has voted for. */
+  /** Whether this node still has all consensus votes that it has cast in the partition. */
   hasVotes(partition: number): boolean {
     return this.#synced.has(partition) || this.#restored.has(partition);
   }
@@ -53,7 +56,7 @@ export class SyncedPartitions {
     this.#restored.delete(partition);
   }
 
-  /** Returns whether the record has changed. */
+  /** Marks the partition as not merged. Returns whether that is a change, which must then be stored. */
   delete(partition: number): boolean {
     return this.#synced.delete(partition) || this.#restored.delete(partition);
   }

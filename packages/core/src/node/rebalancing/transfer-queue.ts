@@ -1,6 +1,6 @@
 /**
- * Decides which transfers run. Only a few run at once, and only one for each partition, so that the later sources of a
- * partition need not send what the first has sent.
+ * Decides which transfers run. Only a few run at once, and only one for each partition. A partition is fetched from
+ * each of its old owners, and if they take turns, the later ones need not send what the first has sent.
  */
 import type { Scope } from "../../base/scope.js";
 import { waitFor, type Task } from "../../base/task.js";
@@ -13,11 +13,11 @@ interface Transfer {
 }
 
 export class TransferQueue {
-  /** In their order, each with the function that resumes its task. */
+  /** The transfers that are waiting to run, in order, each with the function that resumes its task. */
   readonly #waiting = new Map<Transfer, () => void>();
-  /** Transfers that have failed. They share one timer, after which they wait again. */
+  /** The transfers that have failed and wait for a retry. One shared timer moves them all back to `#waiting`. */
   readonly #failed = new Map<Transfer, () => void>();
-  /** By partition. */
+  /** The running transfers, by partition. */
   readonly #running = new Map<number, Transfer>();
   #hasTimer = false;
   #isAdmitting = false;
@@ -29,7 +29,7 @@ export class TransferQueue {
     return waitFor("other transfers", (resume) => void this.#waiting.set(transfer, resume));
   }
 
-  /** Lets other transfers run, and waits until this one may run again. */
+  /** Called by a transfer that has failed. Gives its place to other transfers, and waits until it may run again. */
   retry(transfer: Transfer): Task {
     return waitFor("the next attempt of a transfer", (resume) => {
       this.remove(transfer);
@@ -40,14 +40,20 @@ export class TransferQueue {
     });
   }
 
-  /** Admits no other transfer, because a change of the ring may be about to remove that one too. */
+  /**
+   * Takes a transfer out of the queue. This does not start the next one, because the same change of the ring may be
+   * about to cancel that one too. Call `admit` afterwards.
+   */
   remove(transfer: Transfer): void {
     this.#waiting.delete(transfer);
     this.#failed.delete(transfer);
     if (this.#running.get(transfer.partition) === transfer) this.#running.delete(transfer.partition);
   }
 
-  /** Resumes as many transfers as may run. Those that fail within this call do not make the stack grow. */
+  /**
+   * Starts as many waiting transfers as may run. If one fails synchronously and calls this method again, that call
+   * returns at once, so the stack does not grow.
+   */
   admit(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;

@@ -1,6 +1,7 @@
 /**
- * Answers a node that merges a partition from this one: with pages of the index, with states by their hashes, and with
- * the amount of data in each partition. It also confirms copies to a node that wants to delete its own.
+ * The sending side of a transfer. It gives a node that merges a partition from this one pages of the index, and states
+ * by their hashes. It also reports the amount of data in each partition, and confirms to a node that wants to delete
+ * its copies that this node has them.
  */
 import type { Scope } from "../../base/scope.js";
 import { all, run, wait, type Task } from "../../base/task.js";
@@ -14,7 +15,10 @@ import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import { weighPartitions } from "./weights.js";
 
-/** This node's records may be much larger than those that the asker has counted. */
+/**
+ * How many records are read concurrently to confirm another node's copies. This limits memory, because this node's
+ * records may be much larger than the copies by which that node has sized its request.
+ */
 const READS_AT_ONCE = 16;
 
 type PartitionRequest = MessageOf<"index" | "pull" | "verify">;
@@ -37,15 +41,19 @@ export class TransferService {
     this.#scope = scope;
   }
 
-  /** Only weighing sets timers, and so needs a scope. The other requests end after a few reads. */
+  /**
+   * Handles a request from another member. Only `weigh` runs in the scope, because it uses timers that must be
+   * cancelled when the node stops. The other requests end after a few reads.
+   */
   handle(request: PartitionRequest | MessageOf<"weigh">, answer: (reply: Message) => void): void {
     if (request.kind !== "weigh") run(this.#fenced(request), answer);
     else this.#scope.start(weighPartitions(this.#options), (partitions) => answer({ kind: "weighed", partitions }));
   }
 
   /**
-   * With another epoch, the asker may take this node for an owner though it has deleted its copies, or still lacks some.
-   * The epoch may change during the reads, so it is checked before and after them.
+   * Serves a request only if it has the same epoch of the partition's assignment as this node. Otherwise the asking
+   * node might treat this node as an owner although it has deleted its copies, or still lacks some. The epoch may
+   * change during the reads, so it is checked before and after them.
    */
   *#fenced(request: PartitionRequest): Task<Message> {
     const { fence } = this.#options;
@@ -82,7 +90,7 @@ export class TransferService {
     let bytes = 0;
     const take = (record: StoredRecord): boolean => {
       const local = replica.decode(record);
-      // A reaped record is about to be removed with proof that no older copy exists, so no new copies of it may be made.
+      // A tombstone that is flagged `reaped` is about to be removed from all owners, so no new copy of it may be made.
       if (local === undefined || local.reaped === true) return true;
       states.push({ id: record.key, body: local.body });
       bytes += record.key.length + local.body.length;
@@ -95,7 +103,10 @@ export class TransferService {
     return { kind: "pulled", states, more: false };
   }
 
-  /** Reads the files, because the index and the cache still show a record that was damaged after its transfer (I615). */
+  /**
+   * Tells for each of another node's copies whether this node has the same state on disk. It reads the files
+   * themselves, because the index and the cache would still show a record that was damaged after it was written (I615).
+   */
   *#verify({ partition, records }: MessageOf<"verify">): Task<Message> {
     const { storage, placements, replica } = this.#options;
     const { retryReasons } = replica.writer;
@@ -107,7 +118,8 @@ export class TransferService {
         storage.get(place, take, true);
       });
     const held = yield* all(records.map(isHeld), READS_AT_ONCE);
-    // What was read may not be flushed yet, and a full disk may undo it. An empty batch becomes durable after it.
+    // What was read may not be on disk yet, and a full disk may still roll it back. An empty batch becomes durable only
+    // after it.
     const error = yield* wait((done) => storage.apply({}, done));
     const isDurable = error === undefined && replica.writer.retryReasons === retryReasons;
     return { kind: "verify-reply", held: isDurable ? held : [] };

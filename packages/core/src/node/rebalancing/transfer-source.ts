@@ -1,6 +1,7 @@
 /**
- * Merges one partition from one member. It compares the member's index, page by page, with what is held here, and fetches only the states
- * that differ. So merging a partition from every owner costs little more than moving its data once (decision 18).
+ * Merges one partition from one member. It compares that member's index, page by page, with this node's, and fetches
+ * only the states that differ. So merging a partition from every owner costs little more than moving its data once
+ * (decision 18).
  */
 import { partitionOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -37,9 +38,9 @@ export interface TransferSourceParts {
 }
 
 export interface TransferOptions {
-  /** Given if the partition's receipts are wanted too. */
+  /** If this is set, the partition's deduplication records are copied too, after its states. */
   readonly journalCopies?: JournalCopies;
-  /** Called when a page is merged and on disk, and `fromHash` has moved behind it. */
+  /** Called when a page of the source's index has been merged and is on disk, and `fromHash` has advanced past it. */
   readonly onPage?: () => void;
   /** Called for each fetched state that is on disk. */
   readonly onState?: () => void;
@@ -59,7 +60,10 @@ export class TransferSource {
     private readonly options: TransferOptions = {},
   ) {}
 
-  /** Gives whether the whole partition is merged. After a failure, another run continues behind the last merged page. */
+  /**
+   * Runs the transfer, and returns whether the whole partition was merged. After a failure, calling it again continues
+   * after the last merged page.
+   */
   *run(): Task<boolean> {
     const { placements, fence, budget } = this.parts;
     const { partition } = this;
@@ -84,8 +88,8 @@ export class TransferSource {
   }
 
   /**
-   * The answer does not name its partition, and this node may only ask for keys that belong there. A page that goes back
-   * would make it ask forever.
+   * Validates a page of the source's index: all its hashes must be in this partition, and not below `fromHash`. This
+   * node may only request keys of the partition, and a page that goes backwards would make it ask forever.
    */
   #isNext({ entries }: Page): boolean {
     const { partitions } = this.parts.environment.identity;
@@ -95,7 +99,9 @@ export class TransferSource {
   /** Gives the hashes of the page's keys that this node lacks, or has in another state. */
   *#compare(page: Page, toHash: bigint): Task<bigint[]> {
     const { placements, storage } = this.parts;
-    // A damaged record keeps its digest in the index, and is repaired later from the other owners. A partition's only owner has none, so it fetches all.
+    // A damaged record keeps its digest in the index, so it would not be fetched here. Normally it is repaired later
+    // from the other owners. If this node will be the partition's only owner, that is impossible, so it fetches all
+    // records.
     const isOnlyOwner = placements.ring.owners(this.partition).length === 1;
     const held = new Map<bigint, bigint>();
     const note = ({ hash, digest }: IndexEntry): boolean => {
@@ -135,7 +141,10 @@ export class TransferSource {
     return true;
   }
 
-  /** `done` is told whether all states are on disk. A reply has up to a thousand, so they share one wait. */
+  /**
+   * Merges the fetched states, and tells `done` whether all are on disk. A reply has up to a thousand states, so they
+   * are merged concurrently, without a task for each.
+   */
   #merge(arrived: MessageOf<"pulled">["states"], done: (isStored: boolean) => void): void {
     const { placements, replica, states } = this.parts;
     let waiting = 1;
@@ -155,14 +164,20 @@ export class TransferSource {
     end();
   }
 
-  /** Without them, a new owner would take a late retry, or the second dot of a replaced write, for a new write. */
+  /**
+   * Copies the partition's deduplication records from the source, and returns whether that succeeded. Without them, a
+   * new owner would mistake a late retry, or the duplicate version that a retry has left, for a new write.
+   */
   *#copyReceipts({ entries }: Page): Task<boolean> {
     const { journalCopies } = this.options;
     if (journalCopies === undefined || (entries.length === 0 && this.fromHash === 0n)) return true;
     return yield* journalCopies.pull(this.from, this.partition);
   }
 
-  /** A source with another assignment refuses. The two nodes then agree on the newer one, so that the next run can succeed. */
+  /**
+   * Sends a request to the source. If the source refuses it because its assignment differs, the two nodes first agree
+   * on the newer assignment, so that the next attempt can succeed.
+   */
   *#ask(message: Message): Task<Message | NoReply> {
     const { peers, fence } = this.parts;
     const reply = yield* ask(peers, this.from, message, ANSWER_TIMEOUT_MS);

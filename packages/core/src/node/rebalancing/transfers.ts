@@ -1,8 +1,8 @@
 /**
- * Merges partitions from other members, for two reasons: this node becomes an owner, and then confirms the merge to the
- * author of the assignment (I58), or it is an owner but may have lost data, because its disk was replaced or records
- * are unreadable (I27). The progress for each partition and source is stored on disk, so that it continues after a
- * crash.
+ * Merges partitions from other members, for one of two reasons. Either this node becomes an owner, and then confirms
+ * the merge to the member that drives the change (I58). Or it is an owner but may have lost data, because its disk was
+ * replaced or records are unreadable (I27). The progress for each partition and source is stored on disk, so that a
+ * transfer continues after a crash.
  */
 import { assert } from "../../base/assert.js";
 import type { Scope } from "../../base/scope.js";
@@ -20,7 +20,10 @@ import type { SyncedPartitions } from "./synced-partitions.js";
 import { RETRY_MS, TransferQueue } from "./transfer-queue.js";
 import { TransferSource, type TransferSourceParts } from "./transfer-source.js";
 
-/** Merged partitions are recorded on disk after this many, and after the last one. */
+/**
+ * When this node refills partitions after a loss of data, it stores the set of merged partitions only after this many,
+ * and after the last one.
+ */
 const SYNCED_AT_ONCE = 16;
 
 /** A partition that is being merged. */
@@ -38,7 +41,7 @@ interface Merge {
   /** Woken when `missing` has lost members. */
   readonly fewerMissing: Signal;
   readonly sinceMs: number;
-  /** Owns the task of the merge, and the scope of each source. */
+  /** The scope of the merge's task, and the parent of each source's scope. Stopping it cancels the whole merge. */
   readonly scope: Scope;
 }
 
@@ -113,8 +116,8 @@ export class Transfers {
   }
 
   /**
-   * Any key of this partition may be lost on this node. So it proves no key absent until it has merged the partition
-   * from the other owners again.
+   * Called when any key of this partition may have been lost on this node. Merges the partition from the other owners
+   * again. Until that is done, this node's "not found" for a key does not count in a quorum.
    */
   resync(partition: number): void {
     const { placements, synced } = this.#options;
@@ -127,9 +130,10 @@ export class Transfers {
   }
 
   /**
-   * The author of an assignment tells this new owner to start. By now every participant has seen the assignment, and
-   * refuses writes that go only to the old owners. So what is merged from now on includes all earlier writes. This node
-   * has the author's membership log, so it knows every old owner that is left.
+   * Starts to fetch a partition of which this node becomes an owner, when the member that drives the change says so. By
+   * then all old and new owners have stored the assignment, and refuse writes that go only to the old owners. So
+   * whatever is fetched from now on includes all earlier writes. This node has the same membership log as that member,
+   * so it knows every old owner that is left.
    */
   begin(partition: number, epoch: number): void {
     const { environment, memberTable, table, synced } = this.#options;
@@ -148,19 +152,23 @@ export class Transfers {
     const { environment, table, synced } = this.#options;
     const record = table.record(partition);
     if (record.epoch !== epoch || record.phase !== COPYING) return false;
-    // A new owner had not merged the partition before. So if it has now, it was for this assignment.
+    // A node that was not an owner before had not merged the partition. So if it has merged it now, it did so for this
+    // assignment.
     const isNew = !record.from.includes(environment.self);
     return isNew ? synced.has(partition) : this.#confirmed.get(partition) === epoch;
   }
 
-  /** The steps of one merge. A change of the ring may add or remove sources while it waits, or stop it. */
+  /**
+   * Waits until a partition has been merged from all its sources, and then records and reports that. Meanwhile a change
+   * of the ring may add or remove sources, or cancel this task.
+   */
   *#merge(merge: Merge): Task {
     const { synced, checkpoints, onConfirmed, onProgress } = this.#options;
     const { partition, epoch } = merge;
     yield* untilMerged(merge);
     if (merge.isSyncing) yield* this.#voidLostVotes(merge);
 
-    // From now on, a key that this node lacks is proven absent.
+    // From here on this node has all of the partition's data, so its "not found" for a key counts in a quorum.
     const isComplete = this.#merges.get(partition) === merge && merge.missing.size === 0;
     assert(isComplete, "a partition is synced after it was merged from every source");
     this.#merges.delete(partition);
@@ -169,7 +177,8 @@ export class Transfers {
     if (epoch > 0) this.#confirmed.set(partition, epoch);
     const forgotten = checkpoints.forgotten(partition);
 
-    // The author hears of the result only when it is on disk, because it must still be true after a restart.
+    // The member that drives the change is told only when the result is on disk, because it must still be true after a
+    // restart.
     if (!wasSynced && (epoch > 0 || this.#merges.size === 0 || synced.size % SYNCED_AT_ONCE === 0))
       yield* wait<void>((done) => this.#writeSynced(forgotten, done));
     if (this.hasConfirmed(partition, epoch)) onConfirmed(partition);
@@ -177,9 +186,11 @@ export class Transfers {
   }
 
   /**
-   * An owner that has lost data may have lost its votes on consistent keys too. So it ends the terms in which it may have
-   * voted (consensus/outbidding.ts). That needs all other owners, so it comes after the merge, which copies from those
-   * that are up. Afterwards the partition is merged once more, for the little that has changed meanwhile.
+   * Makes the consensus votes that this node may have lost with its data harmless. It has all other owners promise a
+   * new term, which ends the terms in which it may have voted (consensus/outbidding.ts).
+   *
+   * That needs all other owners to be up, so it is done after the partition's data has been copied. If a new term was
+   * needed, the partition is then merged once more, to get what was written in between.
    */
   *#voidLostVotes(merge: Merge): Task {
     const { environment, outbidding, checkpoints } = this.#options;
@@ -239,8 +250,9 @@ export class Transfers {
   }
 
   /**
-   * The members from which an owner that may have lost data merges the partition. New owners don't count while `COPYING`: they
-   * may lack it themselves. From `SWITCHING` on they have it, and the old owners may delete theirs soon.
+   * Returns the members from which this node must merge a partition that it owns, if it may have lost data. In the
+   * phase `COPYING` the new owners are left out, because they may not have the data yet. From `SWITCHING` on they are
+   * included: they have it, and the old owners may soon delete theirs.
    */
   #others(partition: number): readonly string[] {
     const { environment, placements } = this.#options;
@@ -265,7 +277,7 @@ export class Transfers {
     scope.start(this.#merge(merge), () => scope.stop());
   }
 
-  /** Checkpoints of the epoch `except` are kept. */
+  /** Cancels the merge of a partition, and removes its checkpoints, except those of the epoch `except`. */
   #dropMerge(partition: number, except?: number): void {
     this.#merges.get(partition)?.scope.stop();
     this.#merges.delete(partition);
@@ -288,7 +300,10 @@ export class Transfers {
     scope.start(this.#transfer(merge, source));
   }
 
-  /** Ends the transfers from sources that are no longer needed. If none is left, the merge goes on within this call. */
+  /**
+   * Cancels a partition's transfers from the sources that are no longer needed. If no source is left, the merge's task
+   * continues synchronously, within this call.
+   */
   #narrow(partition: number, isNeeded: (name: string) => boolean): void {
     const merge = this.#merges.get(partition);
     if (merge === undefined) return;
@@ -300,7 +315,11 @@ export class Transfers {
     this.#options.checkpoints.keep({ partition, epoch, from, fromHash });
   }
 
-  /** This is no task, because a node that is stopping must still record that it lacks a partition. */
+  /**
+   * Stores the set of merged partitions, together with `more`, and retries if the disk is full. It uses callbacks and
+   * not a task, because tasks are cancelled when the node stops, and a stopping node must still record that it lacks a
+   * partition.
+   */
   #writeSynced(more: readonly MetaWrite[] = [], done: () => void = () => {}): void {
     const { environment, storage, synced } = this.#options;
     const meta = [synced.encode(environment.primitives, environment.identity.partitions), ...more];
@@ -313,7 +332,10 @@ export class Transfers {
   }
 }
 
-/** The wait has no name, because the task of each source says what it waits for. */
+/**
+ * Waits until the partition has been merged from all its sources. This wait has no description for operators, because
+ * the task of each source already says what it is waiting for.
+ */
 function* untilMerged({ missing, fewerMissing }: Merge): Task {
   while (missing.size > 0) yield* fewerMissing.wait(undefined);
 }

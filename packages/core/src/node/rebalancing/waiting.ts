@@ -1,4 +1,4 @@
-/** Says for which members that seem down the changes of owners wait. */
+/** Finds the members that seem down and thereby block partitions from moving to their new owners. */
 import { decidersOf } from "../../ring/assignment-step.js";
 import { STABLE, isSameList } from "../../ring/assignment.js";
 import type { Ring } from "../../ring/ring.js";
@@ -16,7 +16,10 @@ export interface WaitingView {
   readonly seemsDown: (name: string) => boolean;
 }
 
-/** Ordered by name. */
+/**
+ * Returns the members that seem down and block changes of owners, ordered by name, each with the number of partitions
+ * that wait for it.
+ */
 export function awaitedMembers({ ring, table, seemsDown }: WaitingView): Awaited[] {
   const members = ring.members.map(({ name }) => name);
   const counts = new Map(members.filter(seemsDown).map((name) => [name, 0]));
