@@ -1,6 +1,6 @@
 /**
- * What every API and the command line check before they send anything: names, limits, times to live. An entry of its own, because a command that sends one
- * HTTP request must not load the whole core for them.
+ * The validation that every API and the command line do before they send anything: names, limits and TTLs. This is a
+ * separate entry point of the package, so that a command which sends one HTTP request need not load the whole core.
  */
 export { isGrant } from "./access/grant.js";
 export { tokenIdOf } from "./access/token.js";

@@ -1,6 +1,6 @@
 /**
- * What the typed client needs: names, versions, merging and the protocol. An entry of its own, because a program that
- * only talks to a cluster must not load a whole node for them.
+ * The parts of the core that the typed client needs: names, versions, merging and the protocol. This is a separate
+ * entry point of the package, so that a program which only talks to a cluster need not load the code of a whole node.
  */
 export * from "./access/grant.js";
 export * from "./access/rights.js";

@@ -1,4 +1,7 @@
-/** The pure core of Kvorum: the six steps of Dynamo as six rooms, the ports around them, and the node that introduces them. */
+/**
+ * The main entry point of Kvorum's pure core: Dynamo's six techniques, the ports for the clock, the network and
+ * storage, and the node that combines them.
+ */
 export * from "./client.js";
 export { countEvents, shownClock } from "./versions/version-vector.js";
 export * from "./access/access-control.js";

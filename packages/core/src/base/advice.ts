@@ -13,16 +13,22 @@ const AS_NEW_MEMBER = "move it aside, and start with an empty data directory";
 const reinstate = (data?: string): string => `\`kvorum reinstate --data ${data === undefined ? "DIR" : quoted(data)}\``;
 
 export const advice = {
-  // ── To a node that does not start, or ends ──
+  // ── For a node that refuses to start, or stops ──
 
-  /** The directory is older than what another member knows of it, and nothing suggests a second process. */
+  /**
+   * Advice for a data directory that is older than what another member knows of it, when nothing suggests that a second
+   * process runs on a copy.
+   */
   oldCopy: (data: string): string =>
     `${KEEP}. To go on with its data, run ${reinstate(data)} and start it again; keys that were deleted since the ` +
     "copy was made may come back. Only if this node alone was put back, and the others have kept running with all " +
     `the data, you can instead ${REFILL}. Do neither with a copy that is meant for a separate cluster: run ` +
     `\`kvorum restore ${quoted(data)} --data NEW --new-cluster LABEL\` for each node's copy`,
 
-  /** Another process runs, or has run, on a copy of the directory. Only the operator knows which is the member. */
+  /**
+   * Advice for when another process runs, or has run, on a copy of the data directory. Only the operator knows which of
+   * the two is the real member.
+   */
   secondCopy: (data: string): string =>
     `${KEEP}, and so may the other copy. If this one is meant for a separate cluster, such as staging, run ` +
     `\`kvorum restore ${quoted(data)} --data NEW --new-cluster LABEL\` for each node's copy. If the other process is ` +
@@ -30,13 +36,16 @@ export const advice = {
     `cluster was put back from snapshots, stop any other process of this member, run ${reinstate(data)} and start ` +
     "it again; keys that were deleted since the copy was made may come back",
 
-  /** A damaged directory cannot tell whether other copies exist, so the advice covers both cases (I1162). */
+  /**
+   * Advice for a damaged data directory. The node cannot tell whether other copies of its data exist, so the advice
+   * covers both cases (I1162).
+   */
   damaged: (canBeReinstated = false): string =>
     `${KEEP}. If this is the only copy, restore a backup into another directory` +
     (canBeReinstated ? `, or run ${reinstate()} to go on with what is left` : "") +
     `. If all other members are up and have the data, ${REFILL}`,
 
-  /** The cluster no longer counts the directory's instance as a member. */
+  /** Advice for a data directory whose instance is no longer a member of the cluster. */
   formerMember: `${KEEP}. To join as a new member, ${AS_NEW_MEMBER}`,
   nameTaken: `${KEEP}. To join again, ${AS_NEW_MEMBER}, under another name if that node still runs`,
   hasLeft: `If it has left already, the others have its data: to join again, ${AS_NEW_MEMBER}`,
@@ -50,7 +59,10 @@ export const advice = {
     "if its own data directory still exists, keep it, because it may hold writes that the backup lacks. Start the " +
     "node with --seeds and another, empty data directory, and it will copy its data from the other nodes",
 
-  /** A node has bootstrapped a cluster at the address of another cluster's member. */
+  /**
+   * Advice for a node that has bootstrapped a new cluster at the address of another cluster's member, on how to join
+   * that other cluster.
+   */
   rejoin: (hasKeys: boolean): string =>
     (hasKeys ? "save its keys with `kvorum export`, since the other cluster lacks them; then " : "") +
     "stop it, move its directory aside, and start it with --seeds and an empty data directory",
@@ -60,7 +72,7 @@ export const advice = {
 
   // ── About members that are down ──
 
-  /** For the risk report, after the advice to start them. */
+  /** Advice about `count` members that are down. The risk report shows it after the advice to start them again. */
   whileDown: (count: number): string =>
     count === 1
       ? "If it is running, fix the network connection to it. Its disk may hold writes that exist nowhere else. Only if " +
@@ -68,7 +80,10 @@ export const advice = {
       : "If they are running, fix the network connection to them. Their disks may hold writes that exist nowhere " +
         "else, so remove one only if its disk is lost.",
 
-  /** For a change of the ring that waits for these members. A command ends the text, so it has no full stop. */
+  /**
+   * Advice about members that are down, and for which rebalancing waits. The text ends with a command, so it has no
+   * full stop.
+   */
   awaited: (names: readonly string[]): string =>
     names.length === 1
       ? `Start it again: its disk may hold writes that exist nowhere else. Only if it is lost: kvorum remove ${operands(...names)}`
@@ -82,7 +97,10 @@ export const advice = {
 
   // ── About linked sites ──
 
-  /** `site` is the one that copies the other again. */
+  /**
+   * Advice on how to make one linked site copy all data from the other again. `site` names the site that must discard
+   * its copy.
+   */
   copySiteAnew: (site: "calling" | "outdated"): string =>
     `export the buckets of the ${site} site, which may hold writes that the other site lacks; then remove the link on ` +
     `both sides, delete its buckets at the ${site} site, and let that site call a new link`,

@@ -13,8 +13,9 @@ type End = (error: InvariantError) => void;
 const ends = new Set<End>();
 
 /**
- * Calls `end` as soon as an assertion fails, until the returned function is called. A process that runs a node ends
- * here: an exception alone could be caught on its way, and the node would go on to acknowledge writes.
+ * Registers `end` to be called as soon as any assertion fails, until the returned function is called. A process that
+ * runs a node uses this to exit. An exception alone could be caught, and the node would then go on acknowledging
+ * writes.
  */
 export function onBrokenInvariant(end: End): () => void {
   ends.add(end);

@@ -9,10 +9,16 @@ const INVALID = 255;
 const SEXTETS = new Uint8Array(128).fill(INVALID);
 for (let i = 0; i < ALPHABET.length; i++) SEXTETS[ALPHABET.charCodeAt(i)] = i;
 
-/** A function takes only so many arguments. */
+/**
+ * The most character codes that are passed to `String.fromCharCode` at once, because the number of a call's arguments
+ * is limited.
+ */
 const CODES_MAX = 4_096;
 
-/** Collects the letters first: a text that grows letter by letter is a tree of objects, which the garbage collector must copy. */
+/**
+ * Encodes bytes as base64url. It collects the character codes in an array first, because V8 represents a string that
+ * grows character by character as a tree of objects, which the garbage collector must copy.
+ */
 export function encodeBase64url(bytes: Uint8Array): string {
   let text = "";
   let codes: number[] = [];

@@ -1,9 +1,10 @@
 /**
- * What a node keeps for each key while requests work on it, by the key's hash.
+ * A hash table from a key's 64-bit hash to whatever a node keeps for that key while requests work on it.
  *
- * A `Map` that is constantly filled and emptied replaces its table again and again, and each old table points to the
- * next. Once V8 has promoted one, all later ones survive until a full collection, with their keys and the buffers that
- * these arrived in. This table is changed in place.
+ * It replaces `Map` to save memory. A `Map` that is constantly filled and emptied replaces its internal table again and
+ * again, and each old table points to the next. Once V8 has promoted one of them to the old generation, all later ones
+ * survive until a full garbage collection, together with their keys and the buffers in which these arrived. This table
+ * is changed in place.
  */
 import { high32, low32 } from "./bytes.js";
 
@@ -45,7 +46,7 @@ export class BusyKeys<T> {
     before.next = entry.next;
   }
 
-  /** In no particular order. */
+  /** All values in the table, in no particular order. */
   values(): T[] {
     return this.#entries().map(({ value }) => value);
   }

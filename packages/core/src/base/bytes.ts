@@ -18,7 +18,10 @@ export class MalformedError extends Error {
 
 const INITIAL_BYTES = 256;
 const NO_BYTES = new Uint8Array();
-/** What decoders return for bytes that are not UTF-8. It may also be meant. */
+/**
+ * U+FFFD, which decoders return in place of bytes that are not UTF-8. Valid text can contain it too, so finding it does
+ * not prove an error.
+ */
 const REPLACEMENT = "\ufffd";
 
 export function uvarintBytes(value: number): number {
@@ -55,7 +58,7 @@ export class Writer {
   }
 
   #grow(needed: number): void {
-    // With room for the few fields that follow a large value, which would otherwise double the buffer.
+    // Leave some spare room. Otherwise the few fields that follow a large value would double the buffer.
     const grown = new Uint8Array(Math.max(needed + INITIAL_BYTES, this.#bytes.length * 2));
     grown.set(this.#bytes.subarray(0, this.length));
     this.#bytes = grown;
@@ -105,7 +108,7 @@ export class Writer {
     this.length = at;
   }
 
-  /** Bytes without a length. */
+  /** Writes the bytes without a length prefix. */
   raw(value: Uint8Array): void {
     if (value.length === 0) return;
     this.reserve(value.length);
@@ -113,7 +116,10 @@ export class Writer {
     this.length += value.length;
   }
 
-  /** A few bytes of a longer array. Creating a view of them would cost more than copying them one by one. */
+  /**
+   * Writes a short range of `source`, without a length prefix. It copies byte by byte, which for a few bytes is cheaper
+   * than creating a view of them.
+   */
   part(source: Uint8Array, from: number, end: number): void {
     this.reserve(end - from);
     for (let at = from; at < end; at++) this.#bytes[this.length++] = source[at] as number;
@@ -128,7 +134,8 @@ export class Writer {
   /** UTF-8 text, preceded by its length in bytes. */
   string(value: string): void {
     this.reserve(value.length * 3 + 8);
-    // The length is known only after encoding. Most texts are ASCII, so its place is left for as many bytes as characters.
+    // The length in bytes is known only after encoding. Most texts are ASCII, so write the number of characters as the
+    // length first. If that turns out wrong, move the text to fit the right length.
     const start = this.length;
     this.uvarint(value.length);
     const from = this.length;
@@ -271,13 +278,14 @@ export class Reader {
     return this.raw(this.uvarint());
   }
 
-  /** Returns where its bytes begin. */
+  /** Skips a length-prefixed byte string, and returns the offset at which its content begins. */
   skipBlob(): number {
     return this.#advance(this.uvarint());
   }
 
   /**
-   * Text that is not UTF-8 is malformed: it would come back as other text, and longer, each time it is written again.
+   * Reads length-prefixed UTF-8 text. Invalid UTF-8 is refused as malformed, because decoding it and encoding it again
+   * would give different, longer bytes.
    */
   string(): string {
     const size = this.uvarint();
@@ -300,7 +308,7 @@ export function isUtf8(text: TextCodec, bytes: Uint8Array): boolean {
   return !decoded.includes(REPLACEMENT) || isTextOf(text, decoded, bytes);
 }
 
-/** For names and other short texts, the loop is faster than calling `includes`. */
+/** Whether the text contains U+FFFD. For names and other short texts, a loop is faster than `includes`. */
 function hasReplacement(text: string): boolean {
   if (text.length > 24) return text.includes(REPLACEMENT);
   for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) === 0xfffd) return true;
@@ -312,10 +320,16 @@ function isTextOf(codec: TextCodec, text: string, bytes: Uint8Array): boolean {
   return equalBytes(again.subarray(0, codec.encodeInto(text, again, 0)), bytes);
 }
 
-/** From this length on, views that compare four bytes at a time are worth making. */
+/**
+ * From this length on, byte arrays are compared four bytes at a time. For shorter ones, creating the views would cost
+ * more than it saves.
+ */
 const BY_WORDS_FROM = 256;
 
-/** A length up to which both begin with the same bytes; they may have further equal ones. */
+/**
+ * Quickly skips a common prefix of two byte arrays, and returns its length. The result is only a lower bound, and is 0
+ * for short arrays, so the caller compares the rest byte by byte.
+ */
 function equalUpTo(a: Uint8Array, b: Uint8Array, length: number): number {
   if (length < BY_WORDS_FROM) return 0;
   const x = new DataView(a.buffer, a.byteOffset, length);
@@ -348,8 +362,8 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 }
 
 /**
- * To read the two halves of a 64-bit hash. Arithmetic on bigints would allocate one for each step, several times for
- * each request.
+ * A scratch buffer for splitting a 64-bit hash into its 32-bit halves, and joining them. Bigint arithmetic would
+ * allocate an object for each step, several times for each request.
  */
 const whole = new BigUint64Array(1);
 const halves = new Uint32Array(whole.buffer);
@@ -388,7 +402,7 @@ export function u32At(bytes: Uint8Array, at: number): number {
  */
 
 const CHUNK_BYTES = 64 * 1024;
-/** A larger record gets a buffer of its own, so that one copy does not retain much of others. */
+/** A record larger than this is copied into a buffer of its own, and not into a shared one. */
 const SHARED_BYTES_MAX = 8 * 1024;
 
 export class CopyPool {

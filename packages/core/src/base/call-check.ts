@@ -1,6 +1,11 @@
 /**
- * The id of an SDK's call covers all that the call does, so its 32 bits of check are free to say which request ran it
- * (I611). Most requests have {@link ANY_ATTEMPT}. Where a test has fixed the id, a first attempt has a mark and a random number.
+ * Values for the `check` that accompanies the idempotency key of a call from an AWS SDK. Normally a check is a
+ * fingerprint of the write. But here the key itself covers all that the call does, so the check's 32 bits are free to
+ * identify the request that ran it (I611).
+ *
+ * Most requests have {@link ANY_ATTEMPT}. But tests often make an SDK use the same id for all calls. Where that is
+ * evident, a first attempt gets a check made of a marker byte and a random number, so that two such calls can be told
+ * apart.
  */
 import type { Rng } from "./rng.js";
 

@@ -1,9 +1,12 @@
 /** Finds the word that a user probably meant, for messages such as "did you mean gossip-interval?". */
 
-/** A word with more mistakes than this is another word. */
+/** The largest edit distance at which a word is still suggested. */
 const MISTAKES_MAX = 3;
 
-/** Returns undefined if no word is similar. Case, and the characters between the parts of a name, make no difference. */
+/**
+ * Returns the one of `words` that is most similar to `text`, or undefined if none is similar. Letter case, hyphens,
+ * underscores and spaces are ignored.
+ */
 export function closest(text: string, words: readonly string[]): string | undefined {
   const meant = plain(text.slice(0, 100));
   let best: string | undefined;
@@ -17,7 +20,7 @@ export function closest(text: string, words: readonly string[]): string | undefi
   return best;
 }
 
-/** So `gossip_interval` and `gossipInterval` are `gossip-interval`. */
+/** Normalizes a name for comparison, so that `gossip_interval`, `gossipInterval` and `gossip-interval` are equal. */
 function plain(name: string): string {
   return name.toLowerCase().replaceAll(/[-_ ]/g, "");
 }

@@ -4,13 +4,16 @@ import { fail, type Failure, type Outcome } from "./failure.js";
 import { limits } from "./limits.js";
 import type { Computation, Primitives } from "./primitives.js";
 
-/** Of work that was given up, or that found no room to wait. */
+/** The failure of a computation that was cancelled, or that did not fit into the queue for the worker processes. */
 export const NOT_COMPUTED = fail(
   "overloaded",
   "this node is busy with large values; try again, or give a longer timeout",
 ).failure;
 
-/** A merge compares each version with each other one. */
+/**
+ * Estimates the cost of merging these versions, in bytes. A merge compares each version with each other one, so with
+ * more than four versions their total size counts several times.
+ */
 export function weightOfVersions(versions: readonly { readonly value: Uint8Array }[]): number {
   return versions.reduce((bytes, { value }) => bytes + value.length, 0) * Math.max(1, versions.length / 4);
 }
@@ -19,7 +22,11 @@ export function isOffloaded({ offload }: Primitives, weight: number): boolean {
   return offload !== undefined && weight > limits.inlineWorkBytesMax;
 }
 
-/** Calls `done` once: at once for light work. The returned function gives the work up, and `done` gets {@link NOT_COMPUTED} in a later turn. */
+/**
+ * Runs a computation, and calls `done` once with its outcome. Light work runs synchronously, and the result is
+ * undefined. Heavy work is passed to a worker process if there is one, and the result is a function that cancels it.
+ * After a cancellation, `done` gets {@link NOT_COMPUTED} in a later turn of the event loop.
+ */
 export function compute<Input, Result>(
   primitives: Primitives,
   computation: Computation<Input, Result>,
@@ -43,10 +50,14 @@ export function computedHere<Input, Result>(
   }
 }
 
-/** A pure function has changed nothing when it throws, and would throw again. So its operation is refused (I511). */
+/**
+ * Turns an exception from a computation into a failure for the client. Computations are pure, so one that throws has
+ * changed nothing, and would throw again on a retry. Its operation is therefore refused (I511). A failed assertion is
+ * rethrown.
+ */
 export function failureOfThrown({ onMistake }: Primitives, name: string, error: unknown): Failure {
   if (error instanceof InvariantError) throw error;
-  // A string, a list or the stack has reached its greatest size.
+  // A `RangeError` means that a string, an array or the call stack has reached its maximum size.
   if (error instanceof RangeError)
     return fail("too-large", `this value is too large or too deep for a ${name}`).failure;
   onMistake?.(name, error);

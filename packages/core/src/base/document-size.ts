@@ -1,16 +1,23 @@
-/** How large a write may be that follows a merge. Values that each fit the limit can merge to one that does not (I922). */
+/**
+ * Size limits for writes to a merged document. Concurrent values that each fit the value limit can merge into one that
+ * exceeds it, and that document must remain editable (I922).
+ */
 import { sharedLimits } from "./limits.js";
 
 /**
- * The limit for a value that replaces one of `heldBytes`. Above the usual limit, that size is rounded up to a sixteenth of the
- * limit: so a small edit fits, but a series of them cannot make the value grow without end.
+ * The size limit for a value that replaces one of `heldBytes`. Normally that is `valueBytesMax`. If the old value
+ * already exceeds it, the limit is the old size, rounded up to a multiple of `valueBytesMax / 16`. So a small edit
+ * fits, but a series of edits cannot make the value grow without end.
  */
 export function editBytesMax(valueBytesMax: number, heldBytes: number): number {
   const step = Math.ceil(valueBytesMax / 16);
   return heldBytes <= valueBytesMax ? valueBytesMax : step * Math.ceil(heldBytes / step);
 }
 
-/** What an API takes for a write of a document, before the owner compares it with the merge. It fits a client's frame. */
+/**
+ * The largest write of a document that an API accepts. It is more than the value limit, because only the key's owner
+ * can compare the write with the size of the merged document. It fits into a client's message.
+ */
 export function documentBytesMax(valueBytesMax: number): number {
   return Math.max(sharedLimits.sentDocumentBytesMax, 2 * valueBytesMax);
 }

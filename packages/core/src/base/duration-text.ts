@@ -6,13 +6,16 @@ const UNITS = [
   { unit: "min", ms: 60_000 },
 ] as const;
 
-/** Examples: `45 s`, `90 s`, `5 min`, `3 h`, `365 days`. A unit is used from about two of it on. */
+/**
+ * Formats a duration for people, such as `45 s`, `90 s`, `5 min`, `3 h` or `365 days`. It uses the largest unit of
+ * which the duration has at least about two.
+ */
 export function durationText(ms: number): string {
   const { unit, ms: unitMs } = UNITS.find((each) => ms >= 1.99 * each.ms) ?? { unit: "s", ms: 1_000 };
   return `${Math.round(ms / unitMs)} ${unit}`;
 }
 
-/** For example `2 h ahead of the other members'`. */
+/** Describes how far a member's clock is off, for example as `2 h ahead of the other members'`. */
 export function clockErrorText(aheadMs: number): string {
   return `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"} the other members'`;
 }

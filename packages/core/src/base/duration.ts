@@ -4,7 +4,10 @@ import { STAYS, TTL_WORDS } from "./ttl.js";
 
 const HOUR_MS = 3_600_000;
 
-/** Months and years are missing, because their lengths vary. */
+/**
+ * The units that a duration may have, with their milliseconds. Months and years are left out, because their lengths
+ * vary.
+ */
 const units: readonly (readonly [RegExp, number])[] = [
   [/^(w|wks?|weeks?)$/i, 604_800_000],
   [/^(d|days?)$/i, 86_400_000],
@@ -24,7 +27,7 @@ export function parseDuration(text: string): number | undefined {
   do {
     const [, count, unit = ""] = part.exec(typed) ?? [];
     const ms = units.find(([names]) => names.test(unit))?.[1];
-    // `1M` may be a month, unless it follows hours.
+    // Refuse a capital `M`, which might mean months, unless it follows hours as in `1H30M`.
     if (ms === undefined || ms >= before || (unit === "M" && before !== HOUR_MS)) return undefined;
     sum += Number(count) * ms;
     before = ms;
@@ -33,8 +36,9 @@ export function parseDuration(text: string): number | undefined {
 }
 
 /**
- * The time to live of a value: a duration, a number of seconds, or `none` or `0` for never. Returns whole seconds, {@link STAYS} for never, or else
- * what is wrong, as the rest of a sentence that begins with the setting's name.
+ * Parses a time to live: a duration, a number of seconds, or `none` or `0` for no expiry. Returns whole seconds, or
+ * {@link STAYS} for no expiry. For invalid text it returns an error message, which continues a sentence that begins
+ * with the setting's name.
  */
 export function parseLifetime(text: string): number | string {
   const typed = text.trim();
@@ -45,7 +49,7 @@ export function parseLifetime(text: string): number | string {
     return `takes m for minutes or d for days, ${not}, which may mean months`;
   if (ms === undefined || ms > sharedLimits.ttlSecondsMax * 1000)
     return `takes a duration such as 30m, or ${TTL_WORDS}; ${not}`;
-  // 0.1ms was rounded to 0, and must not mean never.
+  // Test the text, and not only `ms`. A tiny duration such as 0.1ms was rounded to 0, which would mean no expiry.
   if (ms < 1000 && /[1-9]/.test(typed)) return `is at least a second, ${not}`;
   return ms % 1000 === 0 ? ms / 1000 : `takes whole seconds, ${not}`;
 }

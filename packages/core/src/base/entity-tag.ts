@@ -4,7 +4,10 @@ export function entityTag(version: string): string {
   return `"${version}"`;
 }
 
-/** Also takes a bare version, and a tag that a proxy has marked as weak. */
+/**
+ * Extracts a register's version from an HTTP entity tag. Also accepts a version without quotes, and a tag that a proxy
+ * has marked as weak (`W/`).
+ */
 export function versionOfTag(tag: string): string {
   return /^(?:W\/)?"(.+)"$/.exec(tag)?.[1] ?? tag;
 }

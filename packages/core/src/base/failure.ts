@@ -43,18 +43,26 @@ export type FailureCode = (typeof failureCodes)[number];
 export type Effect = "none" | "unknown";
 
 /**
- * Tells failures with one code apart, where a program acts on the difference.
- * `other-call`: two requests under one id have both claimed to be its first attempt.
- * `needs-versions`: the write has a condition that only a consistent bucket can honour.
- * `not-an-update`: the write starts from a remembered value, which only an update may do.
- * `user-share`: the node is not overloaded, but the grant's user has had a full share of it. The client stays there.
+ * Distinguishes failures with the same code, where a program acts on the difference.
+ *
+ * - `other-call`: two requests with the same idempotency key have both claimed to be its first attempt.
+ * - `needs-versions`: the write has a condition that only a strongly consistent bucket can honour.
+ * - `not-an-update`: the write starts from a value that the client has remembered, which only an update may do.
+ * - `user-share`: the node is not overloaded, but the grant's user has used up their share of it. The client does not
+ *   switch to another node.
  */
 export type FailureReason = "other-call" | "needs-versions" | "not-an-update" | "user-share";
 
-/** On the wire, a text that begins like this stands for the reason `user-share`. It must not change. */
+/**
+ * The wire has no field for a failure's reason. A failure whose detail begins with this text has the reason
+ * `user-share`, so the text must not change.
+ */
 export const USER_SHARE = "this user's share of the node is used up: ";
 
-/** The wire has no field for the reason, so these texts stand for it there, and must not change (wire/failure-codec.ts). */
+/**
+ * The wire has no field for a failure's reason. A failure whose detail is one of these texts has the corresponding
+ * reason, so the texts must not change (wire/failure-codec.ts).
+ */
 export const reasonTexts = {
   "other-call": "this idempotency key was used for another call",
   "needs-versions":
@@ -71,7 +79,10 @@ export interface Failure {
   /** The replies that the quorum needed, and those that it received. */
   readonly needed?: number;
   readonly received?: number;
-  /** The number of members, if more than that are needed: a retry succeeds only after members were added. */
+  /**
+   * The number of members in the cluster, if the quorum needs more than that. A retry then succeeds only after members
+   * were added.
+   */
   readonly members?: number;
   readonly retryAfterMs?: number;
   /** The path of the request through the cluster, if the client asked for it. */
@@ -79,11 +90,13 @@ export interface Failure {
 }
 
 /**
- * What can go wrong on a node that is not its clients' mistake. Append only: the wire encodes them by position.
- * `request-failed`: the node could not answer a request because of a mistake in Kvorum or because of its storage.
- * `message-failed`: the same for a message on the peer port. `disk-full`: the disk refused a write for lack of space.
- * `fact-skipped`: a fact of the cluster in the data folder is invalid and has no effect.
- * `majority-lost`: most owners of a partition have lost their copies, so its registers may lack writes.
+ * The kinds of fault on a node that are not a client's mistake. Append only: the wire encodes them by position.
+ *
+ * - `request-failed`: the node could not serve a request, because of a bug in Kvorum or a storage error.
+ * - `message-failed`: the same for a message on the peer port.
+ * - `disk-full`: the disk refused a write for lack of space.
+ * - `fact-skipped`: a piece of cluster metadata in the data directory is invalid, and is ignored.
+ * - `majority-lost`: most owners of a partition have lost their copies, so its registers may lack writes.
  */
 export const faultKinds = ["request-failed", "message-failed", "disk-full", "fact-skipped", "majority-lost"] as const;
 export type FaultKind = (typeof faultKinds)[number];
@@ -91,13 +104,13 @@ export type FaultKind = (typeof faultKinds)[number];
 /** Faults of one kind on one node. */
 export interface Fault {
   readonly kind: FaultKind;
-  /** Since the node was started. */
+  /** How many faults of this kind have occurred since the node was started. */
   readonly count: number;
-  /** Milliseconds since the last one. */
+  /** Milliseconds since the latest fault of this kind. */
   readonly agoMs: number;
-  /** The id of the last one in that node's log. */
+  /** The id by which the latest fault of this kind can be found in the node's log. */
   readonly id: string;
-  /** The cause is still there. */
+  /** Whether the cause of the fault persists, as with a disk that is still full. */
   readonly isLasting: boolean;
 }
 
@@ -116,7 +129,10 @@ export function fail(
   return { ok: false, failure: { ...more, code, detail, effect } };
 }
 
-/** Without the middle of a long text. An error may quote what a client has sent, and says why at its end. */
+/**
+ * Shortens a long error text by cutting out its middle. An error may quote much of what a client has sent, and give the
+ * reason only at its end.
+ */
 export function abridged(text: string, charsMax = 4096): string {
   if (text.length <= charsMax) return text;
   const head = text.slice(0, charsMax / 2);

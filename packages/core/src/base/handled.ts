@@ -1,5 +1,6 @@
 /**
- * `T` if `Fields` names all its fields, and otherwise `never`. A function that takes such an argument stops compiling when `T` gets a field, until its
- * author has decided what that field means there.
+ * A compile-time check that a function handles every field of `T`. The type is `T` if `Fields` names all its fields,
+ * and otherwise `never`. So when `T` gains a field, calls of a function with such a parameter stop compiling, until its
+ * author has decided how to handle that field.
  */
 export type Handled<T, Fields extends keyof T> = [keyof T] extends [Fields] ? T : never;

@@ -6,15 +6,18 @@
 import { assert } from "./assert.js";
 import { MalformedError, type Reader } from "./bytes.js";
 
-/** Milliseconds since the epoch * 1024 + counter. */
+/** A timestamp of the hybrid logical clock: milliseconds since the epoch × 1024, plus a logical counter. */
 export type Stamp = number & { readonly __stamp: unique symbol };
 
 const TICKS_PER_MS = 1024;
 
 export const NO_STAMP = 0 as Stamp;
-/** The year 2200. A wall clock beyond it is wrong, and gives the stamps of that year. */
+/**
+ * The latest wall time that is used for timestamps: the year 2200. A clock beyond it must be wrong, and is treated as
+ * showing this time.
+ */
 const WALL_MS_MAX = 7_258_118_400_000;
-/** Higher stamps are refused when they are read: a later write could not exceed them. */
+/** The highest valid timestamp. Decoders refuse higher ones, because a later write might not be able to exceed them. */
 export const STAMP_MAX = 2 ** 53 - 2 ** 40;
 
 export function stampAt(wallMs: number): Stamp {
@@ -22,8 +25,8 @@ export function stampAt(wallMs: number): Stamp {
 }
 
 /**
- * The highest stamp that a gossiped fact may have at this time. No clock gives a higher one, however wrong it is. The limit
- * rises with every millisecond, so a later fact can exceed each one that was accepted.
+ * The highest timestamp that a gossiped fact may have at the wall time `wallMs`. No clock gives a higher one, however
+ * wrong it is. The limit rises with every millisecond, so a later fact can always exceed one that was accepted earlier.
  */
 export function factStampMax(wallMs: number): Stamp {
   return (stampAt(WALL_MS_MAX) + wallMs) as Stamp;
@@ -56,12 +59,13 @@ export class HybridClock {
   }
 
   /**
-   * Returns the next stamp: above `floor`, and above every stamp given or observed that was not too far ahead.
+   * Returns the next timestamp. It exceeds the lower bound `floor`, and every timestamp that this clock has returned or
+   * observed, except those more than `skewMaxMs` ahead of the wall clock.
    *
-   * A stamp too far ahead comes from a clock that was wrong. This clock forgets it, so that it is right again as soon
-   * as the wall clock is. A write that must follow such a stamp (`floor`) gets one just above it: causality outranks
-   * clocks, so wrong stamps can't prevent later writes. Only {@link STAMP_MAX} itself, which no clock gives, has no
-   * higher one.
+   * A timestamp that far ahead comes from a clock that was wrong. This clock forgets it, so that it is right again as
+   * soon as the wall clock is. But a write that must follow such a timestamp passes it as `floor`, and gets one just
+   * above it. So a wrong timestamp can't prevent later writes. Only {@link STAMP_MAX} itself, which no clock gives,
+   * cannot be exceeded.
    */
   next(wallMs: number, floor: Stamp = NO_STAMP): Stamp {
     const last = this.#isBeyond(wallMs, this.#last) ? NO_STAMP : this.#last;
@@ -71,7 +75,10 @@ export class HybridClock {
     return stamp;
   }
 
-  /** Takes note of another member's stamp. Returns false, and ignores it, if it is too far ahead. */
+  /**
+   * Advances this clock to another member's timestamp, so that later ones exceed it. Returns false, and ignores the
+   * timestamp, if it is more than `skewMaxMs` ahead of the wall clock.
+   */
   observe(wallMs: number, stamp: Stamp): boolean {
     if (this.#isBeyond(wallMs, stamp)) return false;
     if (stamp > this.#last || this.#isBeyond(wallMs, this.#last)) this.#last = stamp;

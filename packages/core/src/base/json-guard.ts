@@ -1,6 +1,7 @@
 /**
- * Parses the JSON body of a request, at every API (I510). `JSON.parse` cannot pause, and takes seconds and gigabytes
- * for millions of levels or members. So a body's extent is checked first, and a large one is parsed in pieces.
+ * Parses the JSON body of a request, for every API (I510). `JSON.parse` cannot pause, and takes seconds and gigabytes
+ * for millions of nesting levels or members. So a large body is first checked against limits on its structure, and then
+ * parsed in pieces.
  */
 import { setMember } from "./members.js";
 
@@ -14,28 +15,36 @@ export function withoutPause<T>(steps: Steps<T>): T {
   }
 }
 
-/** More than a valid body can have. */
+/**
+ * Limits on the structure of a JSON body, chosen so that no valid request exceeds them. `levels` is the nesting depth.
+ */
 export interface Extent {
   readonly levels: number;
-  /** Of one object, and of one list. */
+  /** The most members of one object. `elements` is the most elements of one array. */
   readonly members: number;
   readonly elements: number;
-  /** Members and elements in the whole body. */
+  /** The most object members and array elements in the whole body together. */
   readonly parts: number;
 }
 
 export interface JsonGuard {
   readonly most: Extent;
-  /** Throws unless the bytes are UTF-8, and keeps a byte order mark. */
+  /** Decodes UTF-8, and throws for invalid bytes. It must not strip a byte order mark. */
   decode(bytes: Uint8Array): string;
-  /** The API's error. */
+  /** Creates the API's own error for a body that exceeds the named limit, or is not valid JSON. */
   refusal(why: keyof Extent | "syntax"): Error;
 }
 
-/** `JSON.parse` is quick for all that fits into this many bytes. */
+/**
+ * A JSON body up to this size is parsed in one call, because `JSON.parse` is quick for anything so small. A larger one
+ * is parsed in pieces of about this size.
+ */
 export const JSON_PIECE_BYTES = 32 * 1024;
 const CHECKED_AT_ONCE_BYTES = 1024 * 1024;
-/** V8 gives an object with a name such as "34" a slot for each smaller number, and so the memory of so many parts. */
+/**
+ * An object with a numeric member name counts as this many extra parts towards `Extent.parts`. For a name such as "34",
+ * V8 allocates a slot for each smaller number too, which takes about that much memory.
+ */
 const NUMBERED_OBJECT_PARTS = 4;
 
 const QUOTE = 0x22;
@@ -46,7 +55,10 @@ const CLOSE_LIST = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
 
-/** Gives what `JSON.parse` gives, or throws the guard's refusal. */
+/**
+ * Parses a JSON body, pausing between the pieces of a large one. Returns what `JSON.parse` would, or throws the error
+ * from `guard.refusal`.
+ */
 export function* guardedJson(sent: Uint8Array, guard: JsonGuard, pieceBytes = JSON_PIECE_BYTES): Steps<unknown> {
   const body = sent[0] === 0xef && sent[1] === 0xbb && sent[2] === 0xbf ? sent.subarray(3) : sent;
   const isSmall = body.length <= pieceBytes;
@@ -91,7 +103,10 @@ function* checkExtent(body: Uint8Array, guard: JsonGuard): Steps<void> {
   }
 }
 
-/** As itself, or as an escape such as `\u0031`. */
+/**
+ * Whether the character at `at` in a JSON string may be a digit, written either directly or as an escape such as
+ * `\u0031`.
+ */
 function mayBeDigit(body: Uint8Array, at: number): boolean {
   const byte = body[at] ?? 0;
   return (byte >= 0x30 && byte <= 0x39) || (byte === BACKSLASH && body[at + 4] === 0x33);
@@ -103,19 +118,32 @@ function closingQuote(body: Uint8Array, opening: number): number {
   return at;
 }
 
-/** A list or an object that has begun. A small one is left to the piece around it. */
+/**
+ * A JSON array or object whose closing bracket the piecewise parser has not reached yet. If it turns out to be small,
+ * it is not parsed separately, but as part of the piece that contains it.
+ */
 interface Open {
   readonly isList: boolean;
-  /** Where the parts begin that are not in `value` yet, and where the last of them begins. */
+  /**
+   * The offset of the first element or member that is not parsed into `value` yet. `last` is the offset of the most
+   * recent one.
+   */
   from: number;
   last: number;
   value: object | undefined;
-  /** The last part, if it was parsed in pieces itself. */
+  /**
+   * The byte range and the value of the most recent element or member, if it was so large that it was itself parsed in
+   * pieces.
+   */
   large: { readonly from: number; readonly to: number; readonly value: unknown } | undefined;
   readonly start: number;
 }
 
-/** Only finds the commas at which to cut. Every other byte passes `JSON.parse`, or is a bracket that is checked here. */
+/**
+ * Parses a large JSON body in pieces of about `pieceBytes`, and yields after each. This code only finds the commas at
+ * which to cut. Validation stays complete, because every other byte either goes through `JSON.parse`, or is a bracket
+ * that is checked here.
+ */
 function* inPieces(body: Uint8Array, guard: JsonGuard, pieceBytes: number): Steps<unknown> {
   const text = (from: number, to: number): string => guard.decode(body.subarray(from, to));
   const take = (open: Open, to: number): void => {
@@ -161,7 +189,11 @@ function opened(isList: boolean, start: number): Open {
   return { isList, start, from: start + 1, last: start + 1, value: undefined, large: undefined };
 }
 
-/** `parts`: at least one. `large` takes the place of the only one's value. */
+/**
+ * Parses `parts`, the text of one or more comma-separated elements or members, and adds them to the open array or
+ * object. If `large` is given, `parts` has just one, with a placeholder as its value, and `large` is stored instead of
+ * that.
+ */
 function append(open: Open, parts: string, large?: unknown): void {
   if (parts.trim() === "") throw new SyntaxError("a part is missing");
   if (open.isList) {

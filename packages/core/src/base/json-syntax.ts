@@ -4,21 +4,25 @@ const SPACE = /[ \t\r\n]*/y;
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 // oxlint-disable-next-line no-control-regex
 const STRING_PIECE = /[^"\\\0-\x1f]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y;
-/** The search cannot pause, so it gives up in a text with more tokens. */
+/**
+ * The most tokens that the search for a syntax error reads before it gives up. It cannot pause, and would otherwise
+ * block the event loop.
+ */
 const STEPS_MAX = 200_000;
 
-/** Words that Python and JavaScript print where JSON has none. */
+/** Literals that Python and JavaScript print, but that are not valid JSON. The error message gives a hint for them. */
 const FOREIGN_WORD = /^(?:(NaN|-?Infinity)|None|True|False|undefined)\b/;
 
-/** Both count from 1. */
+/** A position in a text. Line and column both count from 1. */
 export interface TextPlace {
   readonly line: number;
   readonly column: number;
 }
 
 /**
- * Such as `a comma before "}" at line 2, column 12`. Undefined if the text is JSON, or too long to say.
- * `start`: where the text begins, if it is a part of a file.
+ * Describes the first syntax error in a JSON text, such as `a comma before "}" at line 2, column 12`. Returns undefined
+ * if the text is valid, or too long to search. `start` is the position at which the text begins, if it is a part of a
+ * file.
  */
 export function syntaxErrorIn(source: string, start: TextPlace = { line: 1, column: 1 }): string | undefined {
   const text = source.replace(/^\ufeff/, "");
@@ -38,7 +42,10 @@ export function syntaxErrorIn(source: string, start: TextPlace = { line: 1, colu
   return `${isLastComma ? "a comma before" : "an unexpected"} ${found === undefined ? "end" : JSON.stringify(found)} ${place}`;
 }
 
-/** The same, to follow "is not JSON"; empty if there is none. */
+/**
+ * Describes the first syntax error in a JSON text, in a form that can be appended to "is not JSON". Empty if none is
+ * found.
+ */
 export function syntaxErrorSuffix(text: string, start?: TextPlace): string {
   const error = syntaxErrorIn(text, start);
   return error === undefined ? "" : `: ${error}`;
@@ -58,7 +65,7 @@ function errorAt(text: string): number | undefined {
     while (skip(STRING_PIECE));
     return text[at] === '"' && ++at > 0;
   };
-  /** The brackets that have to follow, the innermost last. */
+  /** The closing brackets that are still expected, the innermost last. */
   const closing: string[] = [];
   for (;;) {
     if (closing.at(-1) === "}" && !(take('"') && restOfString() && take(":"))) break;

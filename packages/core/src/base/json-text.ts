@@ -5,13 +5,23 @@ import { sharedLimits } from "./limits.js";
 /** Finds the strings and numbers of well-formed JSON. */
 export const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** A double carries every number of up to 15 digits with an exponent of up to two. */
+/**
+ * Matches a JSON number with more than 15 digits, or with an exponent of three or more digits. A double represents
+ * every shorter number without loss.
+ */
 const LONG_NUMBER = /(?:^|[:,[\s])-?\d(?:[\d.]{15}|[\d.]*[eE][+-]?\d{3})/;
-/** Such a number contains one of these. They are written out, because V8 then skips ahead, and needs a third of the time. */
+/**
+ * Quick tests for JSON with a very long number: each match of `LONG_NUMBER` contains a match of `MANY_DIGITS` or
+ * `LONG_EXPONENT`. The repeated character classes are written out, because V8 then skips ahead, and needs a third of
+ * the time.
+ */
 const MANY_DIGITS = /\d[\d.][\d.][\d.][\d.][\d.][\d.][\d.][\d.]{8}/;
 const LONG_EXPONENT = /\d[eE][\d+-]\d\d/;
 
-/** False for nearly all JSON, and much faster than {@link numbersOf}. */
+/**
+ * Whether the JSON may contain a number that `JSON.parse` would round. This is a quick test that is false for nearly
+ * all JSON, and much faster than examining each of {@link numbersOf}.
+ */
 export function mayRound(json: string): boolean {
   return (MANY_DIGITS.test(json) || LONG_EXPONENT.test(json)) && LONG_NUMBER.test(json);
 }
@@ -21,13 +31,21 @@ export function numbersOf(json: string): string[] {
   return (json.match(STRING_OR_NUMBER) ?? []).filter((token) => !token.startsWith('"'));
 }
 
-/** Whether JavaScript writes this number back with the same value: `1.50` is, as `1.5`. */
+/**
+ * Whether a JSON number keeps its value when JavaScript parses it and writes it again. For example, `1.50` does, as
+ * `1.5`.
+ */
 export function isExact(token: string): boolean {
   const number = Number(token);
   return Number.isFinite(number) && significantDigits(String(number)) === significantDigits(token);
 }
 
-/** Whether JavaScript rounds this number. Other languages write doubles with 17 digits or more, such as 0.10000000000000001. The shorter form of such a number loses nothing. */
+/**
+ * Whether JavaScript loses information when it parses this JSON number.
+ *
+ * Not every changed digit is a loss. Other languages write doubles with 17 digits or more, such as 0.10000000000000001.
+ * That is only another spelling of the double 0.1, so writing the shorter form loses nothing.
+ */
 export function isLost(token: string): boolean {
   if (isExact(token)) return false;
   const number = Number(token);
@@ -50,8 +68,9 @@ export function significantDigits(number: string): string {
 }
 
 /**
- * Refuses JSON above `jsonDepthMax`. Call it before code that follows a value by recursion. The result continues a sentence that begins with the
- * value's name. The text need not be well-formed.
+ * Returns an error text if the JSON is nested deeper than `jsonDepthMax`, and otherwise undefined. Call it before any
+ * code that walks the value recursively. The error text continues a sentence that begins with the value's name. The
+ * JSON need not be well-formed.
  */
 export function nestingProblem(json: string): string | undefined {
   if (json.length <= sharedLimits.jsonDepthMax) return undefined;
@@ -67,7 +86,9 @@ export function nestingProblem(json: string): string | undefined {
   return undefined;
 }
 
-/** The place after the string that begins at `start`; Infinity if it does not end. */
+/**
+ * The offset just after the JSON string whose opening quote is at `start`, or Infinity if the string is not terminated.
+ */
 export function stringEnd(json: string, start: number): number {
   for (let at = json.indexOf('"', start + 1); at >= 0; at = json.indexOf('"', at + 1)) {
     let before = at - 1;
@@ -77,7 +98,7 @@ export function stringEnd(json: string, start: number): number {
   return Infinity;
 }
 
-/** Why a text is not JSON, with the place; undefined if it is. */
+/** Why a text is not valid JSON, with the position of the error. Undefined if it is valid. */
 export function jsonProblem(text: string): string | undefined {
   try {
     JSON.parse(text);

@@ -21,24 +21,33 @@ export interface KeyNames {
 }
 
 /**
- * `plain`: a key of an available bucket, which may have siblings. `consistent`: a register. The other two are the same
- * for the items of an ordered bucket.
+ * The kinds of key. `plain` is a key of an eventually consistent bucket, which may have siblings, and `consistent` is a
+ * register. `ordered` and `ordered-consistent` are the same two for the items of an ordered bucket.
  */
 export const keyKinds = ["plain", "ordered", "consistent", "ordered-consistent"] as const;
 export type KeyKind = (typeof keyKinds)[number];
 
 export const SLASH = 0x2f;
-/** In the id of any but a plain key, the slash is followed by this byte plus the kind's number. UTF-8 has no such bytes. */
+/**
+ * A key's id encodes its kind. Unless the key is plain, the slash after the bucket is followed by one byte: this value
+ * plus the kind's index in `keyKinds`. Such bytes never occur in UTF-8, so they cannot be mistaken for part of a name.
+ */
 const KIND_BASE = 0xfc;
-/** The bits of a kind's number. */
+/** The two flag bits of a kind's index in `keyKinds`. */
 const ORDERED = 1;
 const CONSISTENT = 2;
-/** Ends the key in an item's id. The sort key follows, so the ids of one key compare like their sort keys. */
+/**
+ * The byte that separates the key from the sort key in the id of an ordered bucket's item. The sort key comes last, so
+ * the ids of one key's items compare like their sort keys.
+ */
 const KEY_END = 0xff;
-/** The bits of an item's hash that depend on its sort key. The other 16 suffice for the largest number of partitions. */
+/**
+ * The lower 48 bits of an item's hash, which depend on its sort key. The upper 16 depend only on bucket and key, and
+ * are enough to select among the largest number of partitions. So all items of a key are in one partition.
+ */
 const ITEM_BITS = (1n << 48n) - 1n;
 const KEY_BITS = ~ITEM_BITS;
-/** Reused by every call: allocating an array for each key would cost more than hashing it. */
+/** A buffer that all calls reuse, because allocating an array for each key would cost more than hashing it. */
 const scratch = new Uint8Array(4096);
 
 /** The partition of a hash: its top bits. `partitions` is a power of two. */
@@ -46,7 +55,7 @@ export function partitionOf(hash: bigint, partitions: number): number {
   return partitionOfHigh(high32(hash), partitions);
 }
 
-/** The same from the upper 32 bits of the hash. */
+/** The partition of a key, given only the upper 32 bits of its hash. `partitions` is a power of two. */
 export function partitionOfHigh(high: number, partitions: number): number {
   return high >>> (1 + Math.clz32(partitions));
 }
@@ -75,8 +84,11 @@ export function keyIdOf(
 }
 
 /**
+ * Encodes a key's id: the bucket, a slash, a byte for the kind unless it is plain, the key, and for an item a separator
+ * and the sort key.
+ *
  * With a sort key, the result is an item's id even if `kind` is not ordered, so that a node refuses the request instead
- * of ignoring the sort key. With the beginning of a sort key, the result is the beginning of the item's id.
+ * of ignoring the sort key. With a prefix of a sort key, the result is a prefix of the item's id.
  */
 export function idOf({ text }: Primitives, bucket: string, key: string, kind: KeyKind, sort?: string): Uint8Array {
   const number = keyKinds.indexOf(kind) | (sort === undefined ? 0 : ORDERED);
@@ -90,13 +102,19 @@ export function idOf({ text }: Primitives, bucket: string, key: string, kind: Ke
   return room.slice(0, sort === undefined ? at : at + text.encodeInto(sort, room, at));
 }
 
-/** Given the id of a key that is no item: that of its item with the empty sort key. */
+/**
+ * Converts the id of a key without a sort key into the id of that key's item with the empty sort key, as an ordered
+ * bucket stores it.
+ */
 export function firstItemOf(primitives: Primitives, id: Uint8Array): Uint8Array {
   const { bucket, key } = namesOf(primitives, id);
   return idOf(primitives, bucket, key, kindOfId(id), "");
 }
 
-/** The reverse of {@link firstItemOf}. Any id but that of an item with the empty sort key is returned as it is. */
+/**
+ * Converts the id of an item with the empty sort key into the id that its key has in a bucket that is not ordered. This
+ * is the reverse of {@link firstItemOf}. Any other id is returned unchanged.
+ */
 export function keyAloneOf(id: Uint8Array): Uint8Array {
   if (id[id.length - 1] !== KEY_END || sortStartOf(id) !== id.length) return id;
   const slash = slashOf(id);
@@ -104,13 +122,13 @@ export function keyAloneOf(id: Uint8Array): Uint8Array {
   return Uint8Array.from([...id.subarray(0, slash + 1), ...mark, ...id.subarray(slash + 2, -1)]);
 }
 
-/** What the ids of all keys that begin with `prefix` begin with. */
+/** The common prefix of the ids of all keys in the bucket whose names begin with `prefix`. */
 export function idPrefixOf(primitives: Primitives, bucket: string, prefix: string, kind: KeyKind): Uint8Array {
   const id = idOf(primitives, bucket, prefix, kind);
   return isOrderedKind(kind) ? id.subarray(0, -1) : id;
 }
 
-/** Also for the beginning of an id. */
+/** The kind of key that an id stands for. This also works for a prefix of an id. */
 export function kindOfId(id: Uint8Array): KeyKind {
   return keyKinds[kindAfter(id, slashOf(id))] as KeyKind;
 }
@@ -136,7 +154,10 @@ export function sortStartOf(id: Uint8Array): number {
   return (kindAfter(id, slash) & ORDERED) === 0 ? 0 : id.indexOf(KEY_END, slash + 2) + 1;
 }
 
-/** For short names, this loop is faster than `indexOf`. Returns the id's length if it has no slash. */
+/**
+ * The index of the slash that ends the bucket's name in an id, or the id's length if there is none. For short names,
+ * this loop is faster than `indexOf`.
+ */
 export function slashOf(id: Uint8Array): number {
   let at = 0;
   while (at < id.length && id[at] !== SLASH) at++;
@@ -147,18 +168,25 @@ function kindAfter(id: Uint8Array, slash: number): number {
   return slash + 1 < id.length ? Math.max(0, (id[slash + 1] as number) - KIND_BASE) : 0;
 }
 
-/** The upper 16 bits of an item's hash come from bucket and key alone, so all items of a key are in one partition. */
+/**
+ * The 64-bit hash of a key's id. For an item of an ordered bucket, the upper 16 bits come from bucket and key alone, so
+ * all items of a key are in one partition.
+ */
 export function hashOfId(primitives: Pick<Primitives, "hash64">, id: Uint8Array): bigint {
   const hash = primitives.hash64(id);
   const sortStart = sortStartOf(id);
   if (sortStart === 0) return hash;
-  // A view of a short id would make V8 move it out of the heap.
+  // Copy the id into the scratch buffer first. Creating a view of a short array would make V8 move that array's bytes
+  // out of the heap.
   const isCopied = id.length <= scratch.length;
   if (isCopied) scratch.set(id);
   return (primitives.hash64((isCopied ? scratch : id).subarray(0, sortStart)) & KEY_BITS) | (hash & ITEM_BITS);
 }
 
-/** Given an item's hash: the range in which those of all items of its key lie, `to` included. Other keys have hashes there too. */
+/**
+ * Given the hash of one item in an ordered bucket, the range that contains the hashes of all items with the same key,
+ * with `to` included. Other keys have hashes in that range too.
+ */
 export function hashesBeside(hash: bigint): { from: bigint; to: bigint } {
   return { from: hash & KEY_BITS, to: hash | ITEM_BITS };
 }
@@ -183,24 +211,29 @@ const COUNTED_AS: Record<KeyKind, string> = {
   "ordered-consistent": "/item-registers",
 };
 
-/** The name under which a node counts a bucket's keys of one kind. Such names are stored (bucket-tags.ts). */
+/**
+ * A node counts its records separately for each bucket and kind of key. This is the name of such a counter. These names
+ * are stored on disk (bucket-tags.ts).
+ */
 export function countedAs(bucket: string, kind: KeyKind): string {
   return bucket + COUNTED_AS[kind];
 }
 
-/** Whether a name that {@link countedAs} gave stands for items. */
+/** Whether a counter name from {@link countedAs} is for the items of an ordered bucket. */
 export function countsItems(name: string): boolean {
   return name.includes("/item");
 }
 
-/** Those of all kinds, in the order of {@link keyKinds}. */
+/**
+ * The names under which a node counts a bucket's records, one for each kind of key, in the order of {@link keyKinds}.
+ */
 export function allCountedAs(bucket: string): string[] {
   return keyKinds.map((kind) => countedAs(bucket, kind));
 }
 
-/** Tells the bucket of a key's id. Requests mostly concern few buckets, so the last name is remembered. */
+/** Decodes the bucket's name from a key's id. Most requests concern only a few buckets, so the last name is cached. */
 export class BucketNames {
-  /** The bytes of the last bucket's name, with the slash behind it. */
+  /** The bytes of the cached bucket name, followed by the slash. */
   #last = new Uint8Array();
   #name = "";
   #counted: string[] = [];
@@ -219,7 +252,7 @@ export class BucketNames {
     return this.#name;
   }
 
-  /** The name under which the key is counted: see {@link countedAs}. */
+  /** The name under which the node counts the records of this key's bucket and kind (see {@link countedAs}). */
   countedAs(id: Uint8Array): string {
     const name = this.of(id);
     const kind = kindAfter(id, this.#last.length - 1);

@@ -1,11 +1,14 @@
 /**
- * All limits of Kvorum but those that follow `--memory` (memory-shares.ts).
- * Names end with their unit. Limits that refuse data apply to clients' requests only: repair
- * never drops data because of a limit. Each comment describes the lines below it. Those of the limits that
- * docs/src/reference.ts names appear in docs/reference/limits.md.
+ * All limits of Kvorum, except those that are derived from `--memory` (memory-shares.ts). Each name ends with its unit.
+ * Limits that refuse data apply only to clients' requests: repair never drops data because of a limit. Each comment
+ * describes all lines up to the next comment. For the limits that docs/src/reference.ts names, the comments are
+ * published in docs/reference/limits.md.
  */
 
-/** Those that clients need as well. They stand apart so that a bundle of the client does not contain the others. */
+/**
+ * The limits that clients need as well. They are a separate object so that a bundle of the client does not contain the
+ * others.
+ */
 export const sharedLimits = {
   /** The maximum length of a bucket name. */
   bucketBytesMax: 64,
@@ -61,53 +64,74 @@ export const sharedLimits = {
   /** The maximum length of a causal context, in base64url characters. */
   contextCharsMax: 8192,
   /**
-   * The number of chains in one lifetime of a key, and of runs of equal counters among them, at which its coordinator
-   * starts a new lifetime.
+   * The most *chains* of writes that one node keeps for a key before it switches to new vector clock actors (a new
+   * lifetime). Each concurrent write starts a chain, which has its own counter in the vector.
    */
   chainsMax: 65_536,
+  /**
+   * The most runs in the run-length encoding of one node's vector clock counters for a key. Beyond it, the node
+   * switches to new actors (a new lifetime).
+   */
   chainRunsMax: 256,
 
-  /** Large enough for a key's merged state after three owners accepted writes without hearing from each other. */
+  /**
+   * The maximum size of a message between nodes. It is large enough for a key's merged state after three owners
+   * accepted writes without hearing from each other.
+   */
   frameBytesMax: 128 * 1024 * 1024,
   /**
    * The bytes waiting to be sent to one peer above which it accepts no more. A single larger frame may be sent when
    * nothing else waits.
    */
   peerQueueBytesMax: 64 * 1024 * 1024,
-  /** Frames that arrive before the greeting was accepted. The longest grant fits. The low limit keeps them from filling a node's memory. */
+  /**
+   * The maximum size of a message that arrives before the connection's handshake has succeeded. The longest grant fits.
+   * The limit is low so that unauthenticated connections cannot fill a node's memory.
+   */
   helloBytesMax: 9 * 1024,
-  /** Frames between members that carry no list and no value, and those that carry a list of keys or partitions. */
+  /** The maximum size of a message between members that carries no list and no value. */
   smallFrameBytesMax: 32 * 1024,
+  /** The maximum size of a message between members that carries a list of keys or partitions. */
   listFrameBytesMax: 4 * 1024 * 1024,
-  /** A frame from a client. It holds the values of the largest transaction, and its keys at their longest. */
+  /**
+   * The maximum size of a message from a client. It fits the values of the largest transaction, with keys of the
+   * maximum length.
+   */
   clientFrameBytesMax: (4 * 1024 + 768) * 1024,
-  /**
-   * How many items a list in a message has at most: one for each partition of the largest ring. Then, how many buckets a member names at once, how many values a
-   * client writes with one message, and how many writers of a key in conflict are named.
-   */
+  /** The most items of a list in a message: one for each partition of the largest ring. */
   listItemsMax: 65_536,
+  /** The most buckets that a member lists in one report of its key counts. */
   inventoryMax: 1024 * 1024,
+  /** The most values that a client writes with one message. */
   putsAtOnceMax: 1_024,
+  /** The most writer names that are listed for one key in conflict. */
   writersNamedMax: 64,
-  /**
-   * How long the other side of a connection may take to accept it, to greet, to read any of what was sent, to send
-   * anything, and to close.
-   */
+  /** How long a peer may take to accept a connection. */
   dialTimeoutMs: 1_000,
+  /** How long the other side of a new connection may take to send its handshake. */
   helloTimeoutMs: 5_000,
+  /** How long the other side of a connection may go without reading any of the data that waits for it. */
   stallTimeoutMs: 10_000,
+  /** How long a connection may go without traffic before it is closed. */
   idleTimeoutMs: 5 * 60_000,
+  /** How long a connection that is being closed gracefully waits for the other side to close too. */
   lingerMs: 1_000,
-  /** A read or write waits at most this long for a node to begin with it. */
+  /** The longest time that a read or write waits in a busy node's admission queue before it is refused. */
   requestWaitMs: 300,
   /** The default request timeout, and the longest timeout that a request can set. */
   requestTimeoutMs: 5_000,
   requestTimeoutMaxMs: 120_000,
-  /** For how long a backup with members of 0.2.0 can hold back commits, streams and changes of tables. Less than a request's time, so that held transactions still commit. */
+  /**
+   * The longest time for which a backup pauses transaction commits, streams and table changes, which it does if some
+   * members run release 0.2.0. It is shorter than a request's timeout, so that paused transactions still commit.
+   */
   backupPauseMs: 3_000,
-  /** How long a member may take for each of the three rounds with which a backup begins. A slower one is left out of that attempt. */
+  /**
+   * A cluster backup begins with three rounds of messages, in which the members take their snapshots. This is how long
+   * a member may take to respond in each round. A slower member is left out of that attempt.
+   */
   backupCutRoundMs: 8_000,
-  /** For so many backups at once a member keeps a snapshot that is not fetched yet. */
+  /** The most cluster backups for which a member keeps a snapshot at the same time, until each is fetched. */
   backupCutsMax: 8,
   /**
    * How long a node keeps the snapshot that it took for a cluster backup (a cut). Compaction frees no disk space
@@ -121,13 +145,19 @@ export const sharedLimits = {
   clientCallsInFlightMax: 512,
   /** The maximum number of concurrent requests for one batch call (`getMany`, `putMany`). */
   clientBatchInFlightMax: 256,
-  /** How many bytes of values these requests may have in flight. Writes begin with a quarter, and send less while their answers are delayed. */
+  /**
+   * The most bytes of values that the requests of one batch call may have in flight. Writes start with a quarter of
+   * this, and send less while their responses are delayed.
+   */
   clientBatchBytesMax: 8 * 1024 * 1024,
   /** How many keys a session remembers. It evicts the least recently used key first. */
   clientSessionKeysMax: 10_000,
   /** Keys whose last write a client remembers, so that its next put replaces it. */
   clientOwnWritesMax: 10_000,
-  /** Items that the error of a list names as unreadable. Each has an error of its own, which may hold its siblings. */
+  /**
+   * The most unreadable items that the error of a listing reports. Each has an error of its own, which may hold its
+   * siblings.
+   */
   clientUnreadableMax: 100,
   /**
    * Bytes that the clients of a process together keep of what contexts stand for, so that a put with one says what it changed. Half is
@@ -141,12 +171,13 @@ export const sharedLimits = {
   /** The default and the maximum number of keys in one page of a listing. */
   listLimitDefault: 1_000,
   listLimitMax: 10_000,
-  /** How many keys one request for previews may name, and how much of each value it shows. */
+  /** The most keys in one request for previews of values. */
   previewKeysMax: 100,
+  /** How many bytes of a value its preview shows. */
   previewBytesMax: 240,
   /** How far the clock of a server that signs grants may be ahead. */
   grantClockAheadMs: 30_000,
-  /** How long a watcher's request waits for a change, before it is answered with an empty page. */
+  /** How long a watcher's request waits for a change before it gets an empty page. */
   watchWaitMs: 5_000,
   /** The maximum nesting depth of JSON that Kvorum imports, compares or merges. A plain put stores any bytes. */
   jsonDepthMax: 256,
@@ -164,37 +195,62 @@ export const sharedLimits = {
    * only by their beginning.
    */
   indexStringBytesMax: 512,
-  /** A change record takes the size of its value and the first. Counters, sets, open questions and recent edits of tiny fields may add the second. */
+  /** By how much a version's change record may normally exceed the size of its value. */
   changesBytes: 512,
+  /**
+   * The extra space that a change record may use, beyond its normal limit, for counters, sets, open conflicts and
+   * recent edits of tiny fields.
+   */
   changesCountedBytesMax: 128 * 1024,
-  /** A value and its record together, so that two of the largest fit into a key's state. */
+  /** The maximum size of a value and its change record together. Two versions of this size fit into a key's state. */
   changesWithValueBytesMax: 19 * 1024 * 1024,
-  /** The encoded size of a version vector above which a coordinator removes actors that write no more. */
+  /**
+   * The encoded size of a version vector above which a coordinator truncates it, by removing old actors that no current
+   * version needs.
+   */
   vectorBytesMax: 5_000,
   /**
-   * The receipts of increments in one version (decision 82), about 13 bytes each. Above the first size, a patch drops
-   * those that all owners have. While an owner is away they grow up to the second.
+   * A version keeps a deduplication record of about 13 bytes for each counter increment (decision 82). Once these
+   * exceed this size, a patch drops the records of increments that all owners have.
    */
   receiptsBytesUsual: 8 * 1024,
+  /**
+   * The hard limit for the deduplication records of counter increments in one version. They can grow to this size while
+   * an owner is down, and then some are dropped regardless.
+   */
   receiptsBytesMax: 144 * 1024,
 } as const;
 
-/** All limits. They are the result of a marked call so that bundlers leave them out where they are not used. */
+/**
+ * All limits, including the shared ones. They are built by a call that is annotated as pure, so that bundlers drop them
+ * where they are not used.
+ */
 export const limits = /* @__PURE__ */ (() =>
   Object.freeze({
     ...sharedLimits,
     /** The highest value that you can configure for `valueBytesMax` and `siblingsBytesMax`. */
     valueBytesCeiling: 16 * 1024 * 1024,
-    /** How many keys of one transaction its coordinator asks at once. */
+    /** For how many keys of one transaction its coordinator has requests in flight at once. */
     transactionKeysAtOnceMax: 32,
-    /** After this time, a write that a transaction blocks aborts it. Each further attempt of the transaction gets as much more, up to the second. */
+    /**
+     * How long a transaction may block another write before that write may abort it. Each further attempt of the
+     * transaction gets this much more time, up to `transactionPatienceMaxMs`.
+     */
     transactionPatienceMs: 1_000,
     transactionPatienceMaxMs: 5_000,
-    /** A waiter that holds no key aborts only the transactions that began at least this much later. */
+    /**
+     * A blocked request that holds no key itself cannot be part of a deadlock. So it aborts only those younger
+     * transactions that began at least this much later than it did.
+     */
     transactionCourtesyMs: 100,
-    /** Among how many replaced states of a key a coordinator looks for what a writer had read. */
+    /**
+     * The most recently replaced states of a key that a coordinator searches for the versions which a writer had read.
+     */
     recentStatesSearchedMax: 4_096,
-    /** By how much a write's change record may be larger than its value. Only counters come near it, with their totals and receipts. */
+    /**
+     * By how much a write's change record may be larger than its value. Only counters come near this, with their totals
+     * and deduplication records.
+     */
     changesBytesBeyondValue: 288 * 1024,
     /**
      * Limits on the history of overwritten values in last-write-wins buckets, and of discarded conflicting values. In
@@ -222,21 +278,36 @@ export const limits = /* @__PURE__ */ (() =>
     stateBytesMax: 40 * 1024 * 1024,
     /** How long a client can safely retry a write with the same idempotency key. */
     operationMemoryMs: 10 * 60_000,
-    /** A smaller expired value, with its change record, stays until its record goes. Rewriting that would free next to nothing. */
+    /**
+     * An expired value of at least this size, including its change record, is removed early from a record that must
+     * stay. A smaller one stays until the whole record is removed, because rewriting the record would free next to
+     * nothing.
+     */
     emptiedBytesMin: 128,
-    /** A register keeps a receipt for `operationMemoryMs`, and as much longer as two clocks may differ. */
+    /**
+     * How long a register keeps a deduplication record: `operationMemoryMs`, plus the most by which two clocks may
+     * differ.
+     */
     receiptLifeMs: 11 * 60_000 + 1_000,
-    /** The journal of receipts may take a quarter of its disk, and this much if the disk does not tell its size. */
+    /**
+     * The maximum size of the journal of deduplication records if the size of its disk is unknown. Otherwise the
+     * journal may take a quarter of the disk.
+     */
     journalBytesMax: 384 * 1024 * 1024,
-    /** How many receipts a register's state carries before some go to the journal; from then on an eighth, or those of its last round. As many again may be of refused retries. */
+    /**
+     * The most deduplication records that a register's state carries before older ones move to the journal. After that
+     * has happened, the state keeps only an eighth as many, or those of its last round of consensus. It may carry as
+     * many again for refused operations.
+     */
     receiptsMax: 256,
     /**
      * A patch's result is kept in the journal if it is no larger than this, so that a retry returns the same result even
      * after later writes.
      */
     patchResultBytesMax: 16 * 1024,
-    /** How many operations on one register share a round, and after how many bytes of values no further one joins them. */
+    /** The most operations on one register that are batched into one round of consensus. */
     roundOperationsMax: 128,
+    /** Once the values in a round of consensus reach this size, no further operation joins the round. */
     roundBytesMax: 4 * 1024 * 1024,
     /** The maximum number of operations in an HTTP batch, and how many of them run concurrently. */
     batchOperationsMax: 1_000,
@@ -249,31 +320,48 @@ export const limits = /* @__PURE__ */ (() =>
      */
     streamRetentionMs: 24 * 3_600_000,
     streamWaitMs: 200,
-    /** With so many changes of one key, or bytes of them, that are not in its stream yet, further writes of the key wait. */
+    /**
+     * The most changes of one key, and below their most bytes, that may wait to be published to the table's stream.
+     * Beyond either limit, further writes of the key wait.
+     */
     outboxChangesMax: 1_024,
     outboxBytesMax: 2 * 1024 * 1024,
     /** The maximum number of changes in one page of a stream, and their total size. A single change can be larger. */
     streamPageChangesMax: 1_000,
     streamPageBytesMax: 1024 * 1024,
-    /** How many of a stream's last changes a node remembers, to skip repeats without reading pages. */
+    /**
+     * How many of a stream's latest changes a node remembers, so that it can skip duplicates without reading the
+     * stream's pages.
+     */
     streamRememberedChangesMax: 32 * 1024,
     /** The maximum number of versions in a condition. */
     conditionVersionsMax: 64,
-    /** How long an available table waits for a quorum before one replica will do. Members that were just cut off still seem alive. */
+    /**
+     * How long a write to an eventually consistent table waits for a quorum before it settles for one replica. It
+     * cannot just rely on the failure detector, because members still seem alive right after a network partition
+     * begins.
+     */
     quorumWaitMs: 1_000,
-    /** How many patches or other functions of one key share a read and a write, and after how many bytes of values no further one joins them. */
+    /** The most patches or other functions on one key that are batched into one read and one write. */
     patchesSharedMax: 128,
+    /** Once the values in a batch of patches on one key reach this size, no further patch joins the batch. */
     patchRoundBytesMax: 256 * 1024,
-    /** A node that is close to its memory limit refuses requests that write, read or merge more bytes. */
+    /** A node that is close to its memory limit refuses requests that write, read or merge more bytes than this. */
     largeRequestBytes: 64 * 1024,
-    /** Patches and merges of more bytes run in a worker process. Many siblings count as more than their size. */
+    /**
+     * Patches and merges of more bytes than this run in a worker process. If there are many siblings, their bytes count
+     * several times.
+     */
     inlineWorkBytesMax: 64 * 1024,
     /**
      * The number of keys with siblings for which a node remembers whether they merge automatically. Listings report any
      * further keys as unchecked.
      */
     conflictVerdictsMax: 250_000,
-    /** The inbox sends a key's state up to this size, so that a decision can return it. With a value, it fits a frame. */
+    /**
+     * The largest state of a key that the conflict inbox sends to a client, which returns it with its resolution.
+     * Together with a value, it fits into a client's message.
+     */
     shownStateBytesMax: 3_584 * 1024,
     /**
      * A patch or merge is rejected as too large if its worker process needs more time than this, or if its merge view
@@ -281,9 +369,12 @@ export const limits = /* @__PURE__ */ (() =>
      */
     workerTimeoutMs: 60_000,
     mergeViewBytesMax: 32 * 1024 * 1024,
-    /** How long an idle worker process stays. */
+    /** How long a worker process may be idle before it is ended. */
     workerIdleMs: 60_000,
-    /** After an owner has failed to show its state, patches do not ask all owners for this long. */
+    /**
+     * To drop a counter's old deduplication records, a patch asks all owners for their states. If an owner fails to
+     * respond, patches do not try that again for this long.
+     */
     receiptsPauseMs: 2_000,
 
     /**
@@ -291,11 +382,14 @@ export const limits = /* @__PURE__ */ (() =>
      * are treated as coming from a faulty clock.
      */
     clockSkewMaxMs: 60_000,
-    /** The year 2200. Stamps end in 2248; a clock that shows a later time than this is treated as showing this time. */
+    /**
+     * The latest wall time that a node accepts: the year 2200. A clock that shows a later time is treated as showing
+     * this time, because timestamps overflow in 2248.
+     */
     wallMsMax: 7_258_118_400_000,
     /**
-     * After the clock jumped ahead, or was wrong, by more than this, nothing expires or is reaped for this long: the new
-     * time may be wrong.
+     * If the clock has jumped ahead by more than this, or was wrong by that much, no expired data or tombstone is
+     * removed for this long. The new time may be the wrong one.
      */
     leapHeldMs: 24 * 3_600_000,
     /** Wall clocks that differ by less than this are considered equal. Gossip can't measure differences much more exactly. */
@@ -303,8 +397,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a starting node waits for the other members' clocks. */
     clockWaitMs: 1_000,
     /**
-     * If a timer is later than this, the process was paused. With the timer's own length, that is less than the second for which
-     * the deletion of a bucket waits for a silent member.
+     * If a timer fires later than this, the node concludes that its process was paused. Together with the timer's own
+     * delay, this is less than the one second for which the deletion of a bucket waits for an unresponsive member.
      */
     pauseMs: 700,
     /**
@@ -313,22 +407,27 @@ export const limits = /* @__PURE__ */ (() =>
      */
     diskStallMs: 2_000,
     /**
-     * Replies that the other side of a connection has not read: above the first limit no more requests are read from it,
-     * above the second it is closed.
+     * If the other side of a connection leaves this many bytes of replies unread, no more requests are read from it.
      */
     replyQueueBytesPause: 8 * 1024 * 1024,
+    /** If the other side of a connection leaves this many bytes of replies unread, the connection is closed. */
     replyQueueBytesMax: 64 * 1024 * 1024,
     /**
      * The maximum number of inbound connections to a node's peer port, from nodes and clients. Further connections are
      * rejected.
      */
     peerConnectionsMax: 4_096,
-    /** The pause after a failed attempt to connect; doubled after each further one. */
+    /**
+     * The shortest and the longest pause before reconnecting to a peer. The pause doubles after each failed attempt.
+     */
     redialMinMs: 25,
     redialMaxMs: 1_000,
     /** How long a request that can no longer succeed waits for pending replies, so that its error reports how many arrived. */
     failureGraceMs: 200,
-    /** How long an answered read waits for the remaining replies in order to repair these members too. */
+    /**
+     * After a read has responded to its client, how long it waits for the remaining replicas' replies, in order to
+     * repair these replicas too.
+     */
     readRepairWaitMs: 1_000,
     /** How long a member may take to confirm a read repair. */
     repairAnswerMs: 5_000,
@@ -338,48 +437,71 @@ export const limits = /* @__PURE__ */ (() =>
      */
     hintsMax: 500_000,
     hintBytesMax: 16 * 1024 * 1024 * 1024,
-    /** How long an answered write waits for owners that have not replied, before it stores hints for them. */
-    hintWaitMs: 2_000,
-    /** How long an owner may be silent before a fallback is asked too, and how many fallbacks one request may ask. */
-    fallbackAfterMs: 500,
-    fallbacksMax: 8,
-    /** While an owner confirms other writes, a large one waits for it a millisecond for each so many bytes before a fallback is asked. */
-    queuedBytesPerMs: 256,
     /**
-     * How many hints are handed over to one member at once, how long each may take, and how long a stopping node
-     * continues to hand over.
+     * After a write has responded to its client, how long it waits for owners that have not replied before it stores
+     * hints for them.
      */
+    hintWaitMs: 2_000,
+    /** How long a request waits for an owner's reply before it asks a fallback too. */
+    fallbackAfterMs: 500,
+    /** The most fallbacks that one request may ask. */
+    fallbacksMax: 8,
+    /**
+     * A large write may just be queued at an owner that is still confirming other writes. It then waits one millisecond
+     * for every this many of its bytes before it asks a fallback.
+     */
+    queuedBytesPerMs: 256,
+    /** How many hints are delivered to one member at once. */
     handoffsAtOnce: 16,
+    /** How long the delivery of one hint may take. */
     handoffTimeoutMs: 5_000,
+    /** How long a stopping node continues to deliver hints. */
     handoffStopMs: 2_000,
-    /** How often hints are tried, and after how long any owner may take one. */
+    /** How often a node tries to deliver its hints. */
     handoffIntervalMs: 10_000,
+    /**
+     * After this time a hint no longer waits for the member that missed the write, and may be delivered to any owner.
+     */
     hintRedirectAfterMs: 3 * 3_600_000,
-    /** How many copies a member may ask an owner to confirm in one message, before it deletes its own. */
+    /**
+     * Before a former owner or a fallback deletes its copies, it asks the owners to confirm that they have them. This
+     * is the most records in one such message.
+     */
     verifyRecordsMax: 512,
     /**
-     * All background work together: the lowest and highest speed, the step by which it rises, and the bytes that may be
-     * sent without a pause.
+     * The rate limit that all background work shares: its lowest and its highest value, the step by which it rises, and
+     * the size of a burst that may be sent without a pause.
      */
     backgroundBytesPerSecondMin: 512 * 1024,
     backgroundBytesPerSecondMax: 64 * 1024 * 1024,
     backgroundBytesPerSecondStep: 2 * 1024 * 1024,
     backgroundBurstBytes: 1024 * 1024,
-    /** How often that speed is adjusted. */
+    /** How often the rate limit of background work is adjusted. */
     backgroundWindowMs: 250,
     /** How often a node compares its hash trees with those of other owners; varied by up to a quarter. */
     antiEntropyIntervalMs: 60_000,
-    /** How long a node waits with a comparison after a member returned, so that hints are handed over first. */
+    /**
+     * After a member comes back up, how long a node waits before it compares Merkle trees with it, so that hints are
+     * delivered first.
+     */
     exchangeAfterReturnMs: 2_000,
-    /** The time between the two comparisons of keys that differ, in which writes in flight arrive. */
+    /**
+     * Anti-entropy compares keys that differ a second time before it repairs them. This is the pause in between, which
+     * lets writes in flight arrive.
+     */
     exchangePauseMs: 200,
-    /** An exchange ends when the other side was silent for this long. */
+    /** A comparison of Merkle trees is abandoned when the other node has sent nothing for this long. */
     exchangeSilenceMs: 10_000,
-    /** The longest pause before an exchange is tried again that failed or found the other side busy, and the number of attempts. */
+    /**
+     * The longest random pause before a comparison of Merkle trees is retried, after it failed or found the other node
+     * busy.
+     */
     exchangeRetryMs: 500,
+    /** The most attempts at one comparison of Merkle trees. */
     exchangeTriesMax: 20,
-    /** How many differing keys are collected before they are repaired, and the approximate size of a tree's node in a message. */
+    /** How many differing keys anti-entropy collects before it repairs them. */
     exchangeKeysAtOnce: 1_024,
+    /** The approximate size of one Merkle tree node in a message, for the rate limit of background work. */
     exchangeNodeBytes: 160,
     /** How many keys one request may name by their hashes, and how many entries of an index one reply contains. */
     hashesAtOnce: 16 * 1024,
@@ -388,24 +510,28 @@ export const limits = /* @__PURE__ */ (() =>
     repairBytesAtOnce: 256 * 1024,
     repairKeysAtOnce: 128,
     /**
-     * How many damaged records may wait for repair; if there are more, their partitions are synced anew. Each repair
-     * counts as this many bytes of background work, and other owners get this long to answer.
+     * The most damaged records that may wait for repair. If there are more, their whole partitions are synced again.
      */
     damagedKeysMax: 65_536,
+    /** The repair of one damaged record counts as this many bytes for the rate limit of background work. */
     recordRepairBytes: 4 * 1024,
+    /** How long the other owners may take to send their copies of a damaged record. */
     recordRepairAskMs: 5_000,
-    /** The pause before the next attempt to repair a record; doubled after each attempt. */
+    /**
+     * The shortest and the longest pause between attempts to repair a damaged record. It doubles after each attempt.
+     */
     recordRepairRetryMinMs: 1_000,
     recordRepairRetryMaxMs: 60_000,
     /**
-     * After this many attempts in which some owner's copy was damaged or incomplete too, the readable copies are accepted
-     * as all that is left.
+     * After this many attempts to repair a damaged record, in which another owner's copy was damaged or incomplete too,
+     * the readable copies are accepted as all that is left.
      */
     recordRepairRoundsMax: 3,
     /** The maximum number of client requests that a node processes at once. Further requests are rejected. */
     requestsInFlightMax: 4096,
     /**
-     * A node with more work than time accepts fewer, but never less than this: what one client or import sends at once.
+     * An overloaded node lowers its limit on concurrent client requests, but never below this number, which is what one
+     * client or import sends at once.
      */
     requestsInFlightMin: 512,
     /** How long a client is told to wait after a write was refused for lack of memory. */
@@ -415,69 +541,100 @@ export const limits = /* @__PURE__ */ (() =>
     segmentBytes: 64 * 1024 * 1024,
     segmentBytesMin: 16 * 1024 * 1024,
     /**
-     * The log's size in relation to its live data. Above the first value segments are merged, faster the closer it gets
-     * to the second; writes are delayed before it exceeds the second.
+     * The ratio of the log's size to its live data above which compaction merges segments. It works faster the closer
+     * the ratio gets to `storeSpaceMax`.
      */
     storeSpaceTarget: 1.75,
+    /** The highest ratio of the log's size to its live data. Writes are delayed so that it is not exceeded. */
     storeSpaceMax: 2,
     /**
-     * A log of up to this many large segments may exceed that relation: one segment is being written, one is the target of a
-     * merge, and one is about to be deleted.
+     * A log may always take the space of this many large segments, even if that exceeds `storeSpaceMax`. It needs room
+     * for one segment that is being written, one that compaction writes, and one that is about to be deleted.
      */
     storeSegmentsLeast: 4,
-    /** How fast merging copies while there is enough space, and how much it copies without a pause. */
+    /**
+     * How fast compaction copies data while the disk has enough space, and how many bytes it copies without a pause.
+     */
     mergeBytesPerSecond: 16 * 1024 * 1024,
     mergeSliceBytes: 128 * 1024,
     /** How many damaged segments are kept for inspection. */
     quarantinedSegmentsMax: 4,
 
-    /** The scrub reads this much and then pauses: about 2,500 records of 1 KiB a second. It reads all records about once a day. */
+    /**
+     * The scrub reads all records in the background to find damage. It reads this many records or bytes and then
+     * pauses, which makes about 2,500 records of 1 KiB a second. It passes over all records about once a day.
+     */
     scrubRecordsAtOnce: 64,
     scrubBytesAtOnce: 256 * 1024,
     scrubPauseMs: 25,
     scrubIntervalMs: 24 * 60 * 60_000,
-    /** For how long after a start the scrub leaves the disk to the first requests. */
+    /**
+     * How long after startup the scrub (the background check of all records) waits, to leave the disk to the first
+     * requests.
+     */
     scrubDelayMs: 30_000,
 
     /** How many partitions one member moves to other owners at once. While a partition moves, its writes go to two sets of owners. */
     partitionsChangingMax: 256,
-    /**
-     * How often a node looks for tombstones to reap, how many of one partition it handles at once, and how long other
-     * members may take for each step.
-     */
+    /** How often a node looks for tombstones to garbage collect. */
     reapIntervalMs: 10_000,
+    /** The most tombstones of one partition that are garbage collected in one batch. */
     reapBatchMax: 1_024,
+    /** How long other members may take to respond in each step of garbage collecting tombstones. */
     reapStepMs: 5_000,
-    /** How long a restarted node waits for other members to confirm that its data folder is not an old copy. */
+    /** How long a restarted node waits for other members to confirm that its data directory is not an old copy. */
     cloneCheckMs: 3_000,
     /**
-     * The least time between two ticks of a node, how long a tick at least waits for a flush to share, how many members
-     * get it, and how long they may take to store it.
+     * After its data has changed, a node increments a durable counter (a *tick*) and sends it to other members, so that
+     * they can recognize an old copy of its data directory. This is the shortest time between two ticks.
      */
     tickIntervalMs: 100,
+    /**
+     * The least time for which a *tick* (see `tickIntervalMs`) waits for a write of data, in order to share its fsync.
+     */
     tickFlushWaitMs: 20,
+    /**
+     * To how many members a node sends each *tick*, the counter by which they recognize an old copy of its data
+     * directory.
+     */
     tickWitnessesMax: 4,
+    /** How long another member may take to store a node's *tick* (see `tickIntervalMs`). */
     tickAskMs: 2_000,
     /**
-     * When the risk report names owners that were not compared (in rounds of anti-entropy) and tombstones that wait for
-     * longer than retries explain.
+     * The risk report warns about owners whose Merkle trees were not compared for this many intervals of anti-entropy.
      */
     comparedStaleRounds: 10,
+    /**
+     * The risk report warns about a tombstone that has waited this long for garbage collection. That is longer than it
+     * must stay for retries.
+     */
     tombstoneOldMs: 15 * 60_000,
     /** How long the risk report shows a fault whose cause is gone. */
     faultShownMs: 3_600_000,
-    /** How long after its sender gave it up a message may still arrive: twice as long as a connection may stall. */
+    /**
+     * How long a message may still arrive after its sender has stopped waiting for the reply. It is twice
+     * `stallTimeoutMs`, the time for which a connection may stall.
+     */
     messageLifeMs: 20_000,
 
     /** The time between rounds of gossip, the size of a message, and how many members a round reaches. */
     gossipIntervalMs: 1_000,
     gossipMessageBytesMax: 16 * 1024,
     gossipFanout: 3,
-    /** From this many live members on, a round reaches one fewer: its messages are longer, and an idle member shall not cost much more. */
+    /**
+     * From this many live members on, a gossip round contacts one peer fewer. Messages are longer in a large cluster,
+     * and this keeps the cost for an idle member about the same.
+     */
     gossipManyMembers: 16,
-    /** In one of so many rounds, a member gets all that the other one publishes, and not only what is new. */
+    /**
+     * On average once in this many gossip rounds, a member requests all of its peer's own entries, and not only new
+     * ones. That corrects entries which were relayed falsely.
+     */
     gossipCheckRounds: 8,
-    /** Keys of gossiped entries are printable ASCII. Key and value together must fit in half a message. */
+    /**
+     * The maximum size of a gossiped entry's key, which is printable ASCII, and of its value. Together they must fit in
+     * half a gossip message.
+     */
     gossipKeyBytesMax: 255,
     gossipValueBytesMax: 4 * 1024,
     /**
@@ -486,28 +643,49 @@ export const limits = /* @__PURE__ */ (() =>
     bucketsConfiguredMax: 4_096,
     /** The maximum number of valid tokens. Each is gossiped to every node and stored there. */
     tokensMax: 4_096,
-    /** How many entries one node gossips: more than one assignment for each partition of the largest ring. */
+    /**
+     * The most entries that one node may publish by gossip. That is more than one for each partition of the largest
+     * ring.
+     */
     gossipEntriesMax: 128 * 1024,
-    /** The size of all that one node gossips, and the number of instances of which a node stores what they gossip. */
+    /** The maximum total size of the entries that one node publishes by gossip. */
     gossipOriginBytesMax: 8 * 1024 * 1024,
+    /** The most instances whose gossiped entries a node stores. */
     gossipOriginsMax: 4_096,
-    /** How many starts beyond one for each second since 1970 are believed: reinstated and restored members skip numbers. */
+    /**
+     * A member's gossiped count of starts is rejected as false if it exceeds the seconds since 1970 by more than this.
+     * Counts can be that high because a reinstated or restored member continues counting from the wall clock.
+     */
     bootsAheadMax: 16 * 1024 * 1024,
-    /** Assignments of partitions: how many owners a set has, the last epoch, and how far the next one known may be ahead. */
+    /** The most old owners, and the most new owners, that a valid assignment of a partition may name. */
     ownersMax: 16,
+    /** The highest epoch that a valid assignment of a partition may have. */
     assignmentEpochMax: 2 ** 40,
+    /** A received assignment is rejected as false if its epoch is more than this ahead of the known one. */
     epochStepsAheadMax: 1024 * 1024,
     /** How many partitions a ring has at most. */
     partitionsMax: 65_536,
-    /** How many earlier starts a member names that no other has confirmed. */
+    /**
+     * The most earlier starts that a restarting member lists as not yet confirmed by any other member. The others need
+     * them to recognize an old copy of its data directory.
+     */
     startsMax: 16,
-    /** For how many starts a data folder can tell its own from those of a copy. */
+    /**
+     * How many of its latest starts a data directory remembers, so that it can tell its own starts from those of a
+     * copy.
+     */
     startHistoryMax: 1_000,
-    /** How many earlier addresses of its members a data folder remembers. */
+    /** How many earlier addresses of the cluster's members a data directory remembers. */
     formerAddressesMax: 256,
-    /** Of how many members a greeting names the last start. */
+    /**
+     * The most members whose last known start a node lists in the handshake of a connection. The list serves to
+     * recognize copies of data directories.
+     */
     greetingMarksMax: 64,
-    /** How long a silent process whose connections are open keeps its place against another process of the same member. */
+    /**
+     * A second process that claims to be the same member is refused while the first one still has open connections,
+     * unless the first has sent no heartbeat for this long.
+     */
     placeKeptMs: 15_000,
     /** How many heartbeat intervals of each member the failure detector remembers. */
     heartbeatSamplesMax: 64,
@@ -519,7 +697,7 @@ export const limits = /* @__PURE__ */ (() =>
     pagesWaitingMax: 64,
     /** A page of a range, scan or index query ends with the item that brings it to this size. */
     pageBytesMax: 4 * 1024 * 1024,
-    /** A bound of a range or of an index query, with its key. */
+    /** The maximum size of a bound in a range query or an index query, including its key. */
     boundBytesMax: 64 * 1024,
     /** How many distinct elements of an array, or fields of an object, a `*` indexes per document. Queries do not find the remaining ones. */
     indexElementsMax: 256,
@@ -527,15 +705,25 @@ export const limits = /* @__PURE__ */ (() =>
     indexSampleMax: 1_000,
     /** The maximum number of segments in a parallel scan. */
     segmentsMax: 1_000_000,
-    /** When a read may be repeated that has failed because a collection was still being sorted, or an index built. */
+    /**
+     * How long a client is told to wait before it retries a read that failed because a sorted index or a secondary
+     * index was still being built.
+     */
     sortingRetryMs: 1_000,
 
-    /** The part of a node's connections and watches that the user of a grant can have. */
+    /** The fraction of a node's connections and watches that one user of a grant may have. */
     userShare: 1 / 4,
     /** How many reads of one user run on a node at once, and how many writes. Further ones wait, within their timeout. */
     userRequestsMax: 64,
-    /** How much work these may be, counted in small reads: beside other users, and if no other user is at the node. */
+    /**
+     * How much work the running requests of one grant's user may add up to while other users are active on the node.
+     * The unit is the cost of one small read.
+     */
     userWeightMax: 16,
+    /**
+     * How much work the running requests of one grant's user may add up to if no other user is active on the node. The
+     * unit is the cost of one small read.
+     */
     loneUserWeightMax: 256,
 
     /** The maximum number of watchers per node, and of watched buckets. */
@@ -549,7 +737,7 @@ export const limits = /* @__PURE__ */ (() =>
 
     /** The maximum size of an HTTP request line and its headers. */
     httpHeaderBytesMax: 32 * 1024,
-    /** The size of a configuration sent over HTTP. */
+    /** The maximum size of an HTTP body with settings, such as those of a bucket or a link. */
     httpDocumentBytesMax: 64 * 1024,
     /** The maximum number of open HTTP connections per node. */
     httpConnectionsMax: 10_000,
@@ -560,9 +748,12 @@ export const limits = /* @__PURE__ */ (() =>
      * make room, so this limit leaves connections for other requests.
      */
     httpWatchersMax: 2_000,
-    /** How long a body above `valueBytesMax` waits for its turn. With the request's own time, which begins then, it is less than the command line waits for an answer. */
+    /**
+     * How long an HTTP body larger than `valueBytesMax` may wait in the queue for large bodies. The request's own
+     * timeout starts afterwards, and both together are less than the command line waits for a response.
+     */
     httpBodyWaitMs: 20_000,
-    /** Requests that a connection may send ahead of the one that it has no answer to yet. */
+    /** The most pipelined requests that an HTTP connection may send while an earlier one has no response yet. */
     httpPipelinedMax: 1_024,
     /** The time allowed for receiving a request's headers, and for receiving the whole request. */
     httpHeadTimeoutMs: 20_000,
@@ -570,8 +761,8 @@ export const limits = /* @__PURE__ */ (() =>
     /** An idle HTTP connection is closed after this time. */
     httpIdleTimeoutMs: 65_000,
     /**
-     * If a request is answered before its whole body arrived: how much of the rest is read and discarded, and how long a
-     * pause may be, before the connection is closed.
+     * If an HTTP request gets its response before its whole body has arrived, the rest is read and discarded. The
+     * connection is closed if the rest exceeds this many bytes, or pauses for longer than `httpLingerIdleMs`.
      */
     httpLingerBytesMax: 64 * 1024 * 1024,
     httpLingerIdleMs: 2_000,
@@ -595,6 +786,6 @@ export const limits = /* @__PURE__ */ (() =>
      * hidden browser tab run only once a minute.
      */
     webClientIdleMs: 90_000,
-    /** How long the last frames may take to reach such a client. */
+    /** When a client's WebSocket is being closed, how long the last messages may take to reach the client. */
     webClientLingerMs: 3_000,
   } as const))();

@@ -1,7 +1,7 @@
 /**
- * A memory limit shared by all connections of one server: partly received requests, and answers that the other side has
- * not read. Bytes count when they arrive, not when they are announced. When memory is short, connections with a slow
- * other side are closed first.
+ * A memory limit shared by all connections of one server, for partly received requests and for responses that the other
+ * side has not read. Bytes count when they arrive, not when they are announced. When memory is short, connections with
+ * a slow other side are closed first.
  */
 
 /**
@@ -10,21 +10,30 @@
  */
 export type WaitsFor = "peer" | "node" | "nothing";
 
-/** A peer that sends or reads more slowly than this is late. That matters only when another connection needs memory. */
+/**
+ * A peer that sends or reads more slowly than this counts as *late*. Its connection is among the first to be closed,
+ * but only when another connection needs the memory.
+ */
 const SLOW_BYTES_PER_MS = 64;
-/** Delays up to this are tolerated: they may come from the network. */
+/**
+ * How far a peer may fall behind the minimum transfer speed before its connection may be closed to free memory. Shorter
+ * delays may be caused by the network.
+ */
 const LATE_MS = 250;
 /** A connection that has been idle for less than this is probably about to bring its next request. */
 const IN_USE_MS = 1_000;
 /** When connections must be closed, at least this share of the limit is freed, so that the next request finds memory at once. */
 const FREED_SHARE = 1 / 32;
 
-/** A connection that holds no more than this needs no overdraft. */
+/**
+ * A connection that holds at most this much memory counts as small. Only larger ones may be exempted from the memory
+ * limit (see {@link Overdraft}).
+ */
 const SMALL_BYTES = 256 * 1024;
 
 /**
- * Lets the largest requests through a small limit (I582): so many connections at once do not count against it, while
- * all together stay within `bytesMax`.
+ * An exemption that lets the largest valid requests through a small memory limit (I582). Up to `connections` large
+ * connections at once do not count against the limit, as long as all connections together stay within `bytesMax`.
  */
 export interface Overdraft {
   readonly connections: number;
@@ -39,7 +48,10 @@ export class MemoryBudget {
   /** The number of connections closed to free memory. */
   cut = 0;
 
-  /** `shareBytesMax`: how much one address may use while other addresses need memory. */
+  /**
+   * `bytesMax` is the limit for all connections together. `shareBytesMax` is how much the connections from one address
+   * may use while other addresses need memory.
+   */
   constructor(
     readonly bytesMax: number,
     readonly shareBytesMax: number,
@@ -61,7 +73,10 @@ export class MemoryBudget {
     return account;
   }
 
-  /** Whether `account` may use `ownBytes` more, and leave `spareBytes`. Closes other connections if that frees enough. */
+  /**
+   * Whether `account` may use `ownBytes` more, with `spareBytes` of the limit still left free. If there is no room,
+   * this first closes other connections to make some.
+   */
   hasRoom(account: MemoryAccount, ownBytes: number, spareBytes: number, nowMs: number): boolean {
     const bytes = ownBytes + spareBytes;
     if (this.#bytes + bytes <= this.bytesMax) return true;
@@ -72,12 +87,15 @@ export class MemoryBudget {
     return this.#overdraw(account, bytes, isLarge) <= 0;
   }
 
-  /** Closes the connection that is needed least; returns false if all are in use. For limits other than memory. */
+  /**
+   * Closes the one connection that is needed least, other than `except`, and returns false if all are in use. This
+   * serves limits other than memory, such as that on the number of connections.
+   */
   cutOne(except: MemoryAccount, nowMs: number): boolean {
     return this.#makeRoom(except, 1, nowMs);
   }
 
-  /** For {@link MemoryAccount} alone. */
+  /** Records that a connection's memory has changed by `bytes`. Only {@link MemoryAccount} may call this. */
   add(account: MemoryAccount, bytes: number): void {
     this.#bytes += bytes;
     if (bytes < 0 && account.bytes <= SMALL_BYTES) this.#overdrawn.delete(account);
@@ -86,13 +104,16 @@ export class MemoryBudget {
     else this.#byAddress.delete(account.address);
   }
 
-  /** For {@link MemoryAccount} alone. */
+  /** Unregisters a closed connection. Only {@link MemoryAccount} may call this. */
   forget(account: MemoryAccount): void {
     this.#accounts.delete(account);
     this.#overdrawn.delete(account);
   }
 
-  /** Gives the overdraft to the largest connections until `bytes` more fit. Returns how many bytes are still missing. */
+  /**
+   * Exempts the largest connections from the memory limit, as far as `overdraft` allows, until `bytes` more fit for the
+   * `asking` connection. Returns how many bytes are still missing, which is 0 or less if they fit.
+   */
   #overdraw(asking: MemoryAccount, bytes: number, isLarge: boolean): number {
     const beyondAll = this.#bytes + bytes - Math.max(this.bytesMax, this.overdraft.bytesMax);
     if (beyondAll > 0 || this.#overdrawn.has(asking)) return beyondAll;
@@ -111,14 +132,21 @@ export class MemoryBudget {
     return missing;
   }
 
-  /** How far small connections may exceed a limit that has an overdraft, so that large ones cannot keep them out (I1573). */
+  /**
+   * By how many bytes small requests may exceed the memory limit: the memory of the large connections that count
+   * against it, up to the size of the limit itself. So large requests cannot keep small ones out (I1573).
+   */
   #lentBytes(): number {
     let bytes = 0;
     for (const each of this.#accounts) if (each.bytes > SMALL_BYTES && !this.#overdrawn.has(each)) bytes += each.bytes;
     return Math.min(bytes, this.bytesMax);
   }
 
-  /** `isLarge`: a large request gains little from the connection of a client that is between two requests, and leaves it open. */
+  /**
+   * Closes other connections until `wantedBytes` are freed, and returns whether that succeeded. If the request
+   * `isLarge`, connections that became idle only just now stay open: their clients are probably between two requests,
+   * and closing them would free too little to help.
+   */
   #makeRoom(asking: MemoryAccount, wantedBytes: number, nowMs: number, isLarge = false): boolean {
     const untilBytes = this.#bytes - wantedBytes;
     for (const account of this.#dispensable(asking, nowMs)) {
@@ -132,8 +160,9 @@ export class MemoryBudget {
   }
 
   /**
-   * The connections that may be closed, in this order: those with a late peer, then idle ones, and last those of other
-   * addresses that exceed their share. Within each group, those of the address that uses most memory come first.
+   * The connections that may be closed to free memory, in this order: those whose peer sends or reads too slowly, then
+   * idle ones, and last those of other addresses that use more than `shareBytesMax`. In the first two groups, the
+   * address that uses the most memory comes first. In the last, the largest connection does.
    */
   *#dispensable(asking: MemoryAccount, nowMs: number): Iterable<MemoryAccount> {
     const held = (account: MemoryAccount): number => this.#byAddress.get(account.address) ?? 0;
@@ -180,19 +209,22 @@ export class MemoryAccount {
     return this.#waitsFor;
   }
 
-  /** Since when it has been waiting for this. */
+  /** When the connection entered its current {@link waitsFor} state. */
   get sinceMs(): number {
     return this.#sinceMs;
   }
 
-  /** Adds bytes that have arrived or are about to. Returns false unless they leave `spareBytes` of the memory free. */
+  /**
+   * Tries to reserve memory for bytes that have arrived or are about to. Returns false, and reserves nothing, unless
+   * `spareBytes` of the shared limit would still be free afterwards.
+   */
   take(bytes: number, nowMs: number, spareBytes = 0): boolean {
     if (!this.#isOpen || !this.#budget.hasRoom(this, bytes, spareBytes, nowMs)) return false;
     this.hold(bytes);
     return true;
   }
 
-  /** Adds bytes that can't be refused any more. */
+  /** Counts bytes that are in memory already and can't be refused any more, even if they exceed the limit. */
   hold(bytes: number): void {
     if (!this.#isOpen) return;
     this.#bytes += bytes;
@@ -212,14 +244,14 @@ export class MemoryAccount {
     this.#movedBytes = 0;
   }
 
-  /** The peer has sent or read this many bytes. */
+  /** Reports that the peer has sent or read this many bytes, which counts towards its transfer speed. */
   moved(bytes: number): void {
     this.#movedBytes += bytes;
   }
 
   /**
-   * How many milliseconds the peer is behind one of the lowest accepted speed; 0 or less if it is on time, or if
-   * nothing is expected of it.
+   * How many milliseconds the peer is behind the minimum transfer speed (`SLOW_BYTES_PER_MS`). The result is 0 or less
+   * if it keeps up, or if the connection is not waiting for the peer.
    */
   lateMs(nowMs: number): number {
     if (!this.#isOpen || this.#waitsFor !== "peer") return 0;

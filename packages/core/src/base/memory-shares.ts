@@ -2,7 +2,10 @@
 
 const MIB = 1024 * 1024;
 
-/** What each share holds. Status, metrics and the reference use these names. */
+/**
+ * The categories (shares) into which a node's memory budget is divided, each with a description. The status, the
+ * metrics and the reference use these names.
+ */
 export const memoryShares = {
   records: "the record cache",
   order: "the sorted index for ranges, listings and secondary indexes",
@@ -16,58 +19,93 @@ export const memoryShares = {
 
 export type MemoryShare = keyof typeof memoryShares;
 
-/** The budgets of the table's columns, in MiB. Limits rise evenly between them, and stay as they are behind the last. */
+/**
+ * The memory budgets, in MiB, for which `TABLE` lists each limit. Between two budgets a limit is interpolated linearly,
+ * and above the last one it stays the same.
+ */
 const BUDGETS = [64, 512, 1024, 2048, 8192] as const;
 
 interface Row {
   readonly share: MemoryShare;
-  /** MiB at each of the budgets. */
+  /** The limit in MiB for each of the memory budgets in `BUDGETS`. */
   readonly at: readonly [number, number, number, number, number];
   /** The MiB that the largest request needs. The limit is never lower, so large requests can exceed a small share. */
   readonly least?: number;
 }
 
-/** Each column adds up to its budget. That of 2 GiB has the fixed limits of 0.2.0; beyond it only caches grow. */
+/**
+ * The size of each cache and buffer, in MiB, for each of the memory budgets in `BUDGETS`. Each column adds up to its
+ * budget. At 2 GiB all buffers have their full size, and beyond that only caches grow.
+ */
 const TABLE = {
   storeCacheBytes: { share: "records", at: [12, 116, 176, 256, 5940] },
   orderBytes: { share: "order", at: [4, 32, 48, 52, 512] },
-  /** All connections of the HTTP APIs, and all inbound ones of the peer port. */
+  /** Memory for all connections of the HTTP APIs. */
   httpBytesMax: { share: "connections", at: [12, 48, 96, 160, 160] },
+  /** Memory for all inbound connections of the peer port. */
   peerBytesMax: { share: "connections", at: [4, 24, 64, 256, 256] },
-  /** What waits to be sent to one member. The queue fills only while that member is slow. */
+  /** The queue of messages to be sent to one member. It fills only while that member is slow. */
   peerQueueBytesMax: { share: "connections", at: [2, 16, 32, 64, 64], least: 32 },
-  /** The answers of batches, transactions and reads of streams. Further large ones wait their turn. */
+  /**
+   * Memory for the responses of batches, transactions and stream reads. When it is used up, further large reads wait.
+   */
   httpReadsBytesMax: { share: "reads", at: [2, 16, 32, 64, 64] },
-  /** Pages of ranges, scans and indexes. Above it they end early, and no further one begins. */
+  /**
+   * Memory for the pages of range queries, scans and index queries. When it is used up, pages end early, and no further
+   * page begins.
+   */
   pagesBytesMax: { share: "reads", at: [2, 16, 48, 128, 128], least: 8 },
-  /** Answered reads that wait for further owners. Above it they repair only those that have answered. */
+  /**
+   * Memory for reads that have responded to their client, and wait for further owners in order to repair them. When it
+   * is used up, reads repair only the owners that have already replied.
+   */
   readRepairBytesMax: { share: "reads", at: [1, 4, 16, 64, 64] },
-  /** Bodies above `valueBytesMax` that are worked on at once. A larger one runs alone. */
+  /**
+   * The total size of HTTP bodies larger than `valueBytesMax` that are processed at once. A body that exceeds this by
+   * itself runs alone.
+   */
   httpBodiesBytesMax: { share: "writes", at: [1, 4, 8, 8, 8] },
-  /** Writes from the peer port, and all that wait for the disk. Above either, writes are refused for a moment. */
+  /** Memory for writes that arrived on the peer port. When it is used up, such writes are refused for a moment. */
   peerWritesBytesMax: { share: "writes", at: [2, 12, 24, 48, 48], least: 8 },
+  /** Memory for all writes that wait for the disk. When it is used up, writes are refused for a moment. */
   unflushedBytesMax: { share: "writes", at: [2, 16, 32, 64, 64], least: 32 },
-  /** Answered writes that wait for further owners. Above it hints are stored at once. */
+  /**
+   * Memory for writes that have responded to their client, and wait for further owners. When it is used up, hints for
+   * these owners are stored at once.
+   */
   hintWaitsBytesMax: { share: "writes", at: [1, 4, 8, 16, 16] },
-  /** States on their way to and from other sites. A larger one crosses alone. */
+  /**
+   * Memory for key states that are being replicated to or from other sites. A state that exceeds this by itself is sent
+   * alone.
+   */
   linkBytesMax: { share: "writes", at: [2, 12, 16, 16, 16] },
-  /** Changes on their way to one shard of a stream. Further ones wait in their outboxes. */
+  /**
+   * The queue of changes for one shard of a stream. When it is full, further changes stay in the outboxes of their
+   * items.
+   */
   streamQueueBytesMax: { share: "writes", at: [1, 4, 8, 32, 32], least: 4 },
-  /** The journal's index and cache, and idempotency keys. */
+  /** The index and cache of the journal of deduplication records. */
   journalMemoryBytes: { share: "retries", at: [4.5, 32, 76, 76, 76] },
+  /** The idempotency keys that the node remembers, to detect their reuse for another write. */
   idempotencyBytesMax: { share: "retries", at: [1, 4, 16, 16, 16] },
-  /** Replaced versions, from which a coordinator tells what a writer has changed. */
+  /**
+   * A cache of recently replaced versions. A coordinator looks up there what a writer had read, to tell what it has
+   * changed.
+   */
   recentStatesBytesMax: { share: "retries", at: [1, 4, 8, 8, 8] },
-  /** The names of a member's own changed keys, those that it has heard from all members, and the values read for watchers. */
+  /** The names of keys that have changed on this member, kept for watchers. */
   watchBufferBytes: { share: "watches", at: [0.5, 4, 12, 32, 32] },
+  /** The names of changed keys that this member has heard from all members, kept for the watchers that it serves. */
   watchMirrorBytes: { share: "watches", at: [1, 8, 24, 64, 64] },
+  /** The values that were read for watchers. */
   watchReadsBytesMax: { share: "watches", at: [1, 4, 8, 16, 16] },
-  /** The heap of a worker process, and the values that wait for one. */
+  /** The heap of a worker process for large patches and merges. */
   workerHeapBytes: { share: "workers", at: [6, 128, 256, 512, 512], least: 96 },
+  /** The values that wait for a worker process. */
   workerQueueBytesMax: { share: "workers", at: [1, 4, 16, 96, 96], least: 64 },
 } as const satisfies Record<string, Row>;
 
-/** In bytes. */
+/** The size of each of a node's caches and buffers, in bytes. */
 export type MemoryLimits = Readonly<Record<keyof typeof TABLE, number>>;
 
 export interface MemoryPlan {
@@ -80,7 +118,10 @@ export const MEMORY_BYTES_MIN = 64 * MIB;
 /** From this budget on, all buffers have their full size. */
 export const MEMORY_BYTES_AMPLE = 2048 * MIB;
 
-/** `given`: limits that the operator has set by flags of their own. The others stay as they are. */
+/**
+ * Divides a node's memory budget among its caches and buffers. `given` has the limits that the operator has set by
+ * their own flags. They override the computed ones, and do not affect the other limits.
+ */
 export function planMemory(
   budgetBytes: number,
   given: { readonly [Name in keyof MemoryLimits]?: number | undefined } = {},

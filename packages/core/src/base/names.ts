@@ -1,42 +1,69 @@
 /** Checks the names of buckets, keys and members, and says what is wrong with an invalid one. */
 import { sharedLimits } from "./limits.js";
 
-/** Where nodes keep what people have decided about conflicts. It is in no list of buckets, and its own siblings are merged when they are read. */
+/**
+ * The internal bucket in which nodes keep their own data, such as how people have resolved conflicts. It is in no list
+ * of buckets, and its own siblings are merged when they are read.
+ */
 export const SYSTEM_BUCKET = "_kvorum";
-/** In that bucket, the register that orders the changes of a table has this prefix and the table's name as its key. */
+/**
+ * In {@link SYSTEM_BUCKET}, each DynamoDB table has a register that serializes changes to the table. Its key is this
+ * prefix followed by the table's name.
+ */
 export const TABLE_KEY_PREFIX = "table/";
 
-/** Which keys of a bucket a request can show or change. A key stands for all its items. `none`: it reads the bucket's settings. */
+/**
+ * The keys of a bucket that a request can read or change: one key, or all with a prefix. In an ordered bucket, a key
+ * includes all its items. `none` is for a request that only reads the bucket's settings.
+ */
 export type Keys = { readonly key: string } | { readonly prefix: string } | "none";
 
 const TABLE_BUCKET = /^_table\.[\w.-]{3,32}\.[0-9a-f]{12}(?=$|\.)/;
 
-/** The bucket of a table's items. `unique`: twelve random hex digits, so that a name used again inherits nothing. */
+/**
+ * The name of the bucket that holds a DynamoDB table's items. `unique` is twelve random hex digits, so that a table
+ * which reuses a deleted table's name gets a new bucket.
+ */
 export function tableBucket(table: string, unique: string): string {
   return `_table.${table.slice(0, 32)}.${unique}`;
 }
 
-/** Whether the bucket is that of a table, or has its name and a suffix. Only the DynamoDB API writes there (I449). */
+/**
+ * Whether the bucket belongs to a DynamoDB table: it holds the table's items, or has that bucket's name plus a suffix.
+ * Only the DynamoDB API writes to such buckets (I449).
+ */
 export function isTableBucket(bucket: string): boolean {
   return bucket.startsWith("_") && TABLE_BUCKET.test(bucket);
 }
 
-/** Whether the bucket holds the items of a table. One with a suffix does not. */
+/**
+ * Whether the bucket holds the items of a DynamoDB table. It is false for a table's other buckets, whose names have a
+ * suffix.
+ */
 export function isItemsBucket(bucket: string): boolean {
   return TABLE_BUCKET.exec(bucket)?.[0] === bucket;
 }
 
-/** The key of the system's bucket under which a shard of a stream has its pages. A shard's name begins with its table's id. */
+/**
+ * The key in {@link SYSTEM_BUCKET} under which the pages of a stream's shard are stored. A shard's name begins with its
+ * table's id.
+ */
 export const streamKey = (shard: string): string => `stream/${shard}`;
 
-/** The `unique` of {@link tableBucket}, given the bucket of the table's items, or a key of its streams. */
+/**
+ * Extracts a DynamoDB table's twelve random hex digits (`unique` in {@link tableBucket}) from the name of its items'
+ * bucket, or from a key of its streams. Undefined for any other name.
+ */
 export function uniqueOfTable(name: string): string | undefined {
   return isItemsBucket(name) ? name.slice(-12) : /^stream\/[^/]*([0-9a-f]{12})\//.exec(name)?.[1];
 }
 
 const bucketPattern = /^[A-Za-z0-9._-]{1,64}$/;
 const memberPattern = /^[A-Za-z0-9._-]{1,64}$/;
-/** Without controls, lone surrogates, and marks that change the direction of the text around them. */
+/**
+ * A valid writer name: 1 to 64 characters, without control characters, lone surrogates, or characters that change the
+ * direction of the text around them.
+ */
 const writerPattern = /^[^\p{Cc}\p{Cs}\u2028-\u202e\u2066-\u2069]{1,64}$/u;
 const loneSurrogate = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\uDC00-\uDFFF]/;
 
@@ -47,27 +74,34 @@ export function bucketProblem(bucket: string): string | undefined {
   return `a bucket's name is 1-${sharedLimits.bucketBytesMax} of A-Z a-z 0-9 . _ -, not ${quote(bucket)}`;
 }
 
-/** `isOrdered`: the key is one of an ordered bucket, and may be longer. */
+/**
+ * What is wrong with a key, or undefined if it is valid. `isOrdered` says that its bucket is ordered, which allows a
+ * longer key.
+ */
 export function keyProblem(key: string, isOrdered = false): string | undefined {
   const bytesMax = isOrdered ? sharedLimits.orderedKeyBytesMax : sharedLimits.keyBytesMax;
   return key === "" ? `the key is empty; a key is 1-${bytesMax} bytes of UTF-8` : textProblem("key", key, bytesMax);
 }
 
-/** For a prefix that limits a grant or a link. The empty one covers all keys. */
+/**
+ * What is wrong with a key prefix that restricts a grant or a link, or undefined if it is valid. The empty prefix
+ * covers all keys.
+ */
 export function keyPrefixProblem(prefix: string): string | undefined {
   if (prefix === "") return undefined;
   if (prefix.endsWith("/") || prefix.endsWith(":")) return keyProblem(prefix, true);
   return `the prefix ${quote(prefix)} must end in / or :, because the prefix "ada" would also cover "adam"`;
 }
 
-/** A sort key may be empty. */
+/** What is wrong with a sort key, or undefined if it is valid. Unlike a key, it may be empty. */
 export function sortProblem(sort: string): string | undefined {
   return textProblem("sort key", sort, sharedLimits.sortKeyBytesMax);
 }
 
 /**
- * For a key with or without a sort key. `isOrdered` is undefined if the caller does not know the bucket. Then only a key that no bucket
- * takes has a problem, and the node judges the others.
+ * What is wrong with a key and its optional sort key, or undefined if they are valid. `isOrdered` is undefined if the
+ * caller does not know whether the bucket is ordered. Then only a key that no bucket would accept is refused here, and
+ * the node checks the others.
  */
 export function keyNamesProblem(
   { key, sort }: { readonly key: string; readonly sort?: string | undefined },
@@ -77,13 +111,16 @@ export function keyNamesProblem(
   return isOrdered === undefined ? keyProblem(key, true) && keyProblem(key) : keyProblem(key, isOrdered);
 }
 
-/** For the prefix, start and end of a range. A bound may be a sort key with a NUL behind it, which is the next text. */
+/**
+ * What is wrong with the prefix, start or end of a range query, or undefined if all are valid. Each must be a valid
+ * sort key, optionally followed by a NUL, which makes it the next string after that sort key.
+ */
 export function boundsProblem(bounds: readonly (string | undefined)[]): string | undefined {
   const problem = bounds.map((bound = "") => sortProblem(bound.replace(/\0$/, ""))).find(Boolean);
   return problem && `a bound of the range is not a valid sort key: ${problem}`;
 }
 
-/** How messages name a key or an item. */
+/** Formats a key, or an item of an ordered bucket, for error messages and reports. */
 export function shownNames(names: {
   readonly bucket: string;
   readonly key: string;
@@ -93,7 +130,10 @@ export function shownNames(names: {
   return sort === undefined ? `${bucket}/${key}` : `${bucket}/${key} at ${JSON.stringify(String(sort))}`;
 }
 
-/** The command that changes a bucket's settings, in backticks. A bucket's name needs no quoting, but may look like an option. */
+/**
+ * The command that changes a bucket's settings, in backticks, for a message. A bucket's name needs no shell quoting,
+ * but one that begins with `-` must follow `--`, or it would be read as an option.
+ */
 export function bucketCommand(bucket: string, options: string): string {
   return `\`kvorum bucket ${bucket.startsWith("-") ? `${options} -- ${bucket}` : `${bucket} ${options}`}\``;
 }
@@ -103,7 +143,7 @@ export function consistentCommand(bucket: string, isOrdered = false): string {
   return bucketCommand(bucket, isOrdered ? "--consistent --ordered" : "--consistent");
 }
 
-/** Why a bucket refuses a sort key. */
+/** The error message for a request with a sort key in a bucket that is not ordered. */
 export function notOrderedText(bucket: string): string {
   return (
     `the bucket ${bucket} is not ordered, so its keys have no sort keys; ${bucketCommand(bucket, "--ordered")} ` +
@@ -125,7 +165,10 @@ export function memberProblem(name: string): string | undefined {
   return `a member's name is 1-64 of A-Z a-z 0-9 . _ -, not ${quote(name)}`;
 }
 
-/** A writer's name is shown to people beside what it wrote, so it has no control characters. */
+/**
+ * What is wrong with a writer's name, or undefined if it is valid. The name is shown to people next to the value, so it
+ * must have no control characters.
+ */
 export function writerProblem(name: string): string | undefined {
   if (typeof name !== "string") return `a writer's name is a string, not ${String(name)}`;
   if (writerPattern.test(name)) return undefined;
@@ -160,5 +203,8 @@ export function quote(text: string): string {
   return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
 }
 
-/** Begins the detail of a quorum that was missed there, and not at one of the transaction's keys. */
+/**
+ * Part of the error text when a transaction misses its quorum at its own transaction record, and not at one of its
+ * keys. The command line recognizes that case by this text.
+ */
 export const AT_RECORD = "at the transaction's record, whose owners follow from its idempotency key";

@@ -1,4 +1,7 @@
-/** For bytes that have no text in them, where a writer or reader is made without the primitives at hand. */
+/**
+ * A placeholder text codec for a `Writer` or `Reader` of a format that contains no strings, so that its caller needs no
+ * real codec. Using it to encode or decode a string fails an assertion.
+ */
 import { broken } from "./assert.js";
 import type { TextCodec } from "./bytes.js";
 

@@ -1,9 +1,10 @@
 /**
- * Pending requests by id: finds the waiter of each reply.
+ * A table of pending requests by id, which finds the caller that waits for each reply.
  *
  * It is a ring buffer rather than a `Map`, because ids are used in ascending order and are released almost in order. V8
- * rebuilds a `Map` that is constantly filled and emptied every few dozen entries, and the old copies, once promoted,
- * kept half of all requests in memory until the next full collection: that cost a third of a client's processor time.
+ * rebuilds a `Map` that is constantly filled and emptied every few dozen entries. Once promoted to the old generation,
+ * the old copies keep about half of all requests in memory until the next full garbage collection, which costs a third
+ * of a client's CPU time.
  */
 
 const SLOTS_FIRST = 64;
@@ -14,14 +15,17 @@ export function isLaterRequest(id: number, last: number): boolean {
   return last === 0 || ((id - last) | 0) > 0;
 }
 
-/** Ids count up to 2^32 - 1 and start again at 1. An id whose slot is still occupied is skipped. */
+/**
+ * A table of pending requests by id, stored as a ring buffer. Ids count up to 2^32 - 1 and start again at 1. An id is
+ * skipped if an older request still occupies its slot in the buffer.
+ */
 export class PendingRequests<T> {
   #waiters = emptySlots<T>(SLOTS_FIRST);
   #ids: number[] = new Array<number>(SLOTS_FIRST).fill(0);
   #lastId: number;
   #size = 0;
 
-  /** `lastId`: the first id is the one after it. */
+  /** The first request gets the id after `lastId`. */
   constructor(lastId = 0) {
     this.#lastId = lastId;
   }
@@ -38,7 +42,7 @@ export class PendingRequests<T> {
     return this.#lastId;
   }
 
-  /** `id`: the last result of {@link PendingRequests.nextId}. */
+  /** Registers the waiter for a request. `id` must be the latest result of {@link PendingRequests.nextId}. */
   add(id: number, waiter: T): void {
     const slot = this.#slotOf(id);
     this.#ids[slot] = id;
@@ -64,7 +68,7 @@ export class PendingRequests<T> {
   /** All waiters for which `matches` holds, with their ids in ascending order. They remain registered. */
   matching(matches: (waiter: T) => boolean): (readonly [id: number, waiter: T])[] {
     const found: (readonly [number, T])[] = [];
-    // By index, because this runs several times a second and iterators would allocate an entry for each slot.
+    // Loop by index, because this runs several times a second and an iterator would allocate an entry for each slot.
     for (let slot = 0; slot < this.#ids.length; slot++) {
       const waiter = this.#waiters[slot];
       if (waiter !== undefined && matches(waiter)) found.push([this.#ids[slot] as number, waiter]);

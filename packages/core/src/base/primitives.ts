@@ -8,24 +8,38 @@ export interface Primitives {
   hash64(bytes: Uint8Array, seed?: bigint): bigint;
   /** A keyed hash of 16 bytes, which can't be computed without the key. */
   keyedHash(this: void, key: Uint8Array, bytes: Uint8Array): Uint8Array;
-  /** Merges changes of a text by lines; undefined if they overlap. Without it, a node takes such changes for a conflict. */
+  /**
+   * A three-way merge of texts by lines, which returns undefined if the changes overlap. If this function is missing, a
+   * node treats all concurrent changes of a text as a conflict.
+   */
   readonly mergeText?: ((ancestor: string, texts: readonly string[]) => string | undefined) | undefined;
-  /** Runs a computation outside of the event loop, as `compute` describes. Without it, all run at once. */
+  /**
+   * Runs a heavy computation outside of the event loop (see `compute` in computation.ts). If this function is missing,
+   * all computations run synchronously.
+   */
   readonly offload?: Offload | undefined;
-  /** Is told what the function with this name has thrown. */
+  /**
+   * Called when the computation or function with this name has thrown an unexpected error, so that it can be logged.
+   */
   readonly onMistake?: ((name: string, error: unknown) => void) | undefined;
 }
 
-/** A pure function. Its input and its result are plain data, except for version vectors in the input. */
+/**
+ * A pure function that may be run in a worker process, such as a patch or a merge. So its input and its result must be
+ * plain data, except that the input may contain version vectors.
+ */
 export interface Computation<Input, Result> {
-  /** Unique. Errors use it as a noun. */
+  /** A unique name for the computation. Error messages use it as a noun, as in "too large for a merge". */
   readonly name: string;
-  /** How many bytes of JSON would take as long. */
+  /** Estimates the cost of running on this input, as the number of bytes of JSON that would take as long to process. */
   weightOf(input: Input): number;
   run(input: Input, primitives: Primitives): Outcome<Result>;
 }
 
-/** Never calls `done` before it returns. */
+/**
+ * Runs a computation outside of the event loop, and returns a function that cancels it. It never calls `done` before it
+ * returns.
+ */
 export type Offload = <Input, Result>(
   computation: Computation<Input, Result>,
   input: Input,

@@ -1,54 +1,87 @@
 /**
- * How promptly one peer answers: its pings, and the verdicts that slow-peers.ts draws from them. There are three.
+ * Tracks how promptly one peer responds: its pings, and the verdicts that slow-peers.ts draws from them. There are
+ * three verdicts:
  *
- * - *late*: right now it answers far later than the others. Reads and plain writes go elsewhere, which costs nothing.
- * - *slow*: it has been late for a while. Its roles move too, and return only after it has been prompt for seconds.
- * - *silent*: it has answered no ping for so long that it may be dead. This verdict needs no comparison.
+ * - *late*: right now it responds far later than the others. Reads and plain writes go elsewhere, which costs nothing.
+ * - *slow*: it has been late for a while. It also loses its roles as proposer and holder of permits, and gets them back
+ *   only after it has been prompt for seconds.
+ * - *silent*: it has responded to no ping for so long that it may be dead. This needs no comparison with other peers.
  *
- * Only pings are evidence, because a request may wait for good reasons. Waits are counted in the ticks of a timer, so that
- * a pause of this process counts against no peer.
+ * Only pings are evidence, because a request may wait for good reasons. Waits are counted in the ticks of a timer, so
+ * that a pause of this process counts against no peer.
  */
 
-/** What a peer says about itself when it answers a ping. */
+/** What a peer reports about itself in its response to a ping. */
 export interface PeerReport {
-  /** How long its disk takes. That is added to the ping's time. */
+  /** The current latency of the peer's disk. It is added to the ping's round-trip time. */
   readonly diskMs: number;
-  /** Whether most other members find it slow. */
+  /** Whether most other members find this peer slow. */
   readonly isSlow: boolean;
 }
 
 export interface PeerLine {
-  /** Sends a ping, and returns false if that is not possible yet. `done` gets undefined if no answer will come. */
+  /**
+   * Sends a ping to the peer, and returns false if that is not possible yet. `done` gets the peer's report, or
+   * undefined if no response will come.
+   */
   ping(done: (report: PeerReport | undefined) => void): boolean;
   /** A peer that is known to be down is neither pinged nor judged. */
   isDown(): boolean;
-  /** Called at each tick while the peer is late or slow. */
+  /** Called at each tick of the timer that judges peers, as long as this peer is judged late or slow. */
   whileBehind(): void;
 }
 
 export const TICK_MS = 20;
-/** A peer that is silent may be passed over, so this is longer than the pauses through which updates stay exact. */
+/**
+ * A peer that has responded to no ping for this long counts as *silent*. Others then write documents without waiting
+ * for its permits, which can make updates concurrent. So this is longer than the process pauses that must not cause
+ * that.
+ */
 export const SILENT_MS = 700;
-/** The report of a peer whose release makes none. */
+/** The report that is assumed for a peer whose release sends none in its responses to pings. */
 export const NO_REPORT: PeerReport = { diskMs: 0, isSlow: false };
 
-/** The time between two pings of a peer that is watched. One that has been late but is not yet slow is pinged at each tick, so that no pause is missed. */
+/**
+ * The time between two pings of a peer that is under suspicion. A peer that has responded late, but is not judged slow
+ * yet, is pinged at each timer tick instead, so that none of its pauses is missed.
+ */
 const PING_EVERY_MS = 200;
-/** For so long an answer stands for the peer's present delay, and for its usual one. */
+/**
+ * How long a ping's result stays valid: as a measure of the peer's `present` delay, and as part of its `usual` delay,
+ * with which other peers are compared.
+ */
 const VALID_MS = { present: 2 * PING_EVERY_MS, usual: 1_500 };
-/** A late peer is slow after so much time. Time in which it is prompt takes back only a part, so that short pauses add up. */
+/**
+ * A peer is judged slow once it has been responding late for a total of `afterMs`. Time in which it is prompt reduces
+ * that total only by the fraction `forgiven`, so that repeated short pauses add up.
+ */
 const SLOW = { afterMs: 200, forgiven: 1 / 10 };
-/** A slow peer must be prompt for this long. If it is slow again soon afterwards, the time doubles. */
+/**
+ * How long a peer keeps the verdict *slow* after it last responded late. That is `first` initially. If the peer becomes
+ * slow again within `relapse`, the time doubles, up to `max`.
+ */
 const HOLD_MS = { first: 3_000, max: 12_000, relapse: 30_000 };
-/** A slow peer that has not been late for this long is preferred to other slow ones. */
+/** A peer that is still judged slow, but has responded promptly for this long, is preferred to other slow peers. */
 const RECOVERED_MS = 1_000;
-/** A peer that sends a request while its pings time out has this long to answer a further one. */
+/**
+ * If a peer's pings are timing out, but a request from it arrives, it gets this long to respond to one more ping before
+ * it counts as silent again.
+ */
 const LAST_CHANCE_MS = 200;
-/** A peer that others suspect is watched for this long, which covers more than one pause of a process that limps. */
+/**
+ * How long a peer is pinged after others have reported it as possibly slow. That is long enough to catch more than one
+ * pause of a process that stalls intermittently.
+ */
 const SUSPECT_MS = 1_500;
-/** A peer gets writes only if it has answered a ping within `staleMs`. One that gets them often is pinged before that. */
+/**
+ * A peer gets a write only if it has responded to a ping within the last `staleMs`. A write also triggers a new ping if
+ * the last one is older than `renewMs`, so that a busy peer never has to wait for one.
+ */
 const FRESH = { renewMs: 700, staleMs: 1_000 };
-/** A write waits at most so long for that ping, and not at all if pings take longer than `nearMs` although the peer has never been slow. */
+/**
+ * A write to a peer that has not responded to a ping recently waits for one, for at most `waitMs`. It does not wait if
+ * the peer is just far away: its pings usually take longer than `nearMs`, but it has never been judged slow.
+ */
 const CHECK = { waitMs: 150, nearMs: 50 };
 
 interface Waiter {
@@ -66,34 +99,43 @@ export class Promptness {
   isLate = false;
   /** Whether this process has found the peer slow itself, and not only by the peer's report. */
   isFoundSlow = false;
-  /** When a request to it was last timed, and when it was last suspected for another reason. */
+  /**
+   * When a request to the peer was last timed. `suspectedAtMs` is when the peer last came under suspicion for another
+   * reason, such as a report from another member.
+   */
   usedAtMs = -Infinity;
   suspectedAtMs = -Infinity;
-  /** The smoothed time of its pings. */
+  /** A moving average of the peer's ping times. */
   usualMs = 0;
   #saysSlow = false;
-  /** One request at a time is timed, as TCP times one segment. 0 if none is. */
+  /**
+   * The id of the request to the peer that is being timed, or 0 if none is. Only one request is timed at once, just as
+   * TCP times one segment.
+   */
   #timedId = 0;
   #timedMs = 0;
   #isUsed = false;
   #ping: Ping | undefined;
   #pingedAtMs = -Infinity;
   #wantsPing = false;
-  /** False if the last ping was only sent to compare another peer with this one. */
+  /**
+   * Whether the last ping was sent to check this peer itself. False if it only served as a baseline for judging another
+   * peer.
+   */
   #isDoubted = false;
   #answeredAtMs = -Infinity;
   #last = { delayMs: 0, atMs: -Infinity };
-  /** For how long its pings have gone unanswered; undefined if the last one was answered. */
+  /** How long the peer has failed to respond to pings, or undefined if it has responded to the last one. */
   #unansweredMs: number | undefined;
   #hadLastChance = false;
   #lateMs = 0;
-  /** For how long it has not been late. */
+  /** How long the peer has been responding promptly, since it was last judged late. */
   #promptMs = Infinity;
   #holdMs = 0;
   #slowUntilMs = -Infinity;
   readonly #waiters = new Set<Waiter>();
 
-  /** `watch` makes the timer look at this peer until it {@link isSettled}. */
+  /** `watch` asks the timer in slow-peers.ts to examine this peer at each tick, until {@link isSettled} is true. */
   constructor(
     readonly line: PeerLine,
     private readonly clock: { monotonicMs(): number },
@@ -118,14 +160,20 @@ export class Promptness {
     return this.#promptMs < RECOVERED_MS ? 2 : 1;
   }
 
-  /** A request has gone to the peer. If its answer is overdue, the peer is pinged. */
+  /**
+   * Reports that a request was sent to the peer. Unless another request is being timed, this one is, and the peer is
+   * pinged if its response is overdue.
+   */
   asked(requestId: number): void {
     if (this.#timedId !== 0) return;
     this.#isUsed = true;
     this.expect(requestId);
   }
 
-  /** Like {@link asked}, for a message that an idle process sends too, and that must not keep the pings going. */
+  /**
+   * Times a message like {@link asked}, but does not count as use of the peer. This is for messages that an idle
+   * process sends too, such as gossip, which must not keep the pinging alive forever.
+   */
   expect(requestId: number): void {
     if (this.#timedId !== 0) return;
     this.#timedId = requestId;
@@ -138,8 +186,11 @@ export class Promptness {
   }
 
   /**
-   * The peer has sent a request of its own, so it may be back. But if its pings have timed out, the request may just have
-   * been on its way for as long, so its silence is only interrupted once, and briefly.
+   * Reports that a request from the peer has arrived, so the peer may be responsive again, and no longer counts as
+   * silent.
+   *
+   * But if its pings have been timing out, that request may just have been delayed for as long. Then the peer only gets
+   * one brief chance to respond to a new ping.
    */
   heardFrom(): void {
     if (!this.isSilent || this.#last.delayMs < SILENT_MS / 2) return this.endSilence();
@@ -149,39 +200,49 @@ export class Promptness {
     this.#send(this.clock.monotonicMs(), true);
   }
 
-  /** The pings so far no longer count as unanswered. */
+  /** Restarts the count of how long the peer has failed to respond to pings, so that it no longer counts as silent. */
   endSilence(): void {
     this.#unansweredMs = this.#ping === undefined ? undefined : 0;
   }
 
-  /** A request has waited for long. The peer is pinged, unless a ping is open. */
+  /**
+   * Reports that a request to the peer has been waiting for a long time. The peer is then pinged, unless a ping is in
+   * flight already.
+   */
   doubt(): void {
     this.#wantsPing = this.#isUsed = true;
     this.watch();
   }
 
-  /** Others say that the peer may be slow. That is checked, and not believed. */
+  /**
+   * Reports that other members think the peer may be slow. This process does not adopt their verdict, but pings the
+   * peer for a while to judge for itself.
+   */
   suspect(): void {
     this.suspectedAtMs = this.clock.monotonicMs();
     this.watch();
   }
 
-  /** The peer has failed at a request in a way that its pings do not show. It counts as slow. */
+  /** Marks the peer as slow, because it has failed a request in a way that its pings do not show. */
   blame(): void {
     this.#holdSlow(this.clock.monotonicMs());
     this.#isUsed = true;
     this.watch();
   }
 
-  /** The open ping waits behind a large value, so its time does not count. */
+  /**
+   * Reports that the ping in flight is queued behind a large value on the connection. The time that it has waited so
+   * far does not count against the peer.
+   */
   excuse(): void {
     if (this.#ping !== undefined) this.#ping.waitedMs = 0;
     this.endSilence();
   }
 
   /**
-   * Call this before the peer is given a request that cannot be hedged. Returns false if the request should wait
-   * {@link until} it returns true, because the peer may have become slow while nothing was sent to it.
+   * Whether a request that cannot be hedged, such as a write, may be sent to the peer now. A peer that has not been
+   * pinged recently may have become slow unnoticed, so this sends a ping if one is due. While the result is false, the
+   * caller should wait for that ping with {@link until}.
    */
   isChecked(nowMs: number): boolean {
     if (nowMs - this.#pingedAtMs >= FRESH.renewMs && this.#ping === undefined && !this.line.isDown()) {
@@ -193,7 +254,10 @@ export class Promptness {
     return isFar || this.#ping === undefined || this.#ping.waitedMs >= CHECK.waitMs;
   }
 
-  /** Calls `run` once, at the first tick or answer at which `isDue` holds. Until then the peer is watched. The result cancels that. */
+  /**
+   * Calls `run` once, at the first timer tick or ping response at which `isDue` returns true. Until then the timer
+   * keeps examining the peer. Returns a function that cancels the wait.
+   */
   until(isDue: () => boolean, run: () => void): () => void {
     const waiter = { isDue, run, waitedMs: 0 };
     this.#waiters.add(waiter);
@@ -201,7 +265,10 @@ export class Promptness {
     return () => void this.#waiters.delete(waiter);
   }
 
-  /** Drops the verdicts. The answer to an open ping is ignored. */
+  /**
+   * Clears all verdicts about the peer (late, slow and silent). The response to a ping that is still in flight will be
+   * ignored.
+   */
   forget(): void {
     this.isLate = this.isFoundSlow = this.#saysSlow = this.#wantsPing = this.#isDoubted = false;
     this.#ping = this.#unansweredMs = undefined;
@@ -224,7 +291,8 @@ export class Promptness {
     this.#isUsed = false;
     if (this.#ping !== undefined) this.#ping.waitedMs += Math.min(stepMs, nowMs - this.#ping.sentAtMs);
     if (this.#unansweredMs !== undefined) this.#unansweredMs += stepMs;
-    // The first tick may follow a request at once.
+    // Allow more than one tick before a request is overdue, because the first tick may come right after the request was
+    // sent.
     const overdueMs = 1.5 * TICK_MS + 2 * this.usualMs;
     if (this.#timedId !== 0 && (this.#timedMs += stepMs) > overdueMs) {
       this.#timedId = 0;
@@ -234,13 +302,19 @@ export class Promptness {
     for (const waiter of this.#waiters) this.#wantsPing ||= (waiter.waitedMs += stepMs) > overdueMs;
   }
 
-  /** How long the peer takes at present; 0 if that is not known. */
+  /**
+   * The peer's current delay: the time of its last ping if that was recent, or how long the ping in flight has waited,
+   * whichever is longer. 0 if neither is known.
+   */
   delayMs(nowMs: number): number {
     const lastMs = nowMs - this.#last.atMs <= VALID_MS.present ? this.#last.delayMs : 0;
     return Math.max(lastMs, this.#ping?.waitedMs ?? 0);
   }
 
-  /** The delay with which others are compared; undefined if the peer has not answered lately. */
+  /**
+   * The peer's usual ping time, as a baseline for judging other peers. Undefined if it has not responded to a ping
+   * recently.
+   */
   usualDelayMs(nowMs: number): number | undefined {
     if (nowMs - this.#answeredAtMs > VALID_MS.usual) return undefined;
     return Math.max(this.usualMs, this.#ping?.waitedMs ?? 0);
@@ -262,7 +336,10 @@ export class Promptness {
     this.#wantsPing = false;
   }
 
-  /** Returns whether the peer has been pinged within `everyMs`, or is now. */
+  /**
+   * Pings this peer as a baseline for judging another one, unless it was pinged within `everyMs`. Returns whether it
+   * can serve as a baseline: a ping is in flight, or it has responded within `everyMs`.
+   */
   pingAsControl(nowMs: number, everyMs: number): boolean {
     if (this.#ping === undefined && nowMs - this.#pingedAtMs >= everyMs) this.#send(nowMs, false);
     return this.#ping !== undefined || (this.#unansweredMs === undefined && nowMs - this.#answeredAtMs < everyMs);

@@ -5,7 +5,7 @@
 
 export type QuorumArg = number | "one" | "quorum" | "all";
 
-/** No cluster keeps this many replicas of a key. */
+/** The largest R or W that is accepted as a number. No cluster keeps that many replicas of a key. */
 export const QUORUM_NUMBER_MAX = 99;
 const names: ReadonlySet<unknown> = new Set<QuorumArg>(["one", "quorum", "all"]);
 

@@ -1,23 +1,28 @@
 /**
- * The steps by which tombstones are reaped, and what an owner may answer in each (replication/reaping.ts evaluates the
- * answers). Append only: the wire encodes them by position.
+ * The steps by which tombstones are garbage collected (reaped), and an owner's possible responses in each, which
+ * replication/reaping.ts evaluates. Append only: the wire encodes them by position.
  */
 
 /**
- * `ask`: do you hold this state? `mark`: no older state can come back, mark the record. `remove`: all owners have
- * marked it, remove it.
+ * The requests that the owners of a key get, in this order, when its tombstone is garbage collected:
+ *
+ * - `ask`: do you hold this state?
+ * - `mark`: no older state can come back, so mark the record for removal.
+ * - `remove`: all owners have marked the record, so remove it.
  */
 export const reapSteps = ["ask", "mark", "remove"] as const;
 export type ReapStep = (typeof reapSteps)[number];
 
 /**
- * What an owner answers about one record.
- * - `same`: it has this very state on disk, and the state is dead by its clock too.
- * - `marked`: the same, and it is marked.
+ * An owner's response about one record that is due for garbage collection.
+ *
+ * - `same`: it has exactly this state on disk, and by its own clock too the state has no live value.
+ * - `marked`: like `same`, and it has marked the record for removal.
  * - `gone`: it has no record.
  * - `differs`: it holds another state.
  * - `unsure`: it can't tell, or has a reason to keep the record.
- * - `expired`: it has this very state, and the values in question may be emptied. Only if it was asked about these.
+ * - `expired`: it has exactly this state, and agrees that the expired values may be removed from it. This is only a
+ *   response to a request about those values, and not about the whole record.
  */
 export const reapAnswers = ["same", "marked", "gone", "differs", "unsure", "expired"] as const;
 export type ReapAnswer = (typeof reapAnswers)[number];

@@ -1,6 +1,12 @@
-/** A loop whose steps may end at once or later. Those that end at once do not make the stack grow. */
+/**
+ * Loops for callback code, whose steps may finish synchronously or later. Steps that finish synchronously do not make
+ * the stack grow.
+ */
 
-/** `step` calls `again` to have the next step run, or ends the loop by not calling it. */
+/**
+ * Runs `step` repeatedly. Each step calls `again`, synchronously or later, to have the next one run, or ends the loop
+ * by not calling it.
+ */
 export function repeat(step: (again: () => void) => void): void {
   let isRunning = false;
   let isDue = false;

@@ -1,9 +1,15 @@
-/** The sender of one attempt of a call, so that a node makes no change that its caller has given up (decision 89). */
+/**
+ * What a node knows about the sender of one attempt of a call. It lets the node avoid making a change that the caller
+ * has already given up on (decision 89).
+ */
 export interface Requester {
-  /** On the node's monotonic clock. Undefined for a program in the node's own process, whose request waits in no socket. */
+  /**
+   * When the request arrived, on the node's monotonic clock. Undefined for a caller in the node's own process, whose
+   * request cannot have been delayed in a socket.
+   */
   readonly arrivedAtMs?: number | undefined;
-  /** On that clock: until when it waits, if it has said so. */
+  /** Until when the caller waits for the response, on the node's monotonic clock. Undefined if it sent no timeout. */
   readonly deadlineAtMs?: number | undefined;
-  /** Happens when it stops waiting. */
+  /** Tells whether the caller has stopped waiting, for example by closing its connection. */
   readonly hangup?: { readonly hasHappened: boolean } | undefined;
 }

@@ -36,7 +36,10 @@ export class Rng {
     this.#d = next() | 1;
   }
 
-  /** A stream that depends only on this one's seed and on `meaning`, not on the numbers drawn before. */
+  /**
+   * Creates an independent generator that depends only on this one's seed and on the label `meaning`, and not on the
+   * numbers drawn before.
+   */
   fork(meaning: string): Rng {
     return new Rng(hashText(meaning, Math.imul(this.#seed, 0x9e3779b1) ^ 0x5bd1e995));
   }

@@ -1,4 +1,7 @@
-/** A scope owns tasks and timers. Stopping it ends all of them, so they need no flags of their own (decision 1). */
+/**
+ * A scope owns tasks and timers. Stopping it ends all of them, so that each does not need its own "stopped" flag
+ * (decision 1).
+ */
 import { Running, type Cancel, type Owner, type Task } from "./task.js";
 
 interface Timers {
@@ -6,7 +9,7 @@ interface Timers {
   after(delayMs: number, run: () => void): Cancel;
 }
 
-/** Times are on the monotonic clock. */
+/** What a task is waiting for, as text for operators, and since when, on the monotonic clock. */
 export interface Waiting {
   readonly what: string;
   readonly sinceMs: number;
@@ -18,7 +21,7 @@ export interface Failure {
 }
 
 export class Scope implements Owner {
-  /** With the time at which each began to wait. */
+  /** The scope's running tasks, each with the time at which its current wait began. */
   readonly #tasks = new Map<Pick<Running<unknown>, "waiting" | "stop">, number>();
   readonly #children = new Set<Scope>();
   readonly #cancels = new Set<Cancel>();
@@ -38,7 +41,10 @@ export class Scope implements Owner {
     return this.#lastFailure;
   }
 
-  /** Runs the task up to its first wait. A task that is stopped, or that a stopped scope is given, never calls `done`. */
+  /**
+   * Starts a task in this scope, and runs it synchronously up to its first wait. `done` gets its result. It is never
+   * called if the task is stopped, or if the scope was stopped already. Returns a function that stops the task.
+   */
   start<T>(task: Task<T>, done?: (result: T) => void): Cancel {
     if (this.#isStopped) return () => {};
     const end = (result: T): void => {
@@ -54,7 +60,10 @@ export class Scope implements Owner {
     };
   }
 
-  /** A timer that ends with the scope, for code that reacts to events in any order. */
+  /**
+   * Starts a timer that is cancelled when the scope stops. It is for event-driven code that cannot be written as a
+   * sequential task.
+   */
   after(delayMs: number, run: () => void): Cancel {
     if (this.#isStopped) return () => {};
     const cancel = this.clock.after(delayMs, () => {
@@ -65,13 +74,19 @@ export class Scope implements Owner {
     return () => void (this.#cancels.delete(cancel) && cancel());
   }
 
-  /** For what a part holds outside its tasks and timers. */
+  /**
+   * Registers `release` to be called when the scope stops, or calls it now if the scope has stopped. It is for
+   * resources other than the scope's tasks and timers.
+   */
   onStop(release: () => void): void {
     if (this.#isStopped) release();
     else this.#cancels.add(release);
   }
 
-  /** For work that may end sooner, such as that for one link. */
+  /**
+   * Creates a child scope, which stops with this one but can also be stopped earlier. An example is the work for one
+   * link to another site.
+   */
   child(): Scope {
     const child = new Scope(this.clock, this);
     if (this.#isStopped) child.stop();
@@ -84,7 +99,7 @@ export class Scope implements Owner {
     else this.parent.noteFailure(reason);
   }
 
-  /** What its tasks wait for, in no particular order. */
+  /** What the tasks of this scope and its child scopes are waiting for, in no particular order. */
   waits(): Waiting[] {
     const own = [...this.#tasks].flatMap(([{ waiting }, sinceMs]) =>
       waiting?.what === undefined ? [] : { what: waiting.what, sinceMs },

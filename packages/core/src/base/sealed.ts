@@ -1,6 +1,6 @@
 /**
- * Seals metadata of this node for the disk: a version, a hash, and the bytes. The hash covers the entry's name too, so
- * that an entry stored under a wrong name is detected.
+ * Adds a checksum to this node's metadata on disk. A *sealed* value consists of a format version, a hash, and the
+ * original bytes. The hash covers the entry's name too, so that an entry stored under a wrong name is detected.
  */
 import { u64At, Writer } from "./bytes.js";
 import { noText } from "./no-text.js";
@@ -9,7 +9,10 @@ import type { Primitives } from "./primitives.js";
 const SEAL_VERSION = 1;
 const SEAL_BYTES = 9;
 
-/** While a member is down, each write seals a hint. Buffers of its own would take longer than the hashes. */
+/**
+ * Buffers that all calls reuse. While a member is down, every write stores a checksummed hint, and allocating new
+ * buffers each time would take longer than the hashing.
+ */
 const writer = /* @__PURE__ */ new Writer(noText);
 let room = /* @__PURE__ */ new Uint8Array(256);
 
@@ -27,7 +30,10 @@ export function seal(primitives: Primitives, name: string, bytes: Uint8Array): U
   return writer.take();
 }
 
-/** Undefined if the bytes are damaged, were stored under another name, or have an unknown version. */
+/**
+ * Verifies the checksum that {@link seal} has added, and returns the original bytes. Returns undefined if they are
+ * damaged, were stored under another name, or have an unknown format version.
+ */
 export function unseal(primitives: Primitives, name: string, sealed: Uint8Array): Uint8Array | undefined {
   if (sealed.length < SEAL_BYTES || sealed[0] !== SEAL_VERSION) return undefined;
   const bytes = sealed.subarray(SEAL_BYTES);

@@ -4,15 +4,21 @@
 // oxlint-disable-next-line no-control-regex -- they are what is looked for
 export const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
 
-/** `$(…)` drops line feeds at its end. A shell starts with a space, a tab and a line feed in IFS. */
+/**
+ * A shell expression that expands to one line feed, for an argument that ends in line feeds, which `$(…)` would drop.
+ * `IFS` initially holds a space, a tab and a line feed, and this removes the first two.
+ */
 const LINE_FEED = '"${IFS#??}"';
 
-/** One argument. It can't contain NUL, which the system passes to no program. */
+/**
+ * Quotes one argument of a command for any POSIX shell. The argument can't contain NUL, because the operating system
+ * cannot pass that to a program.
+ */
 export function quoted(argument: string): string {
   // zsh expands a word that begins with `=`.
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(argument)) return argument;
   if (argument.search(UNPRINTABLE) === -1) return `'${argument.replaceAll("'", "'\\''")}'`;
-  // Not `$'…'`, which dash does not know.
+  // Escape unprintable characters through `printf`. The shorter `$'…'` does not work in dash.
   let end = argument.length;
   while (argument[end - 1] === "\n") end--;
   const format = argument
@@ -22,7 +28,10 @@ export function quoted(argument: string): string {
   return `"$(printf '${format}')"${LINE_FEED.repeat(argument.length - end)}`;
 }
 
-/** The last arguments of a command. If one of them looks like an option, they follow `--`. */
+/**
+ * Quotes the positional arguments at the end of a command. If one of them looks like an option, they are preceded by
+ * `--`.
+ */
 export function operands(...names: readonly string[]): string {
   return [...(names.some((name) => name.startsWith("-")) ? ["--"] : []), ...names.map(quoted)].join(" ");
 }

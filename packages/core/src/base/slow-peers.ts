@@ -13,30 +13,48 @@ interface Timers {
 
 export interface SlowPeersOptions {
   readonly clock: Timers;
-  /** All peers with which one can be compared. */
+  /** Returns all peers, whose delays are the baseline for judging any one of them. */
   readonly peers: () => readonly Promptness[];
 }
 
-/** A peer is late if its delay is above this floor, plus so many times the delay of the others, and that of this process. */
+/**
+ * A peer is judged *late* if its ping delay exceeds `floorMs`, plus `timesOthers` times the median delay of the other
+ * peers, plus `timesOwn` times the recent lag of this process's own timer.
+ */
 const LATE = { floorMs: 50, timesOthers: 4, timesOwn: 2 };
-/** If a tick is later than this, this process has stood still, and the rest of that time says nothing about its peers. */
+/**
+ * The most time that one timer tick counts towards a peer's delay. A longer gap between ticks means that this process
+ * was paused, which says nothing about its peers.
+ */
 const STEP_MAX_MS = 100;
 const OWN_DELAY_HALF_LIFE_MS = 500;
-/** So many other peers are pinged for a comparison: often while a verdict is open, and seldom afterwards. */
+/**
+ * While a peer is under suspicion, `count` other peers are pinged as a baseline. That happens every `openMs` until the
+ * peer is judged slow, and every `decidedMs` afterwards.
+ */
 const CONTROLS = { count: 2, openMs: 200, decidedMs: 1_000 };
 /** When this process has sent no request for so long, and has heard of no slow peer, it forgets its verdicts and stops pinging. */
 const WATCH_MS = 10_000;
-/** Each read earns a part of a hedge. What is saved up covers the reads that wait at a peer when it falls behind. */
+/**
+ * The budget for hedged reads, which repeat a waiting read at a second peer. Each read adds `perRead` to it, and each
+ * hedge costs 1. Up to `max` is saved, enough for the reads that are waiting at a peer when it becomes slow.
+ */
 const HEDGES = { perRead: 1 / 20, max: 256 };
 
 export class SlowPeers {
   readonly #options: SlowPeersOptions;
-  /** The peers about which something is open. The timer runs only while there are any. */
+  /**
+   * The peers that have a timed request, a ping in flight, or a verdict to follow up. The timer runs only while there
+   * are any.
+   */
   readonly #watched = new Set<Promptness>();
   #isTicking = false;
   #isStopped = false;
   #tickedAtMs = 0;
-  /** How late the timer has recently been. A process that is overloaded itself is a poor judge. */
+  /**
+   * By how much this process's own timer has recently fired late, and when. This raises the threshold for peers,
+   * because an overloaded process would otherwise blame them for its own delay.
+   */
   #own = { delayMs: 0, atMs: 0 };
   #watchUntilMs = 0;
   #hedges = HEDGES.max;
@@ -53,7 +71,7 @@ export class SlowPeers {
     return peer;
   }
 
-  /** Ends the pings for good. */
+  /** Stops pinging permanently. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -106,7 +124,10 @@ export class SlowPeers {
     if (this.#isTicking) clock.after(TICK_MS, this.#tick);
   };
 
-  /** Without another peer that answers, there is nothing to compare with, and no better one to ask. */
+  /**
+   * Whether the peer's current ping delay is far above that of the other peers. It is false if no other peer has
+   * responded recently, because then there is nothing to compare with, and no better peer to ask.
+   */
   #isLate(peer: Promptness, nowMs: number): boolean {
     const delayMs = peer.delayMs(nowMs);
     if (delayMs <= LATE.floorMs) return false;
@@ -123,7 +144,10 @@ export class SlowPeers {
     return this.#own.delayMs / 2 ** ((nowMs - this.#own.atMs) / OWN_DELAY_HALF_LIFE_MS);
   }
 
-  /** Takes the peers that were used last, because they share the load of the one in question. */
+  /**
+   * Pings a few other peers, as a baseline for judging `peer`. It prefers prompt ones, and among them the most recently
+   * used, because they are under the same load as `peer`.
+   */
   #pingControls(peer: Promptness, nowMs: number): void {
     const others = this.#options
       .peers()

@@ -1,8 +1,9 @@
 /**
- * Sequences that wait, written as generators: a task yields what it waits for, and is resumed with the result (decision 1). Promises would
- * read the same, but their continuations would escape the simulator's virtual time.
+ * Asynchronous sequences, written as generators: a *task* yields what it waits for, and is resumed with the result
+ * (decision 1). Promises would read the same, but their continuations would escape the simulator's virtual time.
  *
- * Anything may change while a task waits. So read the ring and its epochs again after each `yield*`, and copy borrowed bytes in the callback.
+ * Anything may change while a task waits. So read the ring and its epochs again after each `yield*`. Bytes that are
+ * valid only during a callback must be copied within that callback.
  */
 import { assert } from "./assert.js";
 
@@ -15,19 +16,31 @@ export interface Owner {
   noteFailure(reason: string): void;
 }
 
-/** In place of a wait's description: the task has nothing to do until there is new work, or until its next round (I1247). */
+/**
+ * Pass this instead of a wait's description if the task is merely idle until there is new work, or until its next
+ * round. Such a wait is not shown to operators (I1247).
+ */
 export const IDLE = undefined;
 
 export interface Wait {
-  /** For operators, such as "room on the disk". A wait without it is not shown. */
+  /**
+   * Describes for operators what the task is waiting for, such as "room on the disk". If it is undefined, the wait is
+   * not shown.
+   */
   readonly what: string | undefined;
-  /** Calls `resume` once, within the call or later. Calls after the first, and after a stop, are ignored. */
+  /**
+   * Starts the operation that the task waits for, and may return a function that cancels it. It must call `resume` with
+   * the result, synchronously or later. Further calls of `resume`, and calls after the task was stopped, are ignored.
+   */
   readonly begin: (resume: (answer: unknown) => void, owner: Owner) => Cancel | undefined | void;
 }
 
 export type Task<T = void> = Generator<Wait, T, unknown>;
 
-/** Inside a task: `const reply = yield* waitFor("n2", (done) => peers.askWithin("n2", message, 500, done))`. */
+/**
+ * Lets a task wait for an operation that takes a callback. `what` describes the wait for operators. For example: `const
+ * reply = yield* waitFor("n2", (done) => peers.askWithin("n2", message, 500, done))`.
+ */
 export function* waitFor<T = void>(
   what: string | undefined,
   begin: (done: (answer: T) => void, owner: Owner) => Cancel | undefined | void,
@@ -48,7 +61,7 @@ export function sleep(
   return waitFor(what, (done) => clock.after(delayMs, done));
 }
 
-/** Tells operators why the job has to try again. The task goes on at once. */
+/** Records, for operators, why a background job has failed and has to try again. The task continues immediately. */
 export function noteFailure(reason: string): Task {
   return waitFor(undefined, (done, owner) => {
     owner.noteFailure(reason);
@@ -56,7 +69,10 @@ export function noteFailure(reason: string): Task {
   });
 }
 
-/** Runs tasks side by side, `atOnce` at a time, and gives their results in their order. They are stopped with the task that waits for them. */
+/**
+ * Runs tasks concurrently, at most `atOnce` at a time, and returns their results in the order of the tasks. If the task
+ * that waits for them is stopped, they are stopped too.
+ */
 export function all<A, B>(tasks: readonly [Task<A>, Task<B>]): Task<[A, B]>;
 export function all<T>(tasks: readonly Task<T>[], atOnce?: number): Task<T[]>;
 export function all<T>(tasks: readonly Task<T>[], atOnce = Infinity): Task<T[]> {
@@ -90,7 +106,10 @@ export function first<T>(...tasks: readonly Task<T>[]): Task<T> {
   });
 }
 
-/** Lets an event wake the tasks that wait for it. It has no memory, so a task checks its condition before it waits. */
+/**
+ * Lets an event wake the tasks that wait for it, like a condition variable. A wake-up is lost if no task is waiting, so
+ * a task must check its condition before it waits.
+ */
 export class Signal {
   #waiting = new Set<() => void>();
 
@@ -106,7 +125,7 @@ export class Signal {
     while (!holds()) yield* this.wait(what);
   }
 
-  /** The tasks go on before this returns. */
+  /** Resumes all waiting tasks. They run synchronously, up to their next wait, before this returns. */
   wake(): void {
     if (this.#waiting.size === 0) return;
     const woken = this.#waiting;
@@ -115,9 +134,9 @@ export class Signal {
   }
 }
 
-/** One task on its way. */
+/** Drives one task: it runs the generator, starts each wait that it yields, and resumes it with the result. */
 export class Running<T> {
-  /** Undefined while it runs, and after its end. */
+  /** What the task is waiting for. Undefined while it is executing, and after it has ended. */
   waiting: Wait | undefined;
   #cancel: Cancel | undefined | void = undefined;
   #isAdvancing = false;
@@ -130,7 +149,10 @@ export class Running<T> {
     private readonly onWait?: () => void,
   ) {}
 
-  /** Answers that arrive within their call are handled in this loop, so that many of them do not overflow the stack. */
+  /**
+   * Runs the task until it has to wait, or ends. `given` is the result of its previous wait. Waits that complete
+   * synchronously are handled in this loop, and not by recursion, so that many of them do not overflow the stack.
+   */
   advance(given?: unknown): void {
     let answer = given;
     this.#isAdvancing = true;
@@ -158,7 +180,10 @@ export class Running<T> {
     else this.onWait?.();
   }
 
-  /** Cancels what it waits for, and runs its `finally` blocks, which must not wait. A task that stops itself runs on to its next wait. */
+  /**
+   * Stops the task: cancels what it is waiting for, and runs its `finally` blocks, which must not wait. If a task stops
+   * itself, it continues up to its next wait first.
+   */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -175,7 +200,10 @@ export class Running<T> {
 
 const NO_OWNER: Owner = { start: run, noteFailure() {} };
 
-/** Runs a task that no scope owns, as the store does: its work always comes to an end. */
+/**
+ * Runs a task that belongs to no scope, so that nothing but the returned function stops it. The store uses this,
+ * because its tasks always end by themselves.
+ */
 export function run<T>(task: Task<T>, done: (result: T) => void = () => {}): Cancel {
   const running = new Running(task, NO_OWNER, done);
   running.advance();

@@ -1,4 +1,4 @@
-/** The path of one request through the cluster: the answer to `?explain=true`, and the content of the slow-request log. */
+/** The path of one request through the cluster. It is returned for `?explain=true`, and logged for slow requests. */
 
 /** The text of the log's lines about slow requests. Each also has the request's trace. */
 export const SLOW_REQUEST = "slow request";
@@ -10,8 +10,9 @@ export const SLOW_REQUEST = "slow request";
 export const tracedQuestions = ["state", "digest", "store", "hint", "coordinate"] as const;
 
 /**
- * What it answered. `none`: nothing in time. `unreachable`: there was no connection, or it was lost. `moved`: it has a
- * newer assignment of the partition, so the new owners were asked instead.
+ * A member's response to a call in a request's trace. `none`: it did not respond in time. `unreachable`: there was no
+ * connection, or it was lost. `moved`: it has a newer assignment of the partition, so the new owners were asked
+ * instead.
  */
 export const tracedAnswers = [
   ...(["state", "digest", "absent", "unknown", "durable", "full", "failed", "refused"] as const),
@@ -29,7 +30,7 @@ export interface TracedCall {
   readonly for?: string | undefined;
   readonly asked: TracedQuestion;
   readonly askedMs: number;
-  /** Null if no answer arrived; `gaveUpMs` then says when the node stopped waiting. */
+  /** When the response arrived. Null if none did, and `gaveUpMs` then says when the node stopped waiting. */
   readonly answeredMs: number | null;
   readonly gaveUpMs?: number | undefined;
   readonly answer: TracedAnswer;
@@ -37,7 +38,10 @@ export interface TracedCall {
   readonly counted: boolean;
 }
 
-/** An owner that missed the write, and the member that will hand it over. */
+/**
+ * A hint that the write has left: `for` is the owner that missed the write, and `on` is the member that will deliver
+ * it.
+ */
 export interface TracedHint {
   readonly for: string;
   readonly on: string;
@@ -49,10 +53,13 @@ export interface Trace {
   readonly passedOnBy?: string | undefined;
   readonly partition: number;
   readonly preferenceList: readonly string[];
-  /** When the quorum was reached or became impossible. Without `?explain=true` the client would have been answered at this time. */
+  /**
+   * When the quorum was reached or became impossible, in milliseconds since the request arrived. Without
+   * `?explain=true`, the client would have got its response at this time.
+   */
   readonly answeredMs: number;
   readonly replicas: readonly TracedCall[];
-  /** Members that received a read repair after the answer. */
+  /** The members that received a read repair after the quorum was reached. */
   readonly repaired: readonly string[];
   readonly hints: readonly TracedHint[];
 }

@@ -1,35 +1,44 @@
-/** What a transaction consists of, and the checks that are the same at every entrance (decision 70). */
+/** What a transaction consists of, and the validation that the client and all APIs share (decision 70). */
 import { fail, type FailureCode, type Outcome } from "./failure.js";
 import { sharedLimits } from "./limits.js";
 import { bucketProblem, contentTypeProblem, keyNamesProblem } from "./names.js";
 import { expiresProblem, ttlProblem } from "./ttl.js";
 
-/** Append only: the wire encodes them by position. */
+/** The kinds of operation in a transaction. Append only: the wire encodes them by position. */
 export const operationKinds = ["get", "check", "put", "delete"] as const;
 
-/** One step of a transaction. Each kind may have a condition, and a `check` is nothing else. */
+/**
+ * One operation of a transaction, on one key. Every kind may have a condition (`ifVersion` or `ifAbsent`). A `check`
+ * consists of nothing but its condition.
+ */
 export interface Operation {
   readonly op: (typeof operationKinds)[number];
   readonly bucket: string;
   readonly key: string;
-  /** In an ordered bucket; left out, it is the empty one. */
+  /** The sort key, in an ordered bucket. It defaults to the empty string. */
   readonly sort?: string | undefined;
-  /** The version that the key's value must have, as text; `*` for any. */
+  /** A condition: the version that the key's value must have, as text. `*` accepts any version. */
   readonly ifVersion?: string | undefined;
-  /** The key must have no value. */
+  /** A condition: the key must have no value. */
   readonly ifAbsent?: boolean | undefined;
-  /** The rest belongs to a `put`. With neither a TTL nor an expiry, the bucket's TTL applies. */
+  /**
+   * The value to write. This and the following fields are only for a `put`. With neither a TTL nor an expiry, the
+   * bucket's TTL applies.
+   */
   readonly value?: Uint8Array | undefined;
   readonly contentType?: string | undefined;
   readonly ttlSeconds?: number | undefined;
-  /** In place of a TTL: milliseconds since the epoch. */
+  /** When the value expires, in milliseconds since the epoch. It is an alternative to `ttlSeconds`. */
   readonly expiresAtMs?: number | undefined;
 }
 
-/** A `put` gives its new version, a `get` the value that it has found, and a `check` the version. Empty where a key has no value. */
+/**
+ * The result of one operation of a transaction. A `put` returns its new version, a `get` the value that it has found,
+ * and a `check` the key's version. All fields are absent if the key has no value.
+ */
 export interface OperationResult {
   readonly version?: string | undefined;
-  /** When that version expires, in milliseconds since the epoch. */
+  /** When the returned version expires, in milliseconds since the epoch. */
   readonly expiresAtMs?: number | undefined;
   readonly value?: Uint8Array | undefined;
   readonly contentType?: string | undefined;
@@ -48,7 +57,10 @@ export function operationFailure(index: number, problem: string, code: FailureCo
   return fail(code, `operation ${index}: ${problem}`);
 }
 
-/** Why a transaction is invalid, judged without reading its keys; undefined if it is valid. Only a node knows `isOrdered`. */
+/**
+ * Validates a transaction without reading its keys. Returns the failure, or undefined if it is valid. `isOrdered` tells
+ * whether a bucket is ordered. Only a node knows that, so a client leaves it out.
+ */
 export function transactionRefusal(
   operations: readonly Operation[],
   valueBytesMax: number,
@@ -69,7 +81,8 @@ export function transactionRefusal(
         `the value is ${value.length} bytes, and the limit is ${valueBytesMax}`,
         "too-large",
       );
-    // Only in an ordered bucket does a key alone mean the empty sort key. Any other refuses the sort key itself.
+    // Detect a key that is named twice. In an ordered bucket, no sort key and the empty sort key name the same item. In
+    // any other bucket they are kept apart, because the sort key is refused later with its own error.
     const name = JSON.stringify([bucket, key, isOrdered?.(bucket) === false ? operation.sort : sort]);
     const earlier = named.get(name);
     if (earlier !== undefined)
@@ -83,7 +96,7 @@ export function transactionRefusal(
 
 type Unnamed = Omit<Operation, "bucket" | "key">;
 
-/** What is wrong with an operation, apart from its names. */
+/** What is wrong with a transaction's operation, apart from its bucket, key and sort key. Undefined if it is valid. */
 export function operationProblem(operation: Unnamed): string | undefined {
   return conditionProblem(operation) ?? valueProblem(operation);
 }

@@ -4,14 +4,20 @@ import { sharedLimits } from "./limits.js";
 /** The TTL of values that never expire, also where the bucket has a default TTL. */
 export const STAYS = 0;
 
-/** What is wrong with a TTL that a program passed; undefined if it is valid. {@link STAYS} is. */
+/**
+ * What is wrong with a TTL that a program passed, or undefined if it is valid. {@link STAYS} (0, for no expiry) is
+ * valid.
+ */
 export function ttlProblem(ttlSeconds: number): string | undefined {
   const isFine = Number.isSafeInteger(ttlSeconds) && ttlSeconds >= STAYS && ttlSeconds <= sharedLimits.ttlSecondsMax;
   if (isFine) return undefined;
   return `a TTL is ${TTL_WORDS}, not ${Object(ttlSeconds) === ttlSeconds ? "an object" : ttlSeconds}`;
 }
 
-/** What is wrong with a moment that a program passed for a value to expire; undefined if it is valid. One that is over is, from 1980 on. */
+/**
+ * What is wrong with an expiry time that a program passed, or undefined if it is valid. A time in the past is valid,
+ * unless it is before 1980, which suggests that it was given in seconds.
+ */
 export function expiresProblem(expiresAtMs: number): string | undefined {
   const isFine = Number.isSafeInteger(expiresAtMs) && expiresAtMs >= 1 && expiresAtMs <= sharedLimits.expiresAtMsMax;
   if (isFine && expiresAtMs >= sharedLimits.expiresAtMsMin) return undefined;

@@ -1,4 +1,7 @@
-/** The space `due`: for each bucket, the moments at which values expire and dead records may be reaped (docs/formats/order.md). */
+/**
+ * The part of the sorted index called `due`. For each bucket, it lists when values expire and when deleted or expired
+ * records may be garbage collected (docs/formats/order.md).
+ */
 import { u32At } from "../base/bytes.js";
 import { slashOf, type KeyId } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
@@ -6,9 +9,13 @@ import { bucketEntry, gapOf, idInBucketEntry, spaces } from "./spaces.js";
 import { spanUnder } from "./span.js";
 
 /**
- * A bucket's entries lie in *lanes*, each in the order of time. In `dead` that is when the record may be reaped, in the
- * others when a value expires. The lane tells how much later the reaper has work, so one entry serves both purposes.
- * A record that outlasts a large expired value has a further entry, in `value` or `edit`, by which the reaper empties that.
+ * A bucket's entries for expiry and garbage collection are divided into *lanes*, each sorted by time. In the lane
+ * `dead`, an entry's time is when the record may be garbage collected. In all others it is when a value expires, and
+ * the lane determines how much later the garbage collector reads the record (`reapDelayMs`). So one entry serves both
+ * for counting expired values and for collecting them.
+ *
+ * A record that must stay after a large value in it has expired gets a further entry, in `value` or `edit`. That entry
+ * makes the garbage collector remove just the value.
  */
 export const lanes = { dead: 0, register: 1, soon: 2, late: 3, kept: 4, value: 5, edit: 6 } as const;
 const SKEW_MS = limits.clockSkewMaxMs;
@@ -23,8 +30,14 @@ export function reapDelayMs(lane: number): number {
 }
 
 /**
- * What a record is counted as, as bits. An entry of `open` has those with which the record begins, and an entry of `due`
- * those that change at its time. `disputed` is a conflict, or a value that raced a delete. `stale`: it has a value to empty.
+ * Bit flags for the statistics in which a record is counted. A record's entry in the index space `open` has its initial
+ * flags, and each of its entries in `due` has the flags that change at that entry's time.
+ *
+ * - `dead`: reads show no value.
+ * - `conflict`: reads show several values.
+ * - `disputed`: reads show several values, or a value that is concurrent with a delete.
+ * - `hidden`: a concurrent delete hides the values.
+ * - `stale`: the record has an expired value that can be removed from it.
  */
 export const traits = { dead: 1, conflict: 2, disputed: 4, hidden: 8, stale: 16 } as const;
 
@@ -35,17 +48,20 @@ export interface Due {
   /** Milliseconds since the epoch. */
   readonly atMs: number;
   readonly traits: number;
-  /** When the newest version was written; 0 where the reaper does not report it. */
+  /**
+   * When the record's newest version was written, for reports on garbage collection. It is 0 in entries that are never
+   * reported.
+   */
   readonly sinceMs: number;
 }
 
-/** Where the fields lie behind the lane. */
+/** The offsets of an entry's fields, counted from its lane byte. `GAP` is their total size. */
 const TIME = 1;
 const PARTITION = 7;
 const TRAITS = 9;
 const SINCE = 10;
 const GAP = 16;
-/** No clock reaches it. */
+/** The largest time that an entry stores. No clock reaches it. */
 const TIME_MAX = 2 ** 47;
 
 export function dueEntry({ id, partition }: KeyId, due: Due): Uint8Array {
@@ -75,7 +91,10 @@ export function idInDue(entry: Uint8Array): Uint8Array {
   return idInBucketEntry(entry, GAP);
 }
 
-/** The cut in the entry's lane before all entries from `atMs` on. Infinity gives the lane's end. */
+/**
+ * A bound for reading the sorted index: it lies in the same bucket and lane as `entry`, just before all entries whose
+ * time is `atMs` or later. With Infinity, it is the end of that lane.
+ */
 export function cutInLane(entry: Uint8Array, atMs: number): Uint8Array {
   const at = slashOf(entry) + 2;
   const cut = new Uint8Array(entry.subarray(0, at + PARTITION));

@@ -1,10 +1,16 @@
-/** The space `feed`: for each linked bucket, its records in the order of their last change (docs/formats/order.md). */
+/**
+ * The part of the sorted index called `feed`. For each bucket that is linked to another site, it lists the records in
+ * the order of their last change (docs/formats/order.md).
+ */
 import { high32, low32, u32At, u64At } from "../base/bytes.js";
 import { slashOf } from "../base/key-id.js";
 import { bucketEntry, gapOf, idInBucketEntry, spaces } from "./spaces.js";
 import type { Span } from "./span.js";
 
-/** Where the fields lie behind the number, which has 96 bits here. */
+/**
+ * The offsets of a feed entry's fields, counted from its sequence number, which takes 12 bytes. `GAP` is their total
+ * size.
+ */
 const DIGEST = 12;
 const BYTES = 20;
 const GAP = 24;
@@ -27,7 +33,10 @@ export function feedIn(entry: Uint8Array): { id: Uint8Array; number: bigint; dig
   };
 }
 
-/** The entries behind `after`, up to `end`. `prefix`: what the ids of the bucket begin with. */
+/**
+ * The range of the sorted index that holds a bucket's feed entries with sequence numbers above `after`, up to and
+ * including `end`. `prefix` is the common prefix of the bucket's key ids.
+ */
 export function feedSpan(prefix: Uint8Array, after: bigint, end: bigint): Span {
   return { from: feedEntry(prefix, after + 1n, 0n, 0), to: feedEntry(prefix, end + 1n, 0n, 0), reverse: false };
 }

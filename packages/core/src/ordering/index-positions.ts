@@ -1,25 +1,34 @@
 /**
- * The order of an index. A position has the parts of the index key, each with a zero behind it, then a mark, and the
- * item's id without its bucket. The bytes of the parts are raised by one, which UTF-8 has room for, so none is zero.
+ * Encodes the *position* of an item in a secondary index: a byte string that sorts in the order of the index. It
+ * consists of the parts of the index key, each ended by a zero byte, then a separator byte, and then the item's id
+ * without its bucket. Each byte of a part is increased by one, which UTF-8 has room for, so that no part contains a
+ * zero.
  */
 import type { TextCodec } from "../base/bytes.js";
 
 const MARK = 0xf8;
 const NOTHING = new Uint8Array();
-/** Each write of an indexed item makes positions, and a new array costs more than filling it. */
+/**
+ * A buffer that all calls reuse. Each write of an indexed item encodes positions, and allocating an array costs more
+ * than filling it.
+ */
 const scratch = new Uint8Array(1024);
 
-/** The beginning of a part, for bounds on it. */
+/** Encodes one part of an index key without its terminating zero, for use as a prefix or a bound in a query. */
 export function partBytes(text: TextCodec, part: string): Uint8Array {
   return partsBytes(text, [part]).subarray(0, -1);
 }
 
-/** What the positions of all index keys with these first parts begin with. */
+/** The common prefix of the positions of all items whose index key begins with these parts. */
 export function partsBytes(text: TextCodec, parts: readonly string[]): Uint8Array {
   return indexPosition(text, parts, NOTHING).subarray(0, -1);
 }
 
-/** `name`: the id behind its slash. With the `head` of its index, a position is an entry. */
+/**
+ * Encodes an item's position in a secondary index, which sorts by `indexKey` and then by `name`. `name` is the item's
+ * id without its bucket and slash. If `head`, the prefix that identifies the index, is given, the result is a complete
+ * entry of the sorted index.
+ */
 export function indexPosition(
   text: TextCodec,
   indexKey: readonly string[],
@@ -44,7 +53,7 @@ export function nameAt(position: Uint8Array): Uint8Array {
   return position.subarray(position.indexOf(MARK) + 1);
 }
 
-/** The parts of the index key with which a position begins. */
+/** Decodes the parts of the index key from an item's position in a secondary index. */
 export function indexKeyAt(text: TextCodec, position: Uint8Array): string[] {
   const parts: string[] = [];
   for (let from = 0, to; position[from] !== MARK; from = to + 1) {

@@ -6,18 +6,29 @@ import { jsonProblem } from "../base/json-text.js";
 import { sharedLimits } from "../base/limits.js";
 import { utf8Length } from "../base/names.js";
 
-/** What an index can tell apart. */
+/** A value that a secondary index can store and search for. */
 export type IndexValue = null | boolean | number | string;
 
-/** Which documents of an index are wanted. A document is listed if it meets all of these. `Big`: the client also takes bigints. */
+/**
+ * Selects documents in a query of a secondary index. A document is listed if it meets all of these conditions. The type
+ * parameter `Big` lets the client accept bigints too.
+ */
 export interface IndexFilter<Big extends bigint = never> {
-  /** The values of the index's first paths. */
+  /** The values that the index's first paths must have, in the order of the paths. */
   readonly equal?: readonly (IndexValue | Big)[] | undefined;
-  /** At the next path: only strings that begin with this text. */
+  /**
+   * Selects strings that begin with this text. It applies to the first path of the index that `equal` does not cover.
+   */
   readonly prefix?: string | undefined;
-  /** At the next path: the least value, which is included. Only values of its type match. */
+  /**
+   * An inclusive lower bound for the first path of the index that `equal` does not cover. Only values of the bound's
+   * type match.
+   */
   readonly start?: IndexValue | Big | undefined;
-  /** At the next path: all values are less than this one, and of its type. */
+  /**
+   * An exclusive upper bound for the first path of the index that `equal` does not cover. Only values of the bound's
+   * type match.
+   */
   readonly end?: IndexValue | Big | undefined;
 }
 
@@ -25,14 +36,20 @@ const TYPES = { null: "0", boolean: "1", number: "2", string: "3" } as const;
 const SIGN = 0x8000_0000;
 const double = /* @__PURE__ */ new DataView(new ArrayBuffer(8));
 
-/** `value` is a result of `JSON.parse`. A missing value, an object and a list count as null. */
+/**
+ * Encodes a parsed JSON value as one part of an index key: a text that sorts in the order of the values. A missing
+ * value, an object and an array count as null.
+ */
 export function partOfValue(value: unknown): string {
   if (typeof value === "string") return TYPES.string + shortened(value);
   if (typeof value === "number") return TYPES.number + sortableDigits(value);
   return typeof value === "boolean" ? TYPES.boolean + Number(value) : TYPES.null;
 }
 
-/** The bits of a double are in its order once those of a negative number are inverted, and a positive one has the sign bit set. */
+/**
+ * Encodes a double as 16 hex digits that sort in numeric order. For that, all bits of a negative number are inverted,
+ * and any other number gets its sign bit set.
+ */
 function sortableDigits(number: number): string {
   double.setFloat64(0, number === 0 ? 0 : number);
   const high = double.getUint32(0);
@@ -44,7 +61,10 @@ function hex(bits: number): string {
   return (bits >>> 0).toString(16).padStart(8, "0");
 }
 
-/** Keeps one character more than a query may have, so that no query takes a long string for a short one. */
+/**
+ * Truncates a string for an index key. It keeps the first character that exceeds `indexStringBytesMax`, the limit for
+ * strings in a query. So a truncated string never equals a string that a query asks for.
+ */
 function shortened(text: string): string {
   const bytesMax = sharedLimits.indexStringBytesMax;
   if (text.length * 3 <= bytesMax) return text;
@@ -57,7 +77,11 @@ function shortened(text: string): string {
   return text.slice(0, end);
 }
 
-/** The filter's bounds on the part that follows `equal`. The prefix keeps them to their type. */
+/**
+ * Converts a filter's `prefix`, `start` and `end` into bounds on the part of the index key that follows those in
+ * `equal`. Without a `prefix`, the character for the bounds' type serves as one, so that only values of that type
+ * match.
+ */
 export function boundsOfFilter({
   prefix,
   start,
@@ -73,7 +97,10 @@ export function boundsOfFilter({
   };
 }
 
-/** What is wrong with the filter for any index. Its fields may hold anything, because they come from JSON or plain JavaScript. */
+/**
+ * What is wrong with a filter, regardless of the index that it is used on, or undefined if it is valid. Its fields may
+ * hold anything, because they come from JSON or plain JavaScript.
+ */
 export function indexFilterProblem({ equal = [], prefix, start, end }: IndexFilter): string | undefined {
   if (!Array.isArray(equal)) return `equal is a list with the values of the index's first paths, not ${kindOf(equal)}`;
   if (equal.length > sharedLimits.indexPathsMax)
@@ -88,12 +115,18 @@ export function indexFilterProblem({ equal = [], prefix, start, end }: IndexFilt
   return `a bound matches only values of its own type, but ${kinds}`;
 }
 
-/** A value as a person types it: JSON, or else a string. {@link indexValueProblem} refuses lists and objects. */
+/**
+ * Parses a value that a person has typed for an index query: as JSON if it is valid JSON, and otherwise as a string.
+ * The result may be an array or an object, which {@link indexValueProblem} refuses.
+ */
 export function indexValueOf(text: string): IndexValue {
   return JSON.parse(jsonOfTyped(text)) as IndexValue;
 }
 
-/** The same as JSON text, in which a number keeps all its digits. */
+/**
+ * Converts what a person has typed for an index query into JSON text. Valid JSON stays as it is, so that a number keeps
+ * all its digits. Anything else becomes a JSON string.
+ */
 export function jsonOfTyped(text: string): string {
   return jsonProblem(text) === undefined ? text : JSON.stringify(text);
 }

@@ -1,4 +1,7 @@
-/** The two entries by which ranges, scans and lists find an item: one in the order of scans, and one by its name alone. */
+/**
+ * The two entries in the sorted index by which range queries, scans and lists find an item. One is sorted by the upper
+ * 16 bits of the item's hash and then by its name, which is the order of scans. The other is sorted by name alone.
+ */
 import { compareBytes, startsWith } from "../base/bytes.js";
 import { keyStartOf, slashOf, type KeyId } from "../base/key-id.js";
 import { GROUP_BYTES, groupOfHash, idAt } from "./item-positions.js";
@@ -14,9 +17,12 @@ export function itemEntries({ id, hash }: KeyId): Uint8Array[] {
   return [item, bucketEntry(spaces.name, id)];
 }
 
-/** Translates between the positions of one bucket's items and their entries, which are in the same order. */
+/**
+ * Translates between the *positions* of one bucket's items (see item-positions.ts), which queries and cursors use, and
+ * their entries in the sorted index. Both sort in the same order.
+ */
 export class ItemSpace {
-  /** Bucket and kind, as ids begin with them. */
+  /** The common prefix of the ids of these items: the bucket's name, the slash, and the byte for the kind of key. */
   readonly idHead: Uint8Array;
   readonly #head: Uint8Array;
 
@@ -41,7 +47,10 @@ export class ItemSpace {
     return position;
   }
 
-  /** A bound may come from a cursor, and so be any bytes. */
+  /**
+   * Converts a bound on item positions into a bound on entries of the sorted index. The bound may come from a client's
+   * cursor, so it can be any bytes, and need not name an item of this bucket.
+   */
   #boundOf(bound: Uint8Array): Uint8Array {
     const group = concat(this.#head, bound.subarray(0, GROUP_BYTES));
     const id = idAt(bound);

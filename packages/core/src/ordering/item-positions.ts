@@ -1,6 +1,7 @@
 /**
- * The order of ranges and scans. An item's position is its *group*, the upper 16 bits of its hash, and then its id. So
- * the items of one key follow each other by their sort keys, and the order is the same with any number of partitions.
+ * The order in which range queries and scans return items. An item's *position* is a byte string: its *group*, which is
+ * the upper 16 bits of its hash, followed by its id. So the items of one key are adjacent and sorted by their sort
+ * keys, and the order is the same with any number of partitions.
  */
 import { high32, joined, low32, startsWith } from "../base/bytes.js";
 import { kindOfId, sortStartOf, type KeyId } from "../base/key-id.js";
@@ -34,7 +35,10 @@ export function idAt(position: Uint8Array): Uint8Array {
   return position.subarray(GROUP_BYTES);
 }
 
-/** The position has the part of the hash that depends on the key alone, so the id is hashed only once. */
+/**
+ * The id, hash and partition of the item at a position of a scan. An item's hash normally takes two hash computations.
+ * But the position begins with the upper 16 bits, which depend on the key alone, so one is enough here.
+ */
 export function keyAt(primitives: Primitives, partitions: number, position: Uint8Array): KeyId {
   const group = groupAt(position);
   const id = idAt(position);
@@ -47,7 +51,11 @@ export function partitionOfGroup(group: number, partitions: number): number {
   return Math.floor((group * partitions) / GROUPS);
 }
 
-/** One of `total` runs of groups: a partition, a segment of a scan, or a single group. */
+/**
+ * Divides the scan order into `total` equal parts by the upper 16 bits of the key hashes, and returns the range of
+ * positions in the part `index`. Depending on `total`, a part is a partition, a segment of a parallel scan, or by
+ * default a single value of those 16 bits.
+ */
 export function spanOfPart(index: number, total = GROUPS): Span {
   const startOf = (part: number): Uint8Array => {
     const group = Math.ceil((part * GROUPS) / total);
@@ -56,22 +64,28 @@ export function spanOfPart(index: number, total = GROUPS): Span {
   return { from: startOf(index), to: startOf(index + 1), reverse: false };
 }
 
-/** Which of `total` such runs has the key with this hash. */
+/**
+ * The index of the part that contains the key with this hash, if the scan order is divided into `total` equal parts as
+ * in {@link spanOfPart}.
+ */
 export function partOfHash(hash: bigint, total: number): number {
   return partitionOfGroup(groupOfHash(hash), total);
 }
 
-/** The first and the last group that have positions in the span. */
+/** The first and the last *group* (the upper 16 bits of a key's hash) that the span of item positions reaches into. */
 export function groupsOf({ from, to }: Span): { readonly first: number; readonly last: number } {
   return { first: groupAt(from), last: groupAt(to) - (to.length > GROUP_BYTES ? 0 : 1) };
 }
 
-/** In an ordered bucket: the cut behind all items of the position's key. */
+/** For the position of an item in an ordered bucket: a bound that lies just after all items with the same key. */
 export function behindKey(position: Uint8Array): Uint8Array {
   return spanUnder(position.subarray(0, GROUP_BYTES + sortStartOf(idAt(position)))).to;
 }
 
-/** The prefix of a plain bucket is also the beginning of ids of other kinds. */
+/**
+ * Whether an id begins with `prefix`, and is of the same kind of key. The second test is needed because a plain key has
+ * no byte for its kind, so the prefix `bucket/` also begins the ids of all other kinds.
+ */
 export function isUnder(id: Uint8Array, prefix: Uint8Array): boolean {
   return startsWith(id, prefix) && kindOfId(id) === kindOfId(prefix);
 }

@@ -1,23 +1,27 @@
 /**
- * A few hundred byte strings in order, packed into one array: first what all of them begin with, then the rest of each
- * with its length, in the order of their arrival, and at the end their offsets, in their own order.
+ * A leaf of a `SortedSet`: up to a few hundred sorted byte strings, packed into one array. The array begins with the
+ * prefix that all entries share. Then comes the rest of each entry with its length, in the order of insertion. The
+ * array ends with the entries' offsets, which are in sorted order.
  */
 
-/** The length and the offset of an entry. */
+/** The overhead of one entry: two bytes for its length, and two for its offset. */
 const ENTRY_BYTES = 4;
-/** A leaf holds this much beside its shared beginning, so offsets fit into 16 bits. */
+/** The most bytes that a leaf holds apart from its entries' shared prefix. Offsets therefore fit into 16 bits. */
 const LEAF_BYTES = 4096;
-/** What the engine needs for a leaf's objects. */
+/** The approximate memory that the JavaScript engine needs for a leaf's objects, apart from the bytes of its array. */
 const OBJECT_BYTES = 200;
 
 export class Leaf {
   readonly #bytes: Uint8Array;
   readonly #shared: number;
-  /** Where the next entry goes. Removed ones leave gaps before it. */
+  /** The offset at which the next entry is appended. Removed entries leave gaps before it. */
   #end: number;
   count = 0;
 
-  /** All entries begin with the first `shared` bytes of `model`. */
+  /**
+   * Creates an empty leaf with `room` bytes for entries. All its entries must begin with the first `shared` bytes of
+   * `model`.
+   */
   constructor(model: Uint8Array, shared: number, room: number) {
     this.#bytes = new Uint8Array(shared + room);
     this.#bytes.set(model.subarray(0, shared));
@@ -35,7 +39,7 @@ export class Leaf {
     return OBJECT_BYTES + this.#bytes.length;
   }
 
-  /** Whether removals have left so much room that a copy is worthwhile. */
+  /** Whether removals have left more than half of the leaf unused, so that it is worth copying into a smaller one. */
   get isSparse(): boolean {
     return this.#sizeOf(0, this.count, this.#shared) * 2 < this.#bytes.length - this.#shared;
   }
@@ -73,7 +77,10 @@ export class Leaf {
     return target;
   }
 
-  /** Returns false if there is no room, or if the entry begins otherwise than the others. */
+  /**
+   * Inserts an entry at `index` of the sorted order. Returns false if there is no room, or if the entry does not begin
+   * with the leaf's shared prefix.
+   */
   insert(index: number, entry: Uint8Array): boolean {
     const slots = this.#slotOf(this.count - 1);
     const length = entry.length - this.#shared;
@@ -90,8 +97,8 @@ export class Leaf {
   }
 
   /**
-   * A leaf with the entries from `from` up to `end`, and room for some more. With `entry`, it can take that one; the
-   * result is undefined if that would make it too large.
+   * Copies the entries from `from` up to `end` into a new leaf, with room for some more. If `entry` is given, the new
+   * leaf is prepared so that this entry can be inserted, and the result is undefined if it would then be too large.
    */
   copy(from: number, end: number): Leaf;
   copy(from: number, end: number, entry: Uint8Array): Leaf | undefined;
@@ -129,7 +136,10 @@ export class Leaf {
     for (let at = from; at < end; at++) this.#bytes[this.#end++] = source[at] as number;
   }
 
-  /** 0 if `other` has the shared beginning. */
+  /**
+   * Compares the prefix that all entries share with the beginning of `other`. Returns 0 if `other` begins with that
+   * prefix.
+   */
   #compareShared(other: Uint8Array): number {
     const bytes = this.#bytes;
     const length = Math.min(this.#shared, other.length);

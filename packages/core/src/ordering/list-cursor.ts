@@ -1,14 +1,17 @@
 /**
- * The cursors that programs get from lists (I990). A *bare* cursor (span.ts) says only where a read continues, so another
- * list would accept it and skip results. A *bound* cursor adds a checksum over the list's name and the bare cursor. Neither
- * names a member, a ring or a time. The checksum detects mistakes; it grants no permission.
+ * The cursors that programs get from lists (I990). A *bare* cursor (span.ts) says only where a read continues, so
+ * another list would accept it and skip results. A *bound* cursor adds a checksum over the bare cursor and the list's
+ * arguments ({@link ListName}). Neither names a member, a ring or a time. The checksum only detects mistakes, and
+ * grants no permission.
  *
- * A further kind of list needs three things:
- * 1. A case of {@link ListName}, with every argument that selects or orders its results. Leave out `start`, `end`, `limit`
- *    and `r`, which may change from page to page. Client and node must build equal names.
+ * A new kind of list needs three things:
+ *
+ * 1. A case of {@link ListName}, with every argument that selects or orders its results. Leave out `start`, `end`,
+ *    `limit` and `r`, which may change from page to page. Client and node must build equal names.
  * 2. The node reads its pages inside `withBoundCursors` (node/ranges/bound-cursors.ts).
- * 3. The client lists through `resultsOf` (client/src/buckets/value-lists.ts), and supplies the bare cursor behind each
- *    result. If the client cannot compute a result's position, the node sends a cursor with each result, as for a find.
+ * 3. The client lists through `resultsOf` (client/src/buckets/value-lists.ts), and supplies the bare cursor that
+ *    continues after each result. If the client cannot compute a result's position, the node sends a cursor with each
+ *    result, as for a find.
  */
 import { hashOfId, idOf, keyKindOf } from "../base/key-id.js";
 import type { Primitives } from "../base/primitives.js";
@@ -17,10 +20,17 @@ import { cursorBehind } from "./span.js";
 
 export { cursorBehind };
 
+/**
+ * Identifies a listing by the arguments that select or order its results. A cursor carries a checksum of this, so that
+ * a different listing refuses it.
+ */
 export type ListName =
   | readonly [kind: "keys" | "items" | "entries", bucket: string, prefix: string]
   | readonly [kind: "range", bucket: string, key: string, prefix: string, reverse: boolean]
-  /** Only a node knows the index's `paths`. So it binds the cursors of a find itself, and accepts no bare ones. */
+  /**
+   * A query of a secondary index. Only a node knows the index's `paths`, so only the node can add the checksum to this
+   * query's cursors. It accepts no cursors without one.
+   */
   | readonly [
       kind: "find",
       bucket: string,
@@ -30,11 +40,17 @@ export type ListName =
       reverse: boolean,
     ];
 
-/** The bare cursor of a list of keys is these bytes, FF FF 01, and then that of `entries`. No cursor of release 0.2 begins like this. */
+/**
+ * The bytes FF FF 01 in base64url. The cursor of a list of keys, without its checksum, is these bytes followed by the
+ * cursor that `entries` would have. No cursor of release 0.2 begins like this, so the two can be told apart.
+ */
 export const KEY_CURSOR_MARK = "__8B";
-/** The bytes FF FF 02, with which no bare cursor begins. */
+/**
+ * The bytes FF FF 02 in base64url. They begin each cursor that has a checksum (a *bound* cursor), and no cursor without
+ * one.
+ */
 const MARK = "__8C";
-/** 32 bits in base 36. */
+/** The length of a cursor's checksum: 32 bits, written in base 36. */
 const CHECKSUM_LENGTH = 7;
 
 export const FOREIGN_CURSOR =
@@ -52,13 +68,19 @@ export function boundCursor(list: ListName, bare: string): string {
   return MARK + (hash >>> 0).toString(36).padStart(CHECKSUM_LENGTH, "0") + bare;
 }
 
-/** Undefined if the text is not a bound cursor of this list. */
+/**
+ * Verifies that a cursor belongs to this list, by its checksum, and returns the position without the checksum (the
+ * *bare* cursor). Returns undefined if the cursor is damaged, has no checksum, or belongs to another list.
+ */
 export function bareCursor(list: ListName, cursor: string): string | undefined {
   const bare = cursor.slice(MARK.length + CHECKSUM_LENGTH);
   return boundCursor(list, bare) === cursor ? bare : undefined;
 }
 
-/** The bare cursor behind a result of `entries`. Only the items of an ordered bucket have a sort key. */
+/**
+ * The cursor, without a checksum, from which a listing of `entries` continues after the given result. Only the items of
+ * an ordered bucket have a sort key.
+ */
 export function cursorBehindEntry(
   primitives: Primitives,
   bucket: string,

@@ -1,4 +1,7 @@
-/** The space `open`: keys with several versions, and registers with an intent or an outbox, each by id (docs/formats/order.md). */
+/**
+ * The part of the sorted index called `open`. It lists, by id, the keys with several versions, and the registers that
+ * have an unfinished transaction's intent or unpublished stream changes (docs/formats/order.md).
+ */
 import { Reader, Writer } from "../base/bytes.js";
 import type { KeyId } from "../base/key-id.js";
 import { noText } from "../base/no-text.js";
@@ -6,21 +9,28 @@ import { idInDue } from "./due-entries.js";
 import { spaces } from "./spaces.js";
 import { spanUnder, type Span } from "./span.js";
 
-/** `swept` belongs to no record (tombstones/swept-marks.ts). */
+/**
+ * The kinds of entry in the index space `open`. `conflict` is for a key with several versions, and `unfinished` for a
+ * register with a transaction's intent or unpublished stream changes. `swept` belongs to no record: it says that the
+ * records of a deleted bucket were all removed (tombstones/swept-marks.ts).
+ */
 export const openKinds = { conflict: 0, unfinished: 1, swept: 2 } as const;
 
-/** All entries of records in `due` and `open`, which are neighbours. */
+/**
+ * One range of the sorted index that covers two adjacent spaces: all of `due` (expiries and garbage collection), and
+ * the entries of `open` that belong to records (conflicts and unfinished work).
+ */
 export const ALL_PENDING: Span = {
   from: /* @__PURE__ */ Uint8Array.of(spaces.due),
   to: /* @__PURE__ */ Uint8Array.of(spaces.open, openKinds.swept),
   reverse: false,
 };
 
-/** One of several versions of a key. */
+/** What the sorted index stores about each version of a key that has several. */
 export interface VersionSummary {
-  /** Milliseconds since the epoch. */
+  /** When the version was written, in milliseconds since the epoch. */
   readonly writtenAtMs: number;
-  /** Infinity for a version that stays. */
+  /** When the version expires, in milliseconds since the epoch, or Infinity if it never does. */
   readonly expiresAtMs: number;
   readonly deleted: boolean;
 }
@@ -29,16 +39,19 @@ export interface Open {
   readonly id: Uint8Array;
   readonly partition: number;
   readonly traits: number;
-  /** In the order of their writing. */
+  /** The key's versions, in the order in which they were written. */
   readonly versions: readonly VersionSummary[];
 }
 
 export interface Conflict {
-  /** Values that are shown. */
+  /** The number of the key's values that have not expired. */
   readonly live: number;
-  /** Whether a delete raced an update. */
+  /** Whether one of the concurrent versions is a delete that conflicts with an update. */
   readonly deleted: boolean;
-  /** Milliseconds since the epoch: when the second oldest of the versions was written. */
+  /**
+   * When the conflict began, in milliseconds since the epoch. That is when the second oldest of the unexpired versions
+   * was written.
+   */
   readonly sinceMs: number;
 }
 
@@ -46,7 +59,10 @@ const END = 0;
 const ESCAPE = 1;
 const writer = /* @__PURE__ */ new Writer(noText);
 
-/** The entries of the ids that begin with `idPrefix`. */
+/**
+ * The range of the sorted index that holds the entries of one of the `openKinds`, for all ids that begin with
+ * `idPrefix`.
+ */
 export function openSpan(kind: number, idPrefix: Uint8Array = new Uint8Array()): Span {
   writeHead(kind, idPrefix);
   return spanUnder(writer.take());
@@ -104,12 +120,18 @@ export function conflictAt(versions: Open["versions"], nowMs: number): Conflict 
   return { live, deleted: isDeleted, sinceMs };
 }
 
-/** Several values are a conflict, and with `deletes` so is one that raced a delete. */
+/**
+ * Whether a key counts as being in conflict: it has several live values or, if `deletes` is set, one live value that is
+ * concurrent with a delete.
+ */
 export function isConflict({ live, deleted }: Conflict, deletes: boolean): boolean {
   return live > 1 || (deletes && live === 1 && deleted);
 }
 
-/** The bytes 0 and 1 are escaped, so that entries compare like their ids though a payload follows. */
+/**
+ * Begins an entry in the shared `writer` with its space, kind and key id. The bytes 0 and 1 in the id are escaped, so
+ * that a 0 can end it. Entries then sort like their ids, even though more data follows.
+ */
 function writeHead(kind: number, id: Uint8Array): void {
   writer.reset();
   writer.u8(spaces.open);

@@ -1,15 +1,18 @@
 /**
- * What one owner has in the beginning of a span, and the merge of several owners' pages (I410). Owners that agree send
- * the same bytes, so the usual merge is one comparison.
+ * One owner's page of items for a range query or scan, and the merge of several owners' pages (I410). Owners that agree
+ * send the same bytes, so the usual merge is a single comparison.
  */
 import { equalBytes, MalformedError, Reader, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
 import { compareIn, contains, firstCut, isBeforeCut, type Span } from "./span.js";
 
 /**
- * - `value`: the state has values, which may have expired.
- * - `tombstone`: it has none. An owner may leave it out (decision 72), since an item that only some owners name is read alone.
- * - `doubt`: only a read of this item can tell, for example because its record is damaged.
+ * What an owner's page for a range query says about one item:
+ *
+ * - `value`: the item's state has values, which may have expired.
+ * - `tombstone`: it has none. An owner may leave such an item out (decision 72). That is safe, because an item that
+ *   only some owners list is read individually.
+ * - `doubt`: only an individual read of this item can tell, for example because its record is damaged.
  */
 const holdings = ["value", "tombstone", "doubt"] as const;
 export type Holding = (typeof holdings)[number];
@@ -18,15 +21,21 @@ export interface PageEntry {
   readonly position: Uint8Array;
   readonly holding: Holding;
   readonly digest: bigint;
-  /** Of a value, if the owner was asked for states. */
+  /**
+   * The item's encoded state. Present only if the item has a value, and the owner was asked for states and not just
+   * digests.
+   */
   readonly state: Uint8Array | undefined;
 }
 
 export interface PackedPage {
   readonly entries: Uint8Array;
-  /** Empty unless the owner was asked for them. */
+  /** The encoded states of the page's items that have a value. Empty unless the owner was asked for states. */
   readonly states: Uint8Array;
-  /** The page says nothing about positions behind this cut. Undefined if it reaches to the end of the partition or the span. */
+  /**
+   * The bound at which the page ends: it says nothing about items beyond this position. Undefined if the page reaches
+   * the end of the partition or of the queried range.
+   */
   readonly cut: Uint8Array | undefined;
 }
 
@@ -38,12 +47,12 @@ export interface OwnerPage {
 const NOTHING = new Uint8Array();
 export const EMPTY_PAGE: PackedPage = { entries: NOTHING, states: NOTHING, cut: undefined };
 
-/** Used for one page after the other. */
+/** Encodes an owner's page of items for a range query. Its buffers are reused for one page after another. */
 export class PagePacker {
   readonly #entries = new Writer(noText, 8 * 1024);
   readonly #states = new Writer(noText, 32 * 1024);
 
-  /** Of the larger buffer. */
+  /** The size in bytes of the larger of the packer's two buffers. */
   get capacity(): number {
     return Math.max(this.#entries.capacity, this.#states.capacity);
   }
@@ -66,7 +75,12 @@ export class PagePacker {
   }
 }
 
-/** A page that equals one of `others` and brings no states is not decoded. @throws MalformedError */
+/**
+ * Decodes an owner's page of items. If it has no states, and lists the same entries as one of the `others`, that page's
+ * decoded entries are reused.
+ *
+ * @throws MalformedError
+ */
 export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerPage {
   const same = packed.states.length === 0 && others.find((other) => equalBytes(other.packed.entries, packed.entries));
   if (same) return { packed, entries: same.entries };
@@ -83,7 +97,10 @@ export function unpack(packed: PackedPage, others: readonly OwnerPage[]): OwnerP
   return { packed, entries };
 }
 
-/** Whether another member's page is in order and leads on. With one that does not, a read would never end. */
+/**
+ * Validates a page from another member: its items must be sorted and within the queried span, and its end must lie
+ * beyond the span's start. With a page that makes no progress, a read would never end.
+ */
 export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): boolean {
   if (cut !== undefined && compareIn(span, span.reverse ? span.to : span.from, cut) >= 0) return false;
   const first = entries[0]?.position;
@@ -96,14 +113,20 @@ export function isSound(span: Span, { entries, packed: { cut } }: OwnerPage): bo
 }
 
 export interface Merged {
-  /** The items that may have a value. Those on which the owners differ are in doubt. */
+  /**
+   * The items that may have a value. Those on which the owners differ have the holding `doubt`, and must be read
+   * individually.
+   */
   readonly candidates: readonly PageEntry[];
   readonly cut: Uint8Array | undefined;
 }
 
 /**
- * Merges up to the first cut: behind it, a missing entry would not mean that the owner lacks the item.
- * `areRegisters`: a tombstone is only believed if all pages have it, because it may be a proposal that is never chosen.
+ * Merges several owners' pages of one range query. The result ends where the shortest page does, because beyond that, a
+ * missing entry would not mean that the owner lacks the item.
+ *
+ * An item that is listed only as a tombstone is dropped. With `areRegisters`, that requires all pages to have the same
+ * tombstone, because it may be a proposal on which consensus is never reached.
  */
 export function mergePages(span: Span, pages: readonly OwnerPage[], areRegisters: boolean): Merged {
   const cuts = pages.map(({ packed }) => packed.cut);

@@ -1,8 +1,14 @@
-/** A set of byte strings in their order, which takes little more memory than the bytes in which they differ. */
+/**
+ * A sorted set of byte strings. Neighbouring entries share their common prefix, so the set takes little more memory
+ * than the bytes in which they differ.
+ */
 import { Leaf } from "./leaf.js";
 import type { Span } from "./span.js";
 
-/** The entries that a read returns share arrays of this size: one for each would cost more than the read. */
+/**
+ * The entries that a read returns are copied into shared arrays of this size, because allocating an array for each
+ * would cost more than the read.
+ */
 const CHUNK_BYTES = 16 * 1024;
 let chunk = new Uint8Array(CHUNK_BYTES);
 let used = 0;
@@ -16,12 +22,12 @@ function roomFor(length: number): Uint8Array {
 }
 
 export class SortedSet {
-  /** In order; none is empty. */
+  /** The leaves that hold the entries, in sorted order. No leaf is empty. */
   readonly #leaves: Leaf[] = [];
   size = 0;
   memoryBytes = 0;
 
-  /** The set keeps a copy. Returns whether the entry is new. */
+  /** Adds a copy of the entry to the set. Returns false if it was there already. */
   add(entry: Uint8Array): boolean {
     const at = this.#leafOf(entry);
     const leaf = this.#leaves[at];
@@ -37,7 +43,7 @@ export class SortedSet {
     return true;
   }
 
-  /** Returns whether the entry was there. */
+  /** Removes the entry from the set. Returns whether it was there. */
   delete(entry: Uint8Array): boolean {
     const at = this.#leafOf(entry);
     const leaf = this.#leaves[at];
@@ -57,7 +63,7 @@ export class SortedSet {
     return copy;
   }
 
-  /** Copies of the span's first entries, in its direction. */
+  /** Copies of the first `most` entries in the span, in the span's direction. */
   take({ from, to, reverse }: Span, most: number): Uint8Array[] {
     const entries: Uint8Array[] = [];
     const first = this.#leafOf(from);
@@ -76,7 +82,10 @@ export class SortedSet {
     return entries;
   }
 
-  /** The last leaf that does not begin behind the entry, or else the first. */
+  /**
+   * The index of the leaf in which the entry belongs: the last leaf whose first entry is not greater, or 0 if there is
+   * none.
+   */
   #leafOf(entry: Uint8Array): number {
     let low = 0;
     let high = this.#leaves.length - 1;

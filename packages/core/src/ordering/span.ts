@@ -1,17 +1,23 @@
-/** The part of an order that a read has still to visit. The order is that of byte strings, the *positions*. */
+/**
+ * A *span* is a range of byte strings (*positions*) in their sorted order, with a direction. It describes the part of a
+ * sorted index that a read has still to visit.
+ */
 import { decodeBase64url, encodeBase64url } from "../base/base64url.js";
 import { compareBytes } from "../base/bytes.js";
 
 export interface Span {
-  /** Included. */
+  /** The lower bound, which is included. */
   readonly from: Uint8Array;
-  /** Not included. */
+  /** The upper bound, which is not included. */
   readonly to: Uint8Array;
   /** Whether the read goes from `to` down to `from`. */
   readonly reverse: boolean;
 }
 
-/** Bounds on what follows a common beginning. */
+/**
+ * A query's bounds on the bytes that follow a fixed head in each position. They must begin with `prefix`, be at least
+ * `start`, and be less than `end`.
+ */
 export interface ByteBounds {
   readonly prefix: Uint8Array;
   readonly start: Uint8Array;
@@ -19,7 +25,10 @@ export interface ByteBounds {
 }
 
 const ZERO = Uint8Array.of(0);
-/** Greater than anything that follows in a position: text has no byte FF, and an id never has two in a row there. */
+/**
+ * Appended to a prefix, these bytes give a bound above all positions with that prefix. UTF-8 text has no byte FF, and
+ * where an id has one, no second one follows.
+ */
 const BEYOND = Uint8Array.of(0xff, 0xff);
 
 export function concat(a: Uint8Array, b: Uint8Array): Uint8Array {
@@ -34,7 +43,7 @@ export function spanUnder(head: Uint8Array, reverse = false): Span {
   return { from: head, to: concat(head, BEYOND), reverse };
 }
 
-/** One position alone. */
+/** The span that contains exactly this one position. */
 export function spanAt(position: Uint8Array): Span {
   return { from: position, to: concat(position, ZERO), reverse: false };
 }
@@ -65,12 +74,15 @@ export function compareIn({ reverse }: Span, a: Uint8Array, b: Uint8Array): numb
   return reverse ? compareBytes(b, a) : compareBytes(a, b);
 }
 
-/** A *cut* divides a span: it is the new `from` of the rest, or in reverse its new `to`. This one lies right behind a position. */
+/**
+ * A *cut* is a bound that divides a span into the part that was read and the rest. It becomes the `from` of the rest,
+ * or its `to` in a reverse read. This returns the cut that comes right after `position` in the span's direction.
+ */
 export function cutBehind({ reverse }: Span, position: Uint8Array): Uint8Array {
   return reverse ? position : concat(position, ZERO);
 }
 
-/** The cut behind all of the span. */
+/** The bound at which a read of the span ends: `to`, or `from` in a reverse read. */
 export function endOf({ from, to, reverse }: Span): Uint8Array {
   return reverse ? from : to;
 }
@@ -83,7 +95,10 @@ export function isBeforeCut({ reverse }: Span, position: Uint8Array, cut: Uint8A
   return cut === undefined || compareBytes(position, cut) < 0 !== reverse;
 }
 
-/** Undefined stands for the span's end. */
+/**
+ * Of several bounds (cuts) within a span, the one that a read in the span's direction reaches first. Undefined stands
+ * for the span's end, both in `cuts` and as the result.
+ */
 export function firstCut(span: Span, cuts: readonly (Uint8Array | undefined)[]): Uint8Array | undefined {
   return cuts.filter((cut) => cut !== undefined).sort((a, b) => compareIn(span, a, b))[0];
 }
@@ -91,19 +106,29 @@ export function firstCut(span: Span, cuts: readonly (Uint8Array | undefined)[]):
 const FORWARD = 1;
 const REVERSE = 2;
 
-/** The cursor from which `rest` goes on. It leaves out the `head` with which all positions begin. */
+/**
+ * Encodes the cursor from which a read continues with the given remaining span. It holds the direction and the span's
+ * starting bound, without the `head` with which all positions of this read begin.
+ */
 export function cursorOf({ from, to, reverse }: Span, head: Uint8Array): string {
   return encodeBase64url(
     concat(Uint8Array.of(reverse ? REVERSE : FORWARD), (reverse ? to : from).subarray(head.length)),
   );
 }
 
-/** The cursor right behind a position, which is given without the `head`. */
+/**
+ * The cursor from which a read continues right after `position`. The position must be given without the common head of
+ * the read's positions.
+ */
 export function cursorBehind(position: Uint8Array, reverse: boolean): string {
   return cursorOf({ from: concat(position, ZERO), to: position, reverse }, new Uint8Array());
 }
 
-/** Undefined if the text is no cursor for a read in this direction. A cursor can only narrow the span. */
+/**
+ * The part of `span` that remains to be read from a client's cursor on. `head` is the common prefix that the cursor
+ * leaves out. Returns undefined if the text is not a cursor for a read in this direction. A cursor can only narrow the
+ * span, and never widen it.
+ */
 export function restAt(span: Span, head: Uint8Array, cursor: string): Span | undefined {
   const bytes = decodeBase64url(cursor);
   return bytes?.[0] === (span.reverse ? REVERSE : FORWARD) ? restOf(span, concat(head, bytes.subarray(1))) : undefined;

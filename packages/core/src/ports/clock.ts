@@ -13,7 +13,10 @@ export interface Clock {
   wallMs(): number;
   /** Whether the wall clock was stopped on purpose. A node then uses it without comparing it with other members' clocks. */
   readonly isStopped?: boolean;
-  /** Whether a test sets the wall clock. A node then takes a leap ahead for time that has passed, not for a mistake. */
+  /**
+   * Whether a test may move the wall clock forward. A node then treats a jump ahead as time that has really passed, and
+   * not as a faulty clock.
+   */
   readonly mayLeap?: boolean;
   /** Calls `run` once after `delayMs`. Returns a function that cancels the call. */
   after(delayMs: number, run: () => void): () => void;

@@ -21,21 +21,21 @@ export class Faults {
   readonly #lasting = new Set<FaultKind>();
   #next = 1;
 
-  /** `prefix`: the beginning of all ids, another one at each start. */
+  /** `prefix` begins the id of every fault. It must differ at each start of the node, so that ids are not repeated. */
   constructor(log: Log, clock: Pick<Clock, "monotonicMs">, prefix: string) {
     this.#clock = clock;
     this.#log = new ThrottledLog(log, () => clock.monotonicMs());
     this.#prefix = prefix;
   }
 
-  /** Returns the fault's id, by which people find it in the log. */
+  /** Counts a fault and writes it to the log. Returns the fault's id, by which people find it there. */
   report(kind: FaultKind, event: string, about: Readonly<Record<string, unknown>> = {}): string {
     const id = this.count(kind);
     this.#log.write("error", event, { fault: id, ...about });
     return id;
   }
 
-  /** Like {@link report}, for a fault that the log already contains. */
+  /** Counts a fault without logging it, because the log already contains it. Returns the fault's id. */
   count(kind: FaultKind): string {
     const id = `${this.#prefix}-${this.#next++}`;
     const count = (this.#counted.get(kind)?.count ?? 0) + 1;
@@ -43,19 +43,19 @@ export class Faults {
     return id;
   }
 
-  /** Says whether the cause of a kind of faults is still there. */
+  /** Records whether the cause of this kind of fault persists, as with a disk that is still full. */
   lasts(kind: FaultKind, isThere: boolean): void {
     if (isThere) this.#lasting.add(kind);
     else this.#lasting.delete(kind);
   }
 
-  /** Since the node was started, by kind. */
+  /** The number of faults of each kind since the node was started. */
   get counts(): Readonly<Record<FaultKind, number>> {
     const counts = faultKinds.map((kind) => [kind, this.#counted.get(kind)?.count ?? 0]);
     return Object.fromEntries(counts) as Record<FaultKind, number>;
   }
 
-  /** The faults that last, and those of the last hour. */
+  /** The faults whose cause persists, and those that occurred within the last hour. */
   recent(): Fault[] {
     const nowMs = this.#clock.monotonicMs();
     const found: Fault[] = [];

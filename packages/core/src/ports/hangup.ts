@@ -1,4 +1,4 @@
-/** Tells the reads that came on a connection when it has closed, so that they stop (I154). */
+/** Signals that a connection has closed, so that the reads which arrived on it can stop early (I154). */
 export class Hangup {
   #listeners: Set<() => void> | undefined;
   #hasHappened = false;
@@ -14,7 +14,7 @@ export class Hangup {
     return () => void listeners.delete(listener);
   }
 
-  /** The connection has closed. */
+  /** Reports that the connection has closed, and calls the listeners. */
   happen(): void {
     this.#hasHappened = true;
     for (const listener of this.#listeners ?? []) listener();

@@ -1,6 +1,7 @@
 /**
- * Frames that wait until the other side has proven to be a member. Until then any process could be there: it must not see
- * what members write. They are encoded at once, because the arrays in a message may be used again.
+ * Buffers outgoing messages until the other side of a connection has proven that it is a member. Until then it could be
+ * any process, which must not see what members write. The messages are encoded at once, because the sender may reuse
+ * the arrays in them.
  */
 import { Writer, type TextCodec } from "../base/bytes.js";
 import { limits } from "../base/limits.js";
@@ -23,7 +24,11 @@ export class HeldFrames {
     this.#writer = new Writer(text);
   }
 
-  /** All that is held fits into the connection's queue behind the proof. A frame larger than that has to come later. */
+  /**
+   * Buffers a message until the other side has proven that it is a member. All buffered messages must later fit into
+   * the connection's send queue, behind this side's last handshake message. A message that would exceed that is refused
+   * as `full`, and must be sent after the handshake.
+   */
   send(clusterId: bigint, envelope: Envelope): SendResult {
     const { frameBytesMax, queueBytesMax } = this.limits;
     const start = this.#writer.length;

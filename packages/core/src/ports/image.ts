@@ -1,6 +1,6 @@
 /**
- * The content of a store in memory: records ordered by (partition, hash, key), the order, and named metadata. Values are never
- * modified in place.
+ * The content of a store in memory: records ordered by (partition, hash, key), the sorted index, and named metadata.
+ * Values are never modified in place.
  */
 import { compareBytes } from "../base/bytes.js";
 import { SortedSet } from "../ordering/sorted-set.js";

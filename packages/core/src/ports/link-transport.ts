@@ -1,24 +1,42 @@
-/** The port for connections between sites. Frames arrive whole, in order and at most once. None of its calls calls back before it returns. */
+/**
+ * The port for connections between linked sites. Frames arrive whole, in order and at most once. No function of this
+ * port calls a listener before it has returned.
+ */
 import type { Outcome } from "../base/failure.js";
 
 export interface LinkSocket {
-  /** The transport may keep the bytes. Frames that are sent before the connection is open wait for it. */
+  /**
+   * Sends a frame to the other site. The transport may keep the bytes, so the caller must not reuse them. Frames that
+   * are sent before the connection is open are queued until it is.
+   */
   send(frame: Uint8Array): void;
-  /** Sends what waits if the connection is open, but only for a short time, and closes. The listener hears nothing more. */
+  /**
+   * Closes the connection. If it is open, queued frames are sent first, but only for a short time. The listener is not
+   * called again.
+   */
   close(): void;
 }
 
 export interface LinkListener {
-  /** The bytes need be valid only during the call. */
+  /** Delivers a frame from the other site. Its bytes are only guaranteed to be valid during the call. */
   receive(frame: Uint8Array): void;
-  /** The other site lives: it has sent a part of a frame, or the opening of the connection has made a step. */
+  /**
+   * Reports a sign of life from the other site: it has sent a part of a frame, or the setup of the connection has made
+   * progress.
+   */
   heard?(): void;
-  /** `isRefused`: waiting will not help, as with a wrong token or certificate. */
+  /**
+   * Reports that the connection has closed. `isRefused` means that reconnecting will not help, as with a wrong token or
+   * certificate.
+   */
   closed(reason: string, isRefused?: boolean): void;
 }
 
 export interface LinkTarget {
-  /** One address. */
+  /**
+   * The address of the other site. For a {@link LinkDialer} it is a single one, but a {@link LinkTargetCheck} accepts
+   * several.
+   */
   readonly to: string;
   readonly token: string;
   readonly ca: string | undefined;
@@ -26,7 +44,10 @@ export interface LinkTarget {
   readonly insecure?: boolean | undefined;
 }
 
-/** Checks where a link is to call, and gives it in the form that is stored. Here `to` may have several addresses. */
+/**
+ * Validates the addresses and credentials with which a link is to connect to another site, and returns them in the form
+ * that is stored. Here `to` may list several addresses.
+ */
 export type LinkTargetCheck = (target: LinkTarget) => Outcome<LinkTarget>;
 
 export type LinkDialer = (target: LinkTarget, listener: LinkListener) => LinkSocket;

@@ -1,6 +1,6 @@
-/** The log port, and a log for events that others can cause as often as they like. */
+/** The log port, and a rate-limited log for events that clients or peers can cause as often as they like. */
 
-/** From what only helps to find a mistake to what needs a person, in this order. */
+/** The log levels, from the least to the most severe. */
 export const logLevels = ["debug", "info", "warn", "error"] as const;
 export type LogLevel = (typeof logLevels)[number];
 
@@ -25,7 +25,7 @@ export class ThrottledLog {
 
   constructor(
     readonly log: Log,
-    /** The monotonic clock. */
+    /** Returns the time on the monotonic clock. */
     readonly nowMs: () => number,
   ) {}
 

@@ -4,17 +4,25 @@ import { fail } from "../base/failure.js";
 export interface MemoryGauge {
   /** Whether the memory was near the limit when it was last measured. */
   readonly isNear: boolean;
-  /** Whether a client's request may work on so many bytes now. A small one always may, and costs no measurement. */
+  /**
+   * Whether there is enough memory for a client's request that works on this many bytes. A small request is always
+   * admitted, without measuring the memory.
+   */
   admits(bytes: number): boolean;
-  /** Whether the node could grow by so many bytes, and would still take large requests. */
+  /**
+   * Whether the node's memory could grow by this many bytes, and still be far enough from the limit to accept large
+   * requests.
+   */
   hasRoomFor(bytes: number): boolean;
 }
 
-/** What the node has measured (I1572). */
+/** A node's measurement of its actual memory use (I1572). */
 export interface RealMemory {
   /** The resident memory of the node's process and its workers. */
   readonly totalBytes: number;
-  /** Whether that is near the limit, or a request was refused for it in the last minute. */
+  /**
+   * Whether the node's memory is near its limit, or a request was refused for lack of memory within the last minute.
+   */
   readonly isShort: boolean;
   readonly refusals: number;
 }

@@ -10,7 +10,10 @@ import { Session } from "./session.js";
 
 export type { MemoryNetworkOptions } from "./memory-pipe.js";
 
-/** Connects endpoints. Any two can reach each other unless the connection between them was cut. */
+/**
+ * An in-memory network for tests. Any two of its endpoints can reach each other, unless {@link cut} has put a network
+ * partition between them.
+ */
 export class MemoryNetwork {
   readonly #endpoints = new Map<Address, MemoryEndpoint>();
   readonly #cuts = new Set<string>();

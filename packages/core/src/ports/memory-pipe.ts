@@ -79,7 +79,7 @@ export class MemoryPipe implements Pipe {
     if (this.#state === "closed") return;
     this.#state = "closed";
     this.handler.closed(reason, malformed);
-    // The other end learns of it later, as it would receive frames.
+    // Tell the other end asynchronously, in the same way as frames are delivered.
     this.options.defer(() => this.other?.destroy("closed by the other side"));
   }
 

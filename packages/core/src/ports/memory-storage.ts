@@ -19,9 +19,9 @@ import {
 } from "./storage.js";
 
 /**
- * Calls `run` later, never before returning: `setImmediate`, or a timer of the simulator. Each run stands for one flush
- * and completes the batches applied before it was requested. If runs are reordered, callbacks still come in the order
- * of `apply`.
+ * Calls `run` later, never before returning, like `setImmediate` or a timer of the simulator. Each run simulates one
+ * fsync, and makes durable the batches that were applied before it was requested. If runs are reordered, callbacks
+ * still come in the order of `apply`.
  */
 export type Defer = (run: () => void) => void;
 
@@ -37,10 +37,10 @@ export class MemoryStorage implements Storage {
   readonly #waiting: Durable[] = [];
   #completed = 0;
   #open = true;
-  /** Called after the last flush, once the storage was closed. */
+  /** The callback of `close`, which is called once all batches are durable. */
   #closing: (() => void) | undefined;
 
-  /** `image` holds the data, like a data folder: pass it to another instance to open the same data again. */
+  /** `image` holds the data, like a data directory: pass it to another instance to open the same data again. */
   constructor(defer: Defer, image = new Image()) {
     this.#defer = defer;
     this.#image = image;

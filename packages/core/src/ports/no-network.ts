@@ -7,7 +7,10 @@ export const noNetwork: Network = {
   close: (done) => done(),
 };
 
-/** A network that reaches no address for as long as `isHeld` says so, and none for which `isAvoided` does. */
+/**
+ * Wraps a network so that sending fails with `closed`: to all addresses while `isHeld` returns true, and to any address
+ * for which `isAvoided` does.
+ */
 export function heldBack(network: Network, isHeld: () => boolean, isAvoided?: (to: Address) => boolean): Network {
   return {
     send: (to, envelope) => (isHeld() || isAvoided?.(to) === true ? "closed" : network.send(to, envelope)),

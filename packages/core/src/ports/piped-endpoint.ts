@@ -7,7 +7,7 @@ import type { Envelope, Hello, Message, Proof } from "../wire/messages.js";
 import type { Address, Network, NetworkHandler, SendResult } from "./network.js";
 import type { Pipe, Session, SessionOwner } from "./session.js";
 
-/** How an endpoint greets, and who handles what it receives. */
+/** Supplies an endpoint's handshake message and cluster ID, and the handler for what it receives. */
 export interface EndpointIdentity {
   readonly hello: (to?: Address | Hello) => Hello;
   readonly clusterId: () => bigint;
@@ -33,7 +33,7 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
 
   abstract atTurnsEnd(run: () => void): void;
 
-  /** Calls `done` in a later turn, after the connections were told to end. */
+  /** Calls `done` in a later turn of the event loop. `close` calls this after it has told all connections to end. */
   protected abstract afterClose(done: () => void): void;
 
   send(to: Address, envelope: Envelope): SendResult {
@@ -45,8 +45,8 @@ export abstract class PipedEndpoint<P extends Pipe> implements Network, SessionO
     }
     const session = this.dial(to);
     if (session === undefined) return "closed";
-    // The greeting has changed, so a new connection replaces the old one. Ending the old one only afterwards keeps its
-    // frames from being reported as lost.
+    // If a connection exists, its handshake was made under another cluster ID, so the new one replaces it. The old one
+    // is ended only after the new one is registered, so that its frames are not reported as lost.
     known?.pipe.end("replaced by a connection with a new greeting");
     return session.send(clusterId, envelope);
   }

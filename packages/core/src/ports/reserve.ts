@@ -1,17 +1,23 @@
 /** Ranks batches by how much of a nearly full disk they may use, so that the writes which free space are the last to be refused (I940). */
 import type { Batch, Reserve } from "./storage.js";
 
-/** A batch that adds data has no right to the reserve. */
+/**
+ * How much of a nearly full disk's reserved space a write may use. `value` is for a write that adds data, which may use
+ * none of it.
+ */
 export type WriteRank = Reserve | "value";
 
 const STRICTNESS: Readonly<Record<WriteRank, number>> = { start: 0, removal: 1, fact: 2, tombstone: 3, value: 4 };
 
-/** Of two ranks, the one that a filling disk refuses first. */
+/** Of two ranks of writes, the one that is refused first as the disk fills up. */
 export function stricter(a: WriteRank, b: WriteRank): WriteRank {
   return STRICTNESS[a] > STRICTNESS[b] ? a : b;
 }
 
-/** A batch is atomic, so its strictest part decides. */
+/**
+ * The rank that decides how much of a nearly full disk's reserved space a batch may use. A batch is atomic, so it gets
+ * the rank of the part that would be refused first.
+ */
 export function rankOf({ reserve, records, meta, entries }: Batch): WriteRank {
   if (reserve !== undefined) return reserve;
   if (entries?.isBulk === true) return "value";
@@ -29,7 +35,10 @@ export function rankOf({ reserve, records, meta, entries }: Batch): WriteRank {
   return rank;
 }
 
-/** Such a batch only waits for the earlier ones, and needs no space. */
+/**
+ * Whether a batch writes nothing. An empty batch only waits for earlier batches to become durable, and needs no disk
+ * space.
+ */
 export function isEmptyBatch({ records, meta, drops, entries, heard }: Batch): boolean {
   return heard !== true && [records, meta, drops, entries?.added, entries?.removed].every((part) => !part?.length);
 }

@@ -1,6 +1,7 @@
 /**
- * One connection between two nodes, seen from either side: a greeting, then messages, then the end. The carrier of its
- * frames (TCP, memory, the simulator's network) is passed in, so all implementations of the network port behave alike.
+ * One connection between two nodes, seen from either side: a handshake (the *greeting*), then messages, then the end.
+ * The carrier of its frames (TCP, memory, or the simulator's network) is passed in, so all implementations of the
+ * network port behave alike.
  */
 import { assert } from "../base/assert.js";
 import { fail } from "../base/failure.js";
@@ -23,13 +24,16 @@ export interface Pipe {
   readonly open: boolean;
   /** Whether any data was passed to the other side, so that frames may have arrived. */
   readonly reached: boolean;
-  /** Undefined without TLS, or without a certificate. */
+  /** What the other side's TLS certificate says. Undefined without TLS, or without a certificate. */
   readonly certified?: Certified | undefined;
   readonly isWebSocket?: boolean;
   send(clusterId: bigint, envelope: Envelope): SendResult;
-  /** A place for frames that this pipe has to send later. */
+  /** Creates a buffer, with this pipe's size limits, for frames that may be sent only after the handshake. */
   hold(): HeldFrames;
-  /** What the other side may send from now on. Any other frame ends the connection, by its header alone. */
+  /**
+   * Sets which kinds of frame the other side may send from now on. Any other frame ends the connection as soon as its
+   * header has arrived.
+   */
   allow(frames: AllowedFrames): void;
   /** Sends the queued frames, then closes. Frames that still arrive are ignored. */
   end(reason: string): void;
@@ -41,24 +45,33 @@ export interface Pipe {
 export interface PipeHandler {
   /** Blobs in the frame are slices of the received bytes (see FrameParser). Throwing a MalformedError ends the connection. */
   frame(frame: Frame): void;
-  /** Called once, after the last frame. `reason`: why, for people. `malformed`: the other side sent invalid bytes. */
+  /**
+   * Called once when the connection has closed, after the last frame. `reason` is text for people. `malformed` says
+   * that the other side sent invalid bytes.
+   */
   closed(reason: string, malformed: boolean): void;
 }
 
 /** What a session needs of its network. */
 export interface SessionOwner<P extends Pipe> extends Host {
-  /** The other side's greeting was accepted. */
+  /** Called when this side has accepted the other side's handshake. */
   greeted(session: Session<P>): void;
-  /** See `NetworkHandler.markers`. */
+  /**
+   * Messages that must be sent once on each connection to a member, before any further message. See
+   * `NetworkHandler.markers`.
+   */
   markers?(): readonly Message[] | undefined;
   receive(envelope: Envelope, session: Session<P>): void;
-  /** The reason to send in the place of `refusal`, if the network knows what lies behind it. */
+  /**
+   * Lets the network replace the reason for refusing a handshake by a more specific one, if it knows the underlying
+   * cause.
+   */
   causeOf?(session: Session<P>, refusal: string): string;
-  /** One side refused the other's greeting; `byUs` says which. */
+  /** Called when one side has refused the other's handshake. `byUs` is true if this side has refused. */
   refused(session: Session<P>, reason: string, byUs: boolean): void;
   /**
-   * A reply could not be sent, because it was too large or the queue was full, and neither could the failure that
-   * should have replaced it.
+   * Called when a reply could not be sent, because it was too large or the queue was full, and the error response that
+   * should have replaced it could not be sent either.
    */
   replyLost(session: Session<P>, why: SendResult): void;
   ended(session: Session<P>, reason: string, malformed: boolean): void;
@@ -68,16 +81,25 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   readonly pipe: P;
   readonly handshake: Handshake;
   readonly hangup = new Hangup();
-  /** The id of the cluster in this side's greeting. */
+  /** The cluster ID that this side has sent in its handshake. */
   readonly greetedAs: bigint;
   protocol = BASE_PROTOCOL;
-  /** Set if the other side has said, as it stopped, which request it has read last. */
+  /**
+   * The id of the last request that the other side has read, if it has reported that while shutting down. Later
+   * requests had no effect there.
+   */
   lastReadThere: number | undefined;
   #lastRead = 0;
   #refused = false;
-  /** What waits for the other side's proof. */
+  /**
+   * Buffers outgoing frames until the other side has proven that it is a member. Undefined if frames can be sent
+   * directly.
+   */
   #held: HeldFrames | undefined;
-  /** The other side answers this side's proof only by what it sends then. */
+  /**
+   * Whether this side has sent its proof of membership, and does not know yet if it was accepted. There is no explicit
+   * acknowledgement: the next ordinary message from the other side shows it.
+   */
   #isProofOpen = false;
   #sentMarkers: readonly Message[] | undefined;
 
@@ -99,12 +121,16 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     if (isMember) this.#held = this.pipe.hold();
   }
 
-  /** Whether the other side may have acted on a message. A side that refuses the greeting ignores all messages behind it. */
+  /**
+   * Whether the other side may have acted on any message sent on this connection. That is not so if the messages were
+   * still buffered for the handshake, or if the other side refused the handshake, because it then ignores all that
+   * follows.
+   */
   get mayHaveArrived(): boolean {
     return this.pipe.reached && this.#held === undefined && (this.isAdmitted || !this.#refused);
   }
 
-  /** Whether the other side has accepted this side's greeting, as far as this side knows. */
+  /** Whether the other side has accepted this side's handshake, as far as this side knows. */
   get isAdmitted(): boolean {
     return this.isGreeted && !this.#isProofOpen;
   }
@@ -127,7 +153,10 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     return hello;
   }
 
-  /** Sends a frame as soon as the other side has proven who it is, if it must. */
+  /**
+   * Sends a message, preceded by the owner's current `markers` if this connection has not carried them yet. If the
+   * other side still has to prove that it is a member, the message is buffered until it has.
+   */
   send(clusterId: bigint, envelope: Envelope): SendResult {
     const markers = this.owner.markers?.();
     if (markers !== this.#sentMarkers && (this.side === "opener" || this.hello.role === "member")) {
@@ -149,7 +178,8 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
   reply(requestId: number, message: Message): void {
     const result = this.#send(requestId, message);
     if (result !== "full" && result !== "too-large") return;
-    // This side answers only gossip, and the other would close the connection over a failure from it.
+    // The side that opened the connection replies only to gossip. It must not send an error response instead, because
+    // the other side does not allow that message here, and would close the connection.
     if (this.side === "opener") return;
     // Send a failure instead. Otherwise the other side would wait until its deadline and consider this node
     // unreachable.
@@ -158,7 +188,7 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     if (this.#send(requestId, { kind: "failed", failure }) !== "taken") this.owner.replyLost(this, result);
   }
 
-  /** Sends the reason, then closes the connection. */
+  /** Refuses the other side's handshake: sends it the reason, then closes the connection. */
   refuse(refusal: string): void {
     const reason = this.owner.causeOf?.(this, refusal) ?? refusal;
     this.owner.refused(this, reason, true);
@@ -166,7 +196,10 @@ export class Session<P extends Pipe> implements Link, PipeHandler {
     this.pipe.end(reason);
   }
 
-  /** Ends the connection because this node stops, and tells the other side which of its requests had no effect (I913). */
+  /**
+   * Ends the connection because this node is stopping. It first tells the other side which request it has read last, so
+   * that the other side knows that later ones had no effect (I913).
+   */
   leave(): void {
     if (this.side === "acceptor" && this.pipe.open) {
       if (!this.isGreeted) this.#say({ kind: "refused", reason: STOPPING });

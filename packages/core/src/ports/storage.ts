@@ -1,4 +1,7 @@
-/** The storage port: bytes by (partition, hash, key), a sorted set beside them, atomic batches, and a callback when a batch is durable. */
+/**
+ * The storage port: records stored by (partition, hash, key), a sorted index next to them, atomic batches, and a
+ * callback when a batch is durable.
+ */
 import type { Span } from "../ordering/span.js";
 
 /** Identifies a record. `key` is `bucket/key` in UTF-8; records of a partition are ordered by hash. */
@@ -19,9 +22,9 @@ export interface StoredRecord extends RecordKey {
 export interface IndexMarks {
   /** 64 bits: a hash of the record's content. */
   readonly digest: bigint;
-  /** 0 to 255. */
+  /** One byte for the caller's own use, from 0 to 255. */
   readonly mark: number;
-  /** 0 to 65,535. */
+  /** A number for the caller's own use, from 0 to 65,535. A scan can be restricted to records with certain tags. */
   readonly tag: number;
 }
 
@@ -31,20 +34,22 @@ export interface IndexEntry extends IndexMarks {
 }
 
 /**
- * Why a write may use the space that an engine keeps free on a full disk. A filling disk refuses them in this order:
- * - `tombstone`: it deletes data, but may be larger than what it replaces, and there can be any number of them.
- * - `fact`: the node needs it to follow its cluster, and such writes are few. Metadata has this rank.
- * - `removal`: it adds nothing to the live data. Writes without a value have this rank.
- * - `start`: the record of a start or a stop.
+ * A storage engine reserves some space on a nearly full disk. This says why a write may use that reserve. As the disk
+ * fills further, the kinds are refused in this order:
+ *
+ * - `tombstone`: the write deletes data, but may be larger than what it replaces, and there can be any number of them.
+ * - `fact`: the node needs the write to keep up with its cluster, and such writes are few. Metadata has this rank.
+ * - `removal`: the write adds nothing to the live data. Writes without a value have this rank.
+ * - `start`: the write records that the node has started or stopped.
  */
 export type Reserve = "tombstone" | "fact" | "removal" | "start";
 
-/** `value: undefined` removes. */
+/** A write of one record. If `value` is undefined, it removes the record. */
 export interface RecordWrite extends RecordKey, Partial<IndexMarks> {
   readonly value: Uint8Array | undefined;
-  /** The record will hardly be read, so the storage need not hold it in memory. */
+  /** A hint that the record will rarely be read, so the storage need not cache it in memory. */
   readonly isCold?: true;
-  /** Lets the value into the space that an engine keeps free on a full disk. */
+  /** Allows this write to use the space that the engine reserves on a nearly full disk, and says why. */
   readonly reserve?: Reserve | undefined;
 }
 
@@ -59,10 +64,16 @@ export interface MetaWrite {
  * is not empty, and its first byte is below 255. The caller must not change the bytes afterwards.
  */
 export interface EntryChanges {
-  /** These go first. They need not be there, and added ones may be. */
+  /**
+   * The entries to remove from the sorted index. They are removed before `added` is applied. It is no error to remove
+   * an entry that is absent, or to add one that is present.
+   */
   readonly removed: readonly Uint8Array[];
   readonly added: readonly Uint8Array[];
-  /** They are part of a build, which must not use the space that an engine keeps free on a full disk. */
+  /**
+   * Whether these changes are part of building a whole index. They must not use the space that the engine reserves on a
+   * nearly full disk.
+   */
   readonly isBulk?: boolean;
 }
 
@@ -72,34 +83,43 @@ export interface Batch {
   readonly records?: readonly RecordWrite[];
   readonly entries?: EntryChanges | undefined;
   /**
-   * The caller has handled the result of {@link Storage.losses}. Once this batch is durable, these losses are not
-   * reported again.
+   * Acknowledges that the caller has handled the result of {@link Storage.losses}. Once this batch is durable, these
+   * losses are not reported again.
    */
   readonly heard?: true;
   readonly meta?: readonly MetaWrite[];
-  /** The rank of the whole batch on a full disk, in place of the one that follows from its parts. */
+  /**
+   * Allows the whole batch to use the space that the engine reserves on a nearly full disk. It overrides the rank that
+   * would follow from the batch's parts.
+   */
   readonly reserve?: Reserve | undefined;
 }
 
 /**
- * `full`: the disk is full. Nothing of the batch was written, and reads still work. All batches that were applied while it
- * was visible fail with it, because they may have been computed from it. A batch that is refused before `apply` returns was
- * never visible, and fails alone.
+ * Why a batch could not be made durable.
  *
- * `failed`: a flush failed. The batch
- * may or may not be on disk, the store accepts no more writes, and only a restart can tell what is durable.
+ * `full`: the disk is full. Nothing of the batch was written, and reads still work. All batches that were applied while
+ * it was visible to reads fail with it, because they may have been computed from it. A batch that is refused before
+ * `apply` returns was never visible, and fails alone.
+ *
+ * `failed`: an fsync failed. The batch may or may not be on disk, the store accepts no more writes, and only a restart
+ * can tell what is durable.
  */
 export type StorageError = "full" | "failed";
 
-/** `damaged`: there is or was a record, but it can't be read. Never treat that as absence. */
+/**
+ * The result of reading a record. `damaged` means that there is or was a record, but it can't be read. Never treat that
+ * as absence.
+ */
 export type ReadOutcome =
   | { readonly kind: "found"; readonly value: Uint8Array }
   | { readonly kind: "absent" }
   | { readonly kind: "damaged" };
 
 /**
- * Durable data that was lost without a trace of which: any record or metadata may be missing, or older than the lost
- * version. (A damaged record whose key is known is not reported here; reading it returns `damaged`.)
+ * Says whether durable data was lost in a way that does not show which keys are affected. If `records` is true, any
+ * record may be missing or outdated, and `facts` says the same of the metadata. (A damaged record whose key is known is
+ * not reported here. Reading it returns `damaged`.)
  */
 export interface Losses {
   readonly records: boolean;
@@ -108,7 +128,10 @@ export interface Losses {
 
 export const NO_LOSSES: Losses = { records: false, facts: false };
 
-/** Which records a scan is for. It need not visit others, so an engine with an index does not read them. */
+/**
+ * Restricts a scan to records with certain tags. It is only an optimization: an engine with an index can skip other
+ * records without reading them, but may also visit them.
+ */
 export interface ScanFilter {
   readonly tag: (tag: number) => boolean;
 }
@@ -122,7 +145,7 @@ export interface Scanned {
    * partition may be among the others.
    */
   readonly hashes?: readonly bigint[];
-  /** The tag for each of those hashes, if the engine knows them. */
+  /** The index tag (`IndexMarks.tag`) of each damaged record in `hashes`, if the engine knows the tags. */
   readonly tags?: readonly number[];
 }
 
@@ -132,11 +155,14 @@ export interface Scanned {
  * so the callback of an empty batch means that all earlier batches are durable.
  */
 export interface Storage {
-  /** `isUncached`: the engine neither uses nor fills a cache of its own, so that damage in its files shows. */
+  /**
+   * Reads one record. With `isUncached`, the engine neither uses nor fills its own cache, so that the read reveals
+   * damage in its files.
+   */
   get(key: RecordKey, done: (outcome: ReadOutcome) => void, isUncached?: boolean): void;
   /**
-   * The record's value if it lies in memory, where it was verified when it came there; valid until the storage is used
-   * again. Undefined if only {@link Storage.get} can tell.
+   * Reads a record synchronously if it is cached in memory, where it was verified on loading. The bytes are valid only
+   * until the next call to the storage. Returns undefined if the caller must use {@link Storage.get}.
    */
   peek?(key: RecordKey): Uint8Array | "absent" | undefined;
   /**
@@ -161,23 +187,31 @@ export interface Storage {
     done: (result: Scanned) => void,
   ): void;
   /**
-   * The first entries of a span, in its direction: `limit` of them, which is at least 1, unless the span has fewer. Changes
-   * during the read may or may not show. The caller must not change the bytes. Undefined means "don't know".
+   * Reads entries of the sorted index: the first `limit` in the span, in its direction, or all if it has fewer. `limit`
+   * must be at least 1. Changes during the read may or may not show. The caller must not change the bytes. `done` gets
+   * undefined if the engine cannot tell which entries there are.
    */
   range(span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void;
   /**
-   * Rises when the engine finds its order damaged, and empties it. An order is lost whole or not at all, also between two
-   * starts. So an entry can vouch for those that were added before it (I557).
+   * A counter that rises whenever the engine finds its sorted index damaged, and empties it. The index is lost entirely
+   * or not at all, also across a restart. So if an entry is present, all entries added before it are too, and an entry
+   * can serve as a mark of how far a build has come (I557).
    */
   readonly orderLosses: number;
-  /** The storage copies the bytes that it needs before this returns, so that the caller may reuse them. */
+  /**
+   * Writes a batch atomically, and calls `done` when it is durable or has failed. The storage copies the bytes that it
+   * needs before this returns, so that the caller may reuse them.
+   */
   apply(batch: Batch, done: (error: StorageError | undefined) => void): void;
   /** Whether the disk would take a value of this size now. Undefined if only a write can tell. */
   hasRoom?(bytes: number): boolean | undefined;
   getMeta(name: string, done: (outcome: ReadOutcome) => void): void;
   /** Visits the metadata entries whose name starts with `prefix`, ordered by name. */
   scanMeta(prefix: string, visit: (name: string, value: Uint8Array) => void, done: () => void): void;
-  /** The losses found when the store was opened, now or earlier, and not acknowledged since (see `Batch.heard`). */
+  /**
+   * Reports the data losses that were found when the store was opened, this time or earlier, and that were not
+   * acknowledged since (see `Batch.heard`).
+   */
   losses(done: (losses: Losses) => void): void;
   /** Waits until all applied batches are durable, then releases the files. */
   close(done: () => void): void;
@@ -187,7 +221,7 @@ export const HASH_MAX = 0xffff_ffff_ffff_ffffn;
 export const MARK_MAX = 0xff;
 export const TAG_MAX = 0xffff;
 
-/** The index marks of a write; missing ones are 0. */
+/** The values that the store's index keeps for a written record, with 0 for each that the write leaves out. */
 export function marksOf({ digest = 0n, mark = 0, tag = 0 }: Partial<IndexMarks>): IndexMarks {
   return { digest, mark, tag };
 }
