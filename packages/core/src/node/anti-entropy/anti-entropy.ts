@@ -17,7 +17,7 @@ import { ExchangeService, type ExchangeQuestion } from "./exchange-service.js";
 import { ExchangeStore, type ExchangeStoreOptions } from "./exchange-store.js";
 import { Exchange, type Ending, type ExchangeParts } from "./exchange.js";
 
-/** How often to check whether a member has returned or an exchange is due. */
+/** How often to check whether a member has come back up, or a comparison of Merkle trees is due. */
 const LOOK_MS = 250;
 
 /** A repair that an operator has requested: one exchange with each other owner. */
@@ -51,7 +51,7 @@ export class AntiEntropy {
   #current: Exchange | undefined;
   #requested: RequestedRepair | undefined;
   #nextRoundMs: number;
-  /** The number of finished exchanges that this node began. */
+  /** The number of finished comparisons of Merkle trees (exchanges) that this node has begun. */
   #exchanges = 0;
   #finishedAt = 0;
   keysRepaired = 0;

@@ -54,7 +54,10 @@ export class Exchange {
   #partitions: PartitionSet;
   /** True until the two sides' checksums over all shared partitions are known to differ. */
   isComparing = true;
-  /** The number of keys that differed in both comparisons, and how many of them were changed on this node. */
+  /**
+   * `differing` counts the keys that still differed when they were compared a second time. `repairedHere` counts those
+   * whose state the repair has changed on this node.
+   */
   differing = 0;
   repairedHere = 0;
 
@@ -153,8 +156,8 @@ export class Exchange {
   }
 
   /**
-   * Gives the keys that still differ after a pause. The others differed only because they were being written, and need
-   * no repair (I47). Undefined if the other side does not answer.
+   * Returns the keys that still differ after a pause. The others differed only because they were being written, and
+   * need no repair (I47). Undefined if the other side does not answer.
    */
   *#compareAgain(found: readonly Difference[]): Task<Difference[] | undefined> {
     const { environment, store } = this.#parts;

@@ -20,7 +20,7 @@ export interface IndexCheckOptions {
   readonly environment: Environment;
   readonly storage: Storage;
   readonly replica: Replica;
-  /** Called when the hash tree of a partition may be wrong. */
+  /** Called when the Merkle tree of a partition may be wrong. */
   readonly onMismatch: (partition: number) => void;
 }
 

@@ -37,7 +37,7 @@ export class Scrub {
   #hasPosition = false;
   /** Whether a record in the previous step of the scrub lacked one of its entries in the sorted index. */
   #wasLacking = false;
-  /** The number of records read. */
+  /** The number of records that the scrub has read. */
   records = 0;
 
   constructor(options: ScrubOptions, scope: Scope) {

@@ -84,8 +84,8 @@ export class TreeKeeper implements TreesToKeep {
   }
 
   /**
-   * The owners of partitions may have changed: builds the missing trees, and drops those of partitions that other
-   * members own now.
+   * Called when the owners of partitions may have changed. Builds the missing trees, and drops those of partitions that
+   * this node no longer owns.
    */
   placementsChanged(partitions: number): void {
     const { forest, isOwned } = this.#options;
@@ -188,7 +188,8 @@ export class TreeKeeper implements TreesToKeep {
     this.#building = partition;
     forest.begin(partition, node);
     let damaged = 0;
-    // The tree may be dropped during a step: it will be built again, or another member owns the partition now.
+    // Stop if the tree was dropped during a step. Either it will be built again from the beginning, or this node no
+    // longer owns the partition.
     for (let step; (step = yield* walk.next()) && forest.isBuilding(partition);) {
       damaged += step.damage.damaged;
       if (step.next === undefined) this.#finish(build, damaged);

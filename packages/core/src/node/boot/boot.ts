@@ -106,7 +106,7 @@ export class Boot {
     if (this.#check.isOpen) actors.doubt(provisionalBirth(rng.fork("births").float()));
   }
 
-  /** Whether it is still possible that the data folder is an old copy. */
+  /** Whether it is still possible that the data directory is an old copy. */
   get isInQuestion(): boolean {
     return this.#check.isOpen;
   }

@@ -48,7 +48,10 @@ export class CloneCheck {
   readonly #options: CloneCheckOptions;
   /** The members that have responded that they know of no later start of this node. */
   readonly #confirmed = new Set<string>();
-  /** Members that claim to know of a later start. */
+  /**
+   * The members that claim to know of a later start of this node, which would mean that its data directory is an old
+   * copy.
+   */
   readonly #claiming = new Set<string>();
   readonly #asked = new Set<string>();
   readonly #answered = new Set<string>();
@@ -75,7 +78,7 @@ export class CloneCheck {
     return this.#isConfirmed;
   }
 
-  /** Whether it is still possible that the folder is an old copy. */
+  /** Whether it is still possible that the data directory is an old copy. */
   get isOpen(): boolean {
     return this.#open;
   }
@@ -144,7 +147,7 @@ export class CloneCheck {
     );
     this.#open = this.#isHearing = false;
     this.#countConfirmations();
-    // If there is no other member, no answer can come, and the next start asks about this one too.
+    // If there is no other member, the start does not count as confirmed, so the next start asks about this one too.
     onOver(this.#isConfirmed && others().length > 0);
   }
 

@@ -82,7 +82,7 @@ export class FastReads<O extends Order> {
   readonly copies = new CopyPool();
   /** The hashes of keys whose replicas had different states in a read, and that are waiting to be checked again. */
   readonly #differing = new Set<bigint>();
-  /** When a read last asked all owners, and how many have begun since. */
+  /** When a read last asked all owners. `#readsSince` counts the reads that have begun since. */
   #askedAllAtMs = -Infinity;
   #readsSince = 0;
 

@@ -65,7 +65,10 @@ export class FastWrites {
     this.#writer = new Writer(options.states.primitives.text, 4_096);
   }
 
-  /** Returns the state after the write, which must then be stored at once. Undefined if only the general path can compute it. */
+  /**
+   * Computes the key's state after the write, which the caller must store synchronously. Returns undefined if only the
+   * general path can compute it.
+   */
   write(
     request: Pick<Request, "key" | "wantsContext" | "startedAtMs">,
     version: Version,

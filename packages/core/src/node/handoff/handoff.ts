@@ -148,7 +148,10 @@ export class Handoff {
     }
   }
 
-  /** Delivers one member's hints, oldest first and several at a time. After a failure, the rest waits for a later pass. */
+  /**
+   * Delivers one member's hints, oldest first and several at a time. After a failure, the remaining hints wait for a
+   * later attempt.
+   */
   *#deliverAll(instance: number, destinationOf: (hint: QueuedHint) => string | undefined): Task<HandedOver> {
     const { environment, hints, scope } = this.#options;
     const ended = new Signal();

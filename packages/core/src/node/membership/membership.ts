@@ -52,7 +52,7 @@ export interface MembershipOptions {
   readonly onRing: (ring: Ring) => void;
   /** Called when a member reports the digest of its assignments. */
   readonly onAssignments: (name: string, digest: bigint) => void;
-  /** Another process gossips with this node's instance id: this node must stop. */
+  /** Called when another process gossips with this node's instance id. This node must then stop. */
   readonly onRival: () => void;
   /**
    * Called when other members believe that this node has been started `boot` times, although that claim does not come
@@ -135,8 +135,8 @@ export class Membership {
     const former = this.memberTable.addressOfInstance(identity.instance)?.address;
     this.#started = true;
     this.#addresses = addresses;
-    // Only gossiped for now. The disk keeps the address that the other members know, until one of them has learned the
-    // new one.
+    // The new address is gossiped, but not stored yet. The disk keeps the address that the other members know, until
+    // one of them has been in contact.
     store.say(facts.addressKey, this.#ownAddressFact());
     if (environment.access.memberKey !== undefined && store.gossip.get(identity.instance, facts.proofKey) === undefined)
       store.publish(facts.proofKey, facts.YES, () => {});
@@ -232,7 +232,9 @@ export class Membership {
     return clock.aheadMs(name === environment.self ? undefined : (this.memberTable.instanceOf(name) ?? 0));
   }
 
-  /** Whether a member that was running before this node's start has sent it the time. */
+  /**
+   * Whether this node has adopted the cluster's time from a member that was already running before this node's start.
+   */
   get wasTimeTold(): boolean {
     return this.#options.clock.wasTold;
   }
@@ -307,7 +309,7 @@ export class Membership {
     return answer;
   }
 
-  /** Gossips soon with several members, before the next round, because others wait for this news. */
+  /** Starts an extra gossip round with several members shortly, for news that others are waiting for. */
   spread(): void {
     this.#rounds.spread();
   }
@@ -348,8 +350,8 @@ export class Membership {
   }
 
   /**
-   * Says why a connection is refused; undefined if it is accepted. A member must be a current instance. Joiners and
-   * clients are always accepted.
+   * Returns why an incoming connection is refused, or undefined if it is accepted. A member is refused if its instance
+   * was removed or replaced, or is this node's own. Joining nodes and clients are always accepted.
    */
   admit(hello: Hello): string | undefined {
     const { identity } = this.#options.environment;
@@ -422,7 +424,8 @@ export class Membership {
     if (this.#started) this.#countClocks();
     this.#ringStatus.report();
     this.spread();
-    // Before `start` the node cannot use a ring. `start` then passes on the current one.
+    // Before `start` is called, the node cannot use a ring yet, so it is not notified. It takes the current ring when
+    // it starts.
     if (this.#started) this.#options.onRing(ring);
   }
 

@@ -65,7 +65,7 @@ export class SiteNames {
     return JSON.stringify({ ...mergeSettingsOf(merging), sites });
   }
 
-  /** Whether the link's other site passes on the writes of further sites. */
+  /** Whether the site at the other end of the link is itself linked to further sites, and passes on their writes. */
   hasSitesBehind({ id }: SiteLink): boolean {
     this.#relaying ??= new Set([...this.#known.values()].flatMap(({ fact }) => (fact.hops > 1 ? fact.link : [])));
     return this.#relaying.has(id);

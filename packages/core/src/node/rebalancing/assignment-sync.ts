@@ -38,7 +38,10 @@ export class AssignmentSync {
   readonly #options: AssignmentSyncOptions;
   /** The members whose gossiped digest of their assignments differs from this node's, with that digest. */
   readonly #differing = new Map<string, bigint>();
-  /** Whether gossip has shown a difference, or a request has ended, since `run` last chose a member. */
+  /**
+   * Whether `run` must look again for a member to ask for its assignments, because gossip has shown a difference, or a
+   * request has ended, since it last chose one.
+   */
   #isDue = false;
   readonly #becameDue = new Signal();
 
@@ -61,7 +64,7 @@ export class AssignmentSync {
         yield* sleep(environment.clock, SYNC_DOWN_MS, "members with other assignments, which seem down");
       this.#isDue = false;
       const next = members.find(isUp);
-      // In a task of its own, so that a member that does not answer delays no request to the others.
+      // The request runs as a separate task, so that a member that does not respond delays no request to the others.
       if (next !== undefined) scope.start(this.#fetch(...next), () => this.#syncSoon());
     }
   }
@@ -152,7 +155,8 @@ export class AssignmentSync {
     if (reply.kind !== "owners-synced") return yield* noteFailure(`no assignments from ${name} (${reply.kind})`);
     const isKept = yield* wait<boolean>((done) => table.take(this.#decode(reply.records), done));
     if (!isKept) return yield* noteFailure(`the assignments from ${name} could not be stored`);
-    // The member has sent all that this node lacked. If it has gossiped another digest meanwhile, there is a new difference.
+    // The member has sent all that this node lacked, so it need not be asked again, unless it has gossiped a different
+    // digest meanwhile.
     if (this.#differing.get(name) === digest) this.#differing.delete(name);
   }
 

@@ -63,7 +63,10 @@ export class Rebalancing {
     jobs.add("copy sweeper", this.sweeper.retry());
   }
 
-  /** Must be called at the start, and when the ring has changed. */
+  /**
+   * Tells all parts of rebalancing about the current ring. Must be called at the start, and whenever the ring has
+   * changed.
+   */
   ringChanged(): void {
     const { environment, placements } = this.#options;
     this.#hasRing = true;

@@ -78,7 +78,9 @@ export class CopyCheck {
     return majority(placements.of(partition).named.reads.length);
   }
 
-  /** Gives the copies that the owner has on disk: those that it confirms, and those that it is then sent and stores. */
+  /**
+   * Returns the copies that the owner has on disk: those that it confirms, and those that it is then sent and stores.
+   */
   *#offer(owner: string, partition: number, copies: Copies): Task<ReadonlySet<ForeignCopy>> {
     const { budget } = this.#options;
     const isConfirmed = yield* this.#verify(owner, partition, copies);

@@ -37,7 +37,8 @@ export interface DepartureOptions {
   /** Called when this member has left, so that the process may end. */
   readonly onDeparted: () => void;
   /**
-   * Called when the data folder belongs to a member that had already left before this start, and the others know that.
+   * Called when the data directory belongs to a member that had already left before this start, and the others know
+   * that.
    */
   readonly onLeftBefore: () => void;
 }
@@ -87,7 +88,7 @@ export class Departure {
     this.#scope.start(this.#announce(environment.clock.monotonicMs()), onLeftBefore);
   }
 
-  /** Another member has refused this node because it has left. */
+  /** Called when another member has refused this node's connection because this node has left the cluster. */
   refused(): void {
     this.#wasRefused = true;
   }

@@ -103,7 +103,7 @@ export class ParticipantCalls {
     }
   }
 
-  /** Stores this node's own proposals, and gives whether they are on disk. */
+  /** Stores this node's own proposals, and returns whether they are on disk. */
   *propose(proposed: readonly PartitionAssignment[]): Task<boolean> {
     const { environment, memberTable, table } = this.#parts;
     const { version } = memberTable.ring;

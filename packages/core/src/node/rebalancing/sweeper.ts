@@ -22,7 +22,7 @@ const RETRY_MIN_MS = 500;
 const RETRY_MAX_MS = 8_000;
 
 export interface SweeperOptions extends CopyCheckOptions {
-  /** A copy that a hint needs must remain until an owner has it. */
+  /** This node's hints. A copy for which there is a hint must not be deleted until the hint has been delivered. */
   readonly hints: Pick<Hints, "queue" | "areExpectedIn">;
 }
 
@@ -187,7 +187,9 @@ export class Sweeper {
     this.#morePostponed.wake();
   }
 
-  /** Whether other members own the partition. As long as its assignment is unknown (epoch 0), nothing may be deleted. */
+  /**
+   * Whether other members own the partition. As long as its assignment is unknown (epoch 0), nothing may be deleted.
+   */
   #isForeign(partition: number): boolean {
     const { placements } = this.#options;
     return !placements.isOwner(partition) && placements.of(partition).epoch > 0;

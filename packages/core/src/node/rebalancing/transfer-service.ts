@@ -81,7 +81,7 @@ export class TransferService {
   }
 
   /**
-   * Gives the states with these hashes. Damaged records are left out: the other node also merges from the other
+   * Returns the states with these hashes. Damaged records are left out: the other node also merges from the other
    * owners, and one of them has the state.
    */
   *#pull({ partition, hashes, bytesMax }: MessageOf<"pull">): Task<Message> {

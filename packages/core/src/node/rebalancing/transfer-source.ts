@@ -47,7 +47,7 @@ export interface TransferOptions {
 }
 
 export class TransferSource {
-  /** The number of keys that were compared, out of `total`. */
+  /** `done` is the number of the source's keys that were compared so far, out of `total`. */
   done = 0;
   total = 0;
   /** All keys below this hash were merged. */
@@ -96,7 +96,7 @@ export class TransferSource {
     return entries.every(({ hash }) => hash >= this.fromHash && partitionOf(hash, partitions) === this.partition);
   }
 
-  /** Gives the hashes of the page's keys that this node lacks, or has in another state. */
+  /** Returns the hashes of the page's keys that this node lacks, or has in another state. */
   *#compare(page: Page, toHash: bigint): Task<bigint[]> {
     const { placements, storage } = this.parts;
     // A damaged record keeps its digest in the index, so it would not be fetched here. Normally it is repaired later
@@ -105,7 +105,8 @@ export class TransferSource {
     const isOnlyOwner = placements.ring.owners(this.partition).length === 1;
     const held = new Map<bigint, bigint>();
     const note = ({ hash, digest }: IndexEntry): boolean => {
-      // Two keys have the same hash but different digests. 0 equals neither digest, so both are fetched.
+      // If two keys here have the same hash, it is unclear which digest to compare. 0 matches no digest, so both keys
+      // are fetched.
       held.set(hash, held.has(hash) ? 0n : digest);
       return true;
     };
@@ -119,7 +120,10 @@ export class TransferSource {
     return [...wanted];
   }
 
-  /** Pulls and merges the states with these hashes. The source ends a reply at `PULL_BYTES_MAX`, so this may take several. */
+  /**
+   * Pulls and merges the states with these hashes. The source ends a reply at `PULL_BYTES_MAX`, so this may take
+   * several.
+   */
   *#fetch(differing: readonly bigint[]): Task<boolean> {
     const { placements, budget } = this.parts;
     const { partition } = this;

@@ -26,7 +26,7 @@ import { TransferSource, type TransferSourceParts } from "./transfer-source.js";
  */
 const SYNCED_AT_ONCE = 16;
 
-/** A partition that is being merged. */
+/** A partition whose data this node is copying from other members, and merging into its own. */
 interface Merge {
   readonly partition: number;
   /**
@@ -95,8 +95,8 @@ export class Transfers {
   }
 
   /**
-   * The owners of these partitions may have changed: starts to merge those that this node owns and has not merged, and
-   * forgets those that it does not own any more.
+   * Called when the owners of these partitions may have changed. Starts to merge those that this node owns and has not
+   * merged, and forgets those that it no longer owns.
    */
   placementsChanged(partitions: Iterable<number>): void {
     const { placements, synced } = this.#options;
@@ -230,8 +230,8 @@ export class Transfers {
     const record = table.record(partition);
     const merge = this.#merges.get(partition);
     if (record.phase === COPYING && !record.from.includes(environment.self)) {
-      // A new owner waits until the author tells it to start. If it has started, it no longer waits for sources that
-      // were removed from the cluster.
+      // A new owner does not start to fetch the partition here, but in `begin`, when the member that drives the change
+      // says so. If it has started, it stops waiting for sources that were removed from the cluster.
       if (merge !== undefined && merge.epoch !== record.epoch) this.#dropMerge(partition);
       this.#narrow(partition, memberTable.isCounted);
     } else if (!synced.has(partition)) {

@@ -87,7 +87,10 @@ export class DotSearch {
     return receipts.some(isApplied) || this.#options.receiptService.searches.has(key, id);
   }
 
-  /** The ids under which an earlier attempt may have left its receipt. */
+  /**
+   * The operation ids under which an earlier attempt may have left its deduplication record. Shortly after an upgrade
+   * from release 0.2, they include the id that this release gave the write.
+   */
   idsOf(operation: Named): Uint8Array[] {
     const alias = this.#aliasOf(operation);
     return alias === undefined ? [operation.id] : [operation.id, alias.id];

@@ -1,7 +1,7 @@
 /**
- * The writes for which other members have lately asked this replica for deduplication records. A member asks directly before
- * it applies an update from HTTP. So if it fails before it has sent the new version, the other replicas still know that it
- * may have applied that update (decision 106).
+ * The writes for which other members have lately asked this replica for deduplication records. A member asks directly
+ * before it applies an update from HTTP. So if it fails before it has sent the new version, the other replicas still
+ * know that it may have applied that update (decision 106).
  */
 import type { KeyId } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";

@@ -25,7 +25,7 @@ const META_NAME = "boot";
 
 /** What each start of the node stores in the data directory for the next start. */
 export interface BootRecord {
-  /** How often this data folder was started, including this start. */
+  /** How often this data directory was started, including this start. */
   readonly boot: number;
   /** Whether the node was stopped cleanly after this start, so that every dot that it had sent was on disk. */
   readonly clean: boolean;
@@ -75,7 +75,7 @@ export function encodeBoot(primitives: Primitives, record: BootRecord): MetaWrit
   return { name: META_NAME, value: seal(primitives, META_NAME, writer.take()) };
 }
 
-/** Returns the record of the last start, undefined for a new folder, or "damaged". */
+/** Returns the record of the last start, undefined for a new data directory, or "damaged". */
 export function decodeBoot(primitives: Primitives, outcome: ReadOutcome): BootRecord | undefined | "damaged" {
   if (outcome.kind === "absent") return undefined;
   const bytes = outcome.kind === "found" ? unseal(primitives, META_NAME, outcome.value) : undefined;
@@ -190,7 +190,10 @@ export class Actors {
     this.#mayHaveTwin = false;
   }
 
-  /** A lifetime that no key has had. It remains the next one until `take` is called. */
+  /**
+   * A new lifetime (the identity under which this node creates dots for one key) that no key has had yet. The same one
+   * is returned until `take` is called.
+   */
   get next(): LifetimeMark {
     return { boot: this.boot, birth: this.#births + 1 };
   }

@@ -74,7 +74,10 @@ export class DeletedBuckets {
     return left.length === 0 ? undefined : this.states.encode({ siblings: left, vector });
   }
 
-  /** {@link remainsOf} for a state with its digest. */
+  /**
+   * Removes the versions that a bucket's deletion covers from a state, like {@link remainsOf}, and updates the state's
+   * digest.
+   */
   copyLeft<T extends Copy>(key: KeyId, copy: T | undefined): T | undefined {
     const body = copy && this.remainsOf(key.id, copy.body);
     if (copy === undefined || body === undefined) return undefined;

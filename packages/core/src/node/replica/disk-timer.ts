@@ -26,7 +26,10 @@ export class DiskTimer {
     return Math.max(this.#tookMs / 2 ** ((nowMs - this.#endedAtMs) / HALF_LIFE_MS), nowMs - (this.#begunAtMs ?? nowMs));
   }
 
-  /** Returns whether the operation is timed. If so, call {@link end} after it. */
+  /**
+   * Starts to time an operation, unless another one is being timed. If this returns true, call {@link end} when the
+   * operation has finished.
+   */
   begin(): boolean {
     if (this.#begunAtMs !== undefined) return false;
     this.#begunAtMs = this.clock.monotonicMs();

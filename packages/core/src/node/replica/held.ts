@@ -46,7 +46,7 @@ export interface Change extends Omit<LocalRecord, "digest"> {
 
 export interface Discarding extends Replacing {
   readonly before: readonly Sibling[];
-  /** The write's last version. */
+  /** The last version that the discarding write has created. */
   readonly by: Sibling;
 }
 

@@ -1,4 +1,4 @@
-/** What the store's index keeps of a record, so that hash trees and counts of keys need not read it. */
+/** What the store's index keeps of a record, so that Merkle trees and counts of keys need not read it. */
 import { NO_DIGEST } from "../../merkle/sum.js";
 import { MARK_MAX } from "../../ports/storage.js";
 import type { LocalRecord } from "../../replication/record.js";

@@ -14,7 +14,10 @@ import { isTombstone, type CountedKey, type PartitionStats } from "./partition-s
 import type { Replica } from "./replica.js";
 import type { States } from "./states.js";
 
-/** The delay before a wrong count is repeated, so that several partitions are counted together. */
+/**
+ * The delay before a partition whose count may be wrong is counted again, so that several such partitions are counted
+ * together.
+ */
 const RECOUNT_DELAY_MS = 1_000;
 
 export interface KeyCountOptions {

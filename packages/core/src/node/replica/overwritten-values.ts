@@ -323,7 +323,10 @@ export class OverwrittenValues {
     return { partition: this.#partition, hash, key: Uint8Array.of(slot), value: undefined };
   }
 
-  /** Returns how many values it has removed. */
+  /**
+   * Removes a batch of saved values that are older than `lwwHistoryMs`, or whose removal a full disk has refused.
+   * Returns how many it has removed.
+   */
   #removeOld(): number {
     const { clock, settings } = this.#options.environment;
     const records = this.#refused

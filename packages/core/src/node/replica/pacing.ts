@@ -1,4 +1,7 @@
-/** Lets a task walk over many of this node's records or entries in short steps, so that requests are served meanwhile (I413). */
+/**
+ * Lets a task walk over many of this node's records or entries in short steps, so that requests are served meanwhile
+ * (I413).
+ */
 import { sleep, wait, type Task } from "../../base/task.js";
 import { cutBehind, isEmpty, restOf, type Span } from "../../ordering/span.js";
 import type { Clock } from "../../ports/clock.js";
@@ -12,7 +15,7 @@ import { scanStep, STEP, type HashStep, type ScanPace, type Visited } from "./sc
 export interface Steps<Step> {
   /** Runs the next step of the scan, and returns its result. Returns undefined when the scan is finished. */
   next(): Task<Step | undefined>;
-  /** Ends the walk early, after the pause for its last step. */
+  /** Ends the scan early. It still takes the pause that is due after the last step. */
   end(): Task;
 }
 

@@ -150,7 +150,7 @@ export class PartitionStats {
     this.#tallies.set(partition, tally);
   }
 
-  /** The record of a key has changed. `before` or `after` is undefined if there is no record. */
+  /** Updates the counts after a key's record has changed. `before` or `after` is undefined if there is no record. */
   changed({ partition, hash, id }: KeyId, before: StateOutline | undefined, after: StateOutline | undefined): void {
     if ((before && isTombstone(before)) === (after && isTombstone(after))) return;
     const bucket = this.#buckets.countedAs(id);

@@ -301,8 +301,8 @@ export class RecordWriter {
   }
 
   /**
-   * Updates the hash tree. Must be called before the batch is applied: if the store refuses the batch immediately, the
-   * tree must already contain the change that is then undone.
+   * Updates the Merkle tree. Must be called before the batch is applied: if the store refuses the batch immediately,
+   * the tree must already contain the change that is then undone.
    */
   #tellTree(key: KeyId, held: Held, digest: bigint): void {
     const { trees } = this.#options;

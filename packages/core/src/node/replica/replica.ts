@@ -1,5 +1,6 @@
 /**
- * A replica: reads this node's copies of keys, merges states that arrive, and has record-writer.ts store the result (Dynamo §4.3, §4.5).
+ * A replica: reads this node's copies of keys, merges states that arrive, and has record-writer.ts store the result
+ * (Dynamo §4.3, §4.5).
  *
  * Reading, changing and writing a key is one step: changes of one key run one after the other.
  */

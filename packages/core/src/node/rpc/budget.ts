@@ -19,7 +19,9 @@ interface Piece {
   readonly go: () => void;
 }
 
-/** The minimum cost of a piece, because even an empty message causes work on both sides. */
+/**
+ * The fewest bytes that a piece of background work is charged, because even an empty message causes work on both sides.
+ */
 const PIECE_BYTES_MIN = 256;
 
 export class Budget {
@@ -48,8 +50,8 @@ export class Budget {
   }
 
   /**
-   * Calls `go` when this many bytes may be used, possibly before this function returns. The returned function cancels
-   * the piece.
+   * Calls `go` when the budget allows `bytes` of background work, possibly before this function returns. The returned
+   * function cancels the wait.
    */
   spend(kind: BackgroundKind, bytes: number, go: () => void): () => void {
     if (this.scope.isStopped) return () => {};

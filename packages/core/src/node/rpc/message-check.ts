@@ -61,7 +61,10 @@ export class MessageCheck implements ValueChecks {
     this.#options = options;
   }
 
-  /** What is wrong with a message of a member, for the log; undefined if this node may act on it. @throws MalformedError */
+  /**
+   * What is wrong with a message of a member, for the log; undefined if this node may act on it.
+   * @throws MalformedError
+   */
   problemOf(message: Message): string | undefined {
     return descriptors[message.kind].check(message, this);
   }

@@ -69,7 +69,8 @@ export class Peers {
 
   /**
    * Sends the same request to several members. Calls `done` once, when all have replied or the deadline has passed. If
-   * this node is one of them, `answerSelf` gives its answer. The returned function ends the wait, and `done` is not called then.
+   * this node is one of them, `answerSelf` gives its answer. The returned function ends the wait, and `done` is not
+   * called then.
    */
   gather(
     names: readonly string[],

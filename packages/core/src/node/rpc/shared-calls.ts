@@ -93,16 +93,18 @@ export interface SharedCallsOptions<Item, Answer> {
 }
 
 /**
- * Limits for one message; the rest goes into further messages. A frame has a largest size, and a long message would
- * delay others to the same member.
+ * The most requests, and the most bytes, in one shared message. Any more go into further messages, because a frame has
+ * a maximum size, and a long message would delay others to the same member.
  */
 const ASKERS_MAX = 256;
 const BYTES_MAX = 1024 * 1024;
 /** How often the timer checks for missing replies. */
 const TICK_MS = 25;
-/** After this time without a reply, the requests of a call are told that it is slow. */
+/** After this time without a reply, the requests that share a message are told that its receiver is slow. */
 const SLOW_MS = 50;
-/** The timeout that is sent to the owner with each shared message. It is no shorter than this node waits for the reply. */
+/**
+ * The timeout that is sent to the owner with each shared message. It is no shorter than this node waits for the reply.
+ */
 const DEADLINE_MS = 4 * limits.fallbackAfterMs;
 
 const LOAD_OF_RANK = 1_000_000;

@@ -18,7 +18,10 @@ export function ask(
   return waitFor(`${name}'s response to ${message.kind}`, (done) => peers.askWithin(name, message, timeoutMs, done));
 }
 
-/** Sends one request to several members, and waits for all of them until the deadline. `answerSelf` gives this node's own answer. */
+/**
+ * Sends one request to several members, and waits for all of them until the deadline. `answerSelf` gives this node's
+ * own answer.
+ */
 export function gather(
   peers: Pick<Peers, "gather">,
   names: readonly string[],

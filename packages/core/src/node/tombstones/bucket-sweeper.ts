@@ -44,7 +44,7 @@ const REFUSED_PAUSES_MS = [20, 100, 500, 1_000, 2_000];
 
 export class BucketSweeper {
   readonly #options: BucketSweeperOptions;
-  /** The deleted buckets that wait for the next pass. */
+  /** The deleted buckets whose records the next sweep must remove. */
   #due = new Set<string>();
   readonly #added = new Signal();
   readonly #pacing: Pacing;
@@ -114,7 +114,7 @@ export class BucketSweeper {
     if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
     for (const bucket of buckets) {
       if (!isDone) this.#due.add(bucket);
-      // A bucket that was deleted again during the pass is due again.
+      // A bucket that was deleted again during the sweep is not finished, and must be swept again.
       if (!this.#due.has(bucket)) this.#finish(bucket);
     }
     return isDone;

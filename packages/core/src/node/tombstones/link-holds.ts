@@ -17,7 +17,7 @@ const PREFIX = "released/";
 
 /** An estimate, by time alone, of which tombstones the links of a bucket may have released for reaping. */
 export interface Horizon {
-  /** The link that is furthest behind. */
+  /** Of the bucket's links, the one that keeps the oldest tombstones from being reaped. */
   readonly link: SiteLink;
   /**
    * Tombstones that were written after this time are still held by a link. In milliseconds since the epoch, as is

@@ -37,7 +37,10 @@ const RETRY_MS = 1_000;
 export class Notes {
   readonly copies: CopyNotes;
   readonly #options: NotesOptions;
-  /** The blocks that differ from those on disk, each with the number of its last change. */
+  /**
+   * The blocks of partitions whose notes have changes that are not on disk yet, each with the sequence number of its
+   * last change.
+   */
   readonly #unstored = new Map<number, number>();
   #changes = 0;
   #waiting: Noted[] = [];

@@ -16,7 +16,10 @@ import { gather } from "../rpc/waits.js";
 import type { Notes } from "./notes.js";
 import type { QuiescenceService } from "./quiescence-service.js";
 
-/** If members still have older states in flight, they are asked again soon, and then after longer and longer pauses. */
+/**
+ * The shortest and longest pause before a quiescence check asks members again that still have older states in flight.
+ * The pause grows with the time waited.
+ */
 const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 2_000;
 /**

@@ -44,7 +44,10 @@ export class ReapTime {
   #isLoaded = false;
   #savedAtMs = -Infinity;
   #last: { readonly wallMs: number; readonly monotonicMs: number } | undefined;
-  /** By how much the cluster's time has leapt ahead, and for how long this node has run since then. */
+  /**
+   * `#leaptMs` is by how much the cluster's time has jumped ahead without that being accepted yet. `#heldMs` is for how
+   * long this node has run since the jump.
+   */
   #leaptMs = 0;
   #heldMs = 0;
 
@@ -98,7 +101,10 @@ export class ReapTime {
     return wallMs - this.#leaptMs;
   }
 
-  /** Why records are kept that could be removed by the cluster's time; undefined if that time is accepted. */
+  /**
+   * The text for operators that explains why expired records are kept after the cluster's time has jumped ahead.
+   * Undefined if there is no such jump, or it has been accepted.
+   */
   get doubt(): string | undefined {
     if (this.#leaptMs === 0) return undefined;
     const left = durationText(limits.leapHeldMs - this.#heldMs);

@@ -134,7 +134,10 @@ export class Reaper {
 
   // ── Which records ──
 
-  /** The records that are due, in batches of one partition each. */
+  /**
+   * Finds the next tombstones and expired values that are due for removal, and returns them in batches of one partition
+   * each.
+   */
   *#find(): Task<ReapBatch[]> {
     const { time, placements, stats } = this.#options;
     const { owned } = placements;
@@ -255,7 +258,8 @@ export class Reaper {
         for (const each of records) this.#report.waits(partition, each, why);
     });
     for (const batch of batches) this.#keepProven(batch, check);
-    // An owner that had nothing may have received an older state while the check was running.
+    // Ask the owners again if one of them had no record of a key, because it may have received an older state while the
+    // check was running.
     const doubtful = batches.filter(({ hasLackingOwner }) => hasLackingOwner);
     yield* this.#step("ask", doubtful);
   }

@@ -86,7 +86,10 @@ export class BucketFacts {
     return Math.max(NO_STAMP, ...stamps) as Stamp;
   }
 
-  /** Whether a member still publishes settings from before the bucket's deletion. `by`: only this instance counts. */
+  /**
+   * Whether a member still publishes settings from before the bucket's deletion. If `by` is given, only the member with
+   * that instance id is checked.
+   */
   hasOutdated(bucket: string, by?: number): boolean {
     const { resetAt } = this.merged(bucket);
     return this.#of(bucket).some(({ by: author, entry, whole }) => {

@@ -78,7 +78,10 @@ export class Buckets {
    * removed, for as long as an earlier write may be retried.
    */
   readonly #lastDeletedAt = new Map<string, Stamp>();
-  /** For each deleted bucket, {@link deletionsHeard} just after its deletion. */
+  /**
+   * For each deleted bucket, the value that the counter {@link deletionsHeard} had just after this node heard of its
+   * deletion.
+   */
   readonly #heardAs = new Map<string, number>();
   /** For each bucket whose entry is being written to disk, the queue of further edits that wait for that write. */
   readonly #turns = new Map<string, (() => void)[]>();
@@ -127,7 +130,10 @@ export class Buckets {
     return this.#kinds;
   }
 
-  /** The buckets that have indexes. Each change of its settings gives a bucket a new object. */
+  /**
+   * The settings of the buckets that have indexes. Each change of a bucket's settings creates a new object, so callers
+   * can detect changes by comparing references.
+   */
   get indexed(): ReadonlyMap<string, BucketConfig> {
     return this.#indexed;
   }
@@ -215,7 +221,10 @@ export class Buckets {
     return stamp !== undefined && this.#isRecent(stamp) ? stamp : NO_STAMP;
   }
 
-  /** For the item of a table: the buckets of the recently deleted tables with that name, the latest first. */
+  /**
+   * Given the id of an item of a DynamoDB table, returns the buckets of recently deleted tables with the same name, the
+   * most recently deleted first.
+   */
   predecessorsOf(id: Uint8Array): string[] {
     const bucket = this.#names.of(id);
     if (this.#lastDeletedAt.size === 0 || !isTableBucket(bucket)) return [];
@@ -271,7 +280,8 @@ export class Buckets {
       const wholes = this.wholeChangeOf(bucket, { parts });
       const problem = bucketChangeProblem(wholes);
       if (problem !== undefined) return fail("bad-parameter", problem);
-      // A change that names no setting still makes the bucket appear in the list.
+      // A change that names no setting stores the defaults, so that the bucket still appears in the list of configured
+      // buckets.
       const named = entryOf(change, NO_STAMP, 0).settings.size > 0 || entry.settings.size > 0;
       const at = stamp((this.#facts.newestStamp(bucket) + (parts === undefined ? 0 : PART_STAMP_LEAD)) as Stamp);
       const first = entryOf(defaultBucketSettings, (this.#facts.merged(bucket).resetAt + 1) as Stamp, 0);

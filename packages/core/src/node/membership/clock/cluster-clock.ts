@@ -15,7 +15,7 @@ import type { ClockSaid } from "../../../wire/messages.js";
  * the previous reading by up to this much, unless that reading is itself older than this.
  */
 const LATE_MAX_MS = 10_000;
-/** The largest difference in speed between two clocks. */
+/** The largest relative difference in speed that is assumed between two machines' clocks. */
 const DRIFT_MAX = 1 / 1_000;
 
 interface ClockSample {
@@ -60,9 +60,15 @@ export class ClusterClock implements Clock {
    * the live members may be a minority with wrong clocks.
    */
   #isProven = false;
-  /** The offset of the cluster's time according to a member that was already running before this node's start. */
+  /**
+   * The cluster's time minus this machine's monotonic time, according to a member that was already running before this
+   * node's start.
+   */
   #toldMs: number | undefined;
-  /** The offset of this machine's clock when it was last compared with the others. */
+  /**
+   * This machine's wall-clock time minus its monotonic time, when its clock was last compared with the others. A change
+   * shows that the wall clock has been set.
+   */
   #judgedMs = Number.NaN;
   #followsMachine = true;
   #isOff = false;
@@ -130,7 +136,7 @@ export class ClusterClock implements Clock {
    * How far this machine's clock is ahead, if most members differ from it by more than `clockSkewMaxMs`; otherwise 0.
    */
   get offMs(): number {
-    // Notices if the machine's clock has just been set.
+    // The call compares the clocks again if the machine's clock has just been set.
     this.wallMs();
     return this.#isOff ? this.aheadMs() : 0;
   }
@@ -213,7 +219,7 @@ export class ClusterClock implements Clock {
    */
   count(others: readonly number[], members: number): void {
     this.#others = others;
-    // A node that is joining may know no member yet.
+    // A node that is joining may know no member yet. No number of clocks then counts as a majority.
     this.#members = members === 0 ? Infinity : members;
     const counted = new Set(others);
     for (const instance of this.#readings.keys()) if (!counted.has(instance)) this.#readings.delete(instance);
@@ -324,7 +330,7 @@ export class ClusterClock implements Clock {
   }
 }
 
-/** The machine's wall clock as a whole number from 0, also if it shows a time before 1970 or after 2200. */
+/** The machine's wall clock in whole milliseconds since the epoch, clamped to the range from 1970 to 2200. */
 export function wallMsOf(machine: Clock): number {
   return Math.min(Math.max(0, Math.floor(machine.wallMs())), limits.wallMsMax);
 }

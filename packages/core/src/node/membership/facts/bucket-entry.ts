@@ -1,5 +1,5 @@
 /**
- * What one member publishes about a bucket: its settings, each with the stamp of its last change, and its deletion.
+ * What one member publishes about a bucket: its settings, each with the timestamp of its last change, and its deletion.
  * Merging is commutative, associative and idempotent, so changes of different settings never undo each other (I230).
  */
 import { MalformedError, type Reader, type Writer } from "../../../base/bytes.js";
@@ -65,7 +65,10 @@ export function isNewer(a: Omit<Setting, "json">, b: Omit<Setting, "json">): boo
   return a.stamp > b.stamp || (a.stamp === b.stamp && a.by > b.by);
 }
 
-/** The entry in which one change sets these values. Those that are undefined are left out. */
+/**
+ * Returns a bucket entry that has the settings in `values`, all with the same timestamp and author. Values that are
+ * undefined are left out.
+ */
 export function entryOf(values: object, stamp: Stamp, by: number): BucketEntry {
   const named = Object.entries(values).filter(([name, value]) => isSettingName(name) && value !== undefined);
   const settings = new Map(named.map(([name, value]) => [name, { stamp, by, json: JSON.stringify(value) }]));

@@ -50,7 +50,10 @@ export interface FactStoreOptions {
   readonly clock: Pick<Clock, "after">;
 }
 
-/** Durable facts that arrived by gossip and are being written to disk. `done` then uses them. */
+/**
+ * The durable facts of one gossip message, while they are being written to disk. `done` is called afterwards, to act on
+ * them.
+ */
 interface News {
   /** A sequence number, in the order in which the gossip messages arrived. */
   readonly number: number;
@@ -198,7 +201,10 @@ export class FactStore {
     this.#ackWatches.push(heard);
   }
 
-  /** Calls `done` when all facts that have arrived so far are on disk and in use, or `failed` if the disk has refused some. */
+  /**
+   * Calls `done` when all facts that have arrived so far are on disk and in use, or `failed` if the disk has refused
+   * some.
+   */
   whenKept(done: () => void, failed?: () => void): void {
     this.options.storage.apply({}, (error) =>
       error === undefined && this.#waiting.length === 0 ? done() : failed?.(),
@@ -357,7 +363,10 @@ export function storedFacts(
   );
 }
 
-/** What each member has published under `key`, from a store on which no node runs. `self`: the instance that owns the store. */
+/**
+ * Reads what each member has published under `key`, from a store on which no node is running. `self` is the instance id
+ * of the node to which the store belongs.
+ */
 export function readStored(
   primitives: Primitives,
   storage: Storage,

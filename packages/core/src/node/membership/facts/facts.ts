@@ -27,7 +27,10 @@ import { newestStampOf, readSlot, slotProblem, writeSlot, type BucketSlot } from
  */
 export const factPrefix = "fact/";
 export const memberPrefix = "fact/member/";
-/** All settings of a bucket, by its name, as releases up to 0.1 publish them. */
+/**
+ * The prefix of the facts in the format of releases up to 0.1, each of which has all settings of one bucket. The
+ * bucket's name follows it.
+ */
 export const bucketPrefix = "fact/bucket/";
 /** The prefix of a member's numbered facts about buckets. Each has one {@link BucketSlot} as its value. */
 export const slotPrefix = "fact/buckets/";
@@ -72,15 +75,18 @@ export const tokenPrefix = "fact/access/token/";
 export const linkPrefix = "fact/link/";
 /** The prefixes of the facts that a member publishes when it carries out an operator's request. */
 export const adminPrefixes = [memberPrefix, bucketPrefix, slotPrefix, accessPrefix, linkPrefix];
-/** Not durable: the member's version of the ring, and how many partitions it still has to move or to receive. */
+/**
+ * The gossip key for a member's version of the ring, and how many partitions it still has to move or to receive. Like
+ * all keys under `state/`, it is not stored durably.
+ */
 export const ringStateKey = "state/ring";
-/** Not durable: the member's {@link BacklogFact}. */
+/** The gossip key for a member's pending hints and transfers ({@link BacklogFact}). Not stored durably. */
 export const backlogKey = "state/debts";
-/** Not durable: for how long the member's disk has made no progress. */
+/** The gossip key for how long a member's disk has made no progress. Not stored durably. */
 export const diskKey = "state/disk";
-/** Not durable: whether other machines can use the member without tokens or TLS. */
+/** The gossip key for whether other machines can reach a member without tokens or TLS. Not stored durably. */
 export const exposedKey = "state/exposed";
-/** Not durable: the version of the member's program. */
+/** The gossip key for the version of a member's program. Not stored durably. */
 export const versionKey = "state/version";
 const statePrefix = "state/";
 
@@ -341,7 +347,10 @@ function readRingState(reader: Reader): RingState {
   };
 }
 
-/** `stalledMs`: whole milliseconds for which the disk has made no progress; 0 when it makes progress again. */
+/**
+ * Encodes a member's report about its disk. `stalledMs` is the whole milliseconds for which the disk has made no
+ * progress, or 0 when it is making progress again.
+ */
 export function encodeDiskState(primitives: Primitives, stalledMs: number): Uint8Array {
   return writing(primitives, (writer) => writer.uvarint(stalledMs));
 }

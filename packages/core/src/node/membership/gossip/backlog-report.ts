@@ -1,6 +1,6 @@
 /**
- * Decides when a member reports its backlog to the others: in the next gossip round after a change, and otherwise once a
- * minute. So the gossip of an idle cluster carries little but heartbeats.
+ * Decides when a member reports its backlog to the others: in the next gossip round after a change, and otherwise once
+ * a minute. So the gossip of an idle cluster carries little but heartbeats.
  */
 import type { Clock } from "../../../ports/clock.js";
 import type { BacklogFact } from "../facts/facts.js";
@@ -22,7 +22,7 @@ export class BacklogReport {
 
   constructor(readonly clock: Clock) {}
 
-  /** Call this once in each round. Returns the report to send, or undefined if none is due. */
+  /** Call this once in each gossip round. Returns the report to send, or undefined if none is due. */
   due(backlog: Backlog): BacklogFact | undefined {
     const nowMs = this.clock.monotonicMs();
     const isKnown = this.#reported !== undefined && isSame(backlog, this.#reported);

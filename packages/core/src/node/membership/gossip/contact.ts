@@ -60,7 +60,7 @@ export class Contact {
   }
 
   /**
-   * Connects to this node's former address, then calls `goOn` once. If this data folder is a copy, the original may
+   * Connects to this node's former address, then calls `goOn` once. If this data directory is a copy, the original may
    * still run there. It then refuses this node (refusals.ts) before other members hear of the copy and confuse the two.
    * If nothing answers, or another member does, the start continues.
    */

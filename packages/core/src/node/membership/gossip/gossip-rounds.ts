@@ -18,8 +18,8 @@ import type { ClusterClock } from "../clock/cluster-clock.js";
 import type { FactStore } from "../facts/fact-store.js";
 
 /**
- * Important news, such as new members or owners, is sent before the next round: after a short delay, so that several
- * are sent together, and to more members.
+ * The delay before an extra gossip round for important news, such as new members or owners. It lets several changes
+ * share one round, which goes to `SPREAD_FANOUT` members.
  */
 const SPREAD_DELAY_MS = 20;
 const SPREAD_FANOUT = 6;
@@ -52,15 +52,15 @@ export class GossipRounds {
     this.#writer = new Writer(options.primitives.text);
   }
 
-  /** For how long the next round has been due. It is far above 0 only if this process was paused. */
+  /** By how many milliseconds the next gossip round is overdue. This is far above 0 only if this process was paused. */
   get #lateMs(): number {
     const { clock, scope, intervalMs } = this.#options;
     return this.#lastMs === undefined || scope.isStopped ? 0 : clock.monotonicMs() - this.#lastMs - intervalMs;
   }
 
   /**
-   * Starts with the seeds. If a seed belongs to another cluster, it refuses this node before the node serves any
-   * request.
+   * Runs a gossip round at every interval. It contacts the seeds first, so that a seed that belongs to another cluster
+   * refuses this node before the node serves any request.
    */
   *run(): Task {
     const { clock, intervalMs, peers } = this.#options;

@@ -25,7 +25,10 @@ export class RingStatus {
     this.#options = options;
   }
 
-  /** The last report of an instance; undefined if it has sent none since its start. */
+  /**
+   * What a member has last reported about its ring and its rebalancing; undefined if it has reported nothing since its
+   * start.
+   */
   of(instance: number): RingState | undefined {
     const { facts } = this.#options;
     const bytes = facts.gossip.get(instance, ringStateKey);
@@ -43,7 +46,10 @@ export class RingStatus {
     return isNews;
   }
 
-  /** Must be called at the start, and when the ring has changed. */
+  /**
+   * Gossips this node's ring version and its progress in rebalancing. Must be called at the start, and when the ring
+   * has changed.
+   */
   report(): void {
     const { facts, version } = this.#options;
     const { syncing, assignments, changing } = this.#own;

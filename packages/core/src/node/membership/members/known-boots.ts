@@ -1,6 +1,6 @@
 /**
- * Remembers how often the data folders of other members were started. If two starts have the same number but different
- * random bits, there are two copies of one folder (I55, decision 25).
+ * Remembers how often the data directories of other members were started. If two starts have the same number but
+ * different random bits, there are two copies of one folder (I55, decision 25).
  */
 import { equalBytes } from "../../../base/bytes.js";
 import { limits } from "../../../base/limits.js";
@@ -17,7 +17,7 @@ export class KnownBoots {
    * them (start-proof.ts).
    */
   readonly #marks = new Map<number, readonly Uint8Array[]>();
-  /** Instances whose data folder was copied. */
+  /** Instances whose data directory was copied. */
   readonly #copied = new Set<number>();
   readonly #bootOf: (instance: number) => number | undefined;
 
@@ -60,7 +60,10 @@ export class KnownBoots {
   }
 }
 
-/** Same boot number, different random bits: two copies of one data folder. */
+/**
+ * Whether one of `starts` has the same number as `known` but a different random id. The two starts must then have run
+ * on different copies of one data directory.
+ */
 function isOfCopy(known: StartMark, starts: readonly StartMark[]): boolean {
   return starts.some(({ boot, start }) => boot === known.boot && start !== known.start);
 }

@@ -31,8 +31,8 @@ export class MemberLog {
   }
 
   /**
-   * Adds events that arrived by gossip, and calls `stamped` with the stamp of each new one. Returns true if the ring has
-   * changed.
+   * Adds events that arrived by gossip, and calls `stamped` with the timestamp of each new one. Returns true if the
+   * ring has changed.
    */
   learn(facts: Iterable<{ readonly value: Uint8Array }>, stamped: (stamp: Stamp) => void): boolean {
     let hasNews = false;
@@ -54,7 +54,7 @@ export class MemberLog {
 
   /**
    * Known events that no member publishes any more. This happens if their author was started from an old copy of its
-   * data folder (I80).
+   * data directory (I80).
    */
   unpublished(facts: Iterable<{ readonly key: string }>): MembershipEvent[] {
     const published = new Set<string>();
@@ -66,7 +66,8 @@ export class MemberLog {
   refusalOf(name: string, instance: number): string | undefined {
     const member = this.#ring.members.find((each) => each.name === name);
     if (member?.instance === instance) return undefined;
-    // An unknown instance may have joined through another member a moment ago. Gossip will bring the event.
+    // An unknown instance is not refused: it may have joined through another member a moment ago, and gossip will bring
+    // that event.
     const events = [...this.#events.values()];
     if (!events.some((event) => "instance" in event && event.instance === instance)) return undefined;
     if (member === undefined) return refusals.removed(name);

@@ -1,4 +1,7 @@
-/** Who is a member, as which instance and at which address, and the ring that follows (Dynamo §4.8.1): all of it read from gossiped facts. */
+/**
+ * Who is a member, as which instance and at which address, and the ring that follows (Dynamo §4.8.1): all of it read
+ * from gossiped facts.
+ */
 import { NO_STAMP, type HybridClock, type Stamp } from "../../../base/hlc.js";
 import type { Member } from "../../../ring/members.js";
 import { membershipEventId, type MembershipEvent } from "../../../ring/membership-log.js";
@@ -15,7 +18,7 @@ import { MemberLog } from "./member-log.js";
 export interface MemberTableOptions {
   readonly environment: Environment;
   readonly facts: FactStore;
-  /** Receives the stamps of membership events, so that this node's next stamps exceed them. */
+  /** Receives the timestamps of membership events, so that this node's next timestamps exceed them. */
   readonly hlc: HybridClock;
   /** Called when the ring has changed. */
   readonly onRing: (ring: Ring) => void;
@@ -39,7 +42,7 @@ export class MemberTable {
    * because gossip keeps the same byte array until a fact changes.
    */
   readonly #read = new WeakSet<Uint8Array>();
-  /** The highest stamp of the events that this node has written or is writing. */
+  /** The highest timestamp of the events that this node has written or is writing. */
   #newestRecorded = NO_STAMP;
   /** Events that this node is publishing instead of their author. */
   readonly #republishing = new Set<string>();
@@ -64,8 +67,8 @@ export class MemberTable {
   }
 
   /**
-   * Whether an owner that an assignment names still counts as one, because it is not known to be removed. The assignment
-   * may be newer than this node's membership log: an owner whose join it has not heard of counts (I313).
+   * Whether an owner that an assignment names still counts as one, because it is not known to be removed. The
+   * assignment may be newer than this node's membership log: an owner whose join it has not heard of counts (I313).
    */
   readonly isCounted = (name: string): boolean => this.#members.has(name) || !this.#removed.has(name);
 
@@ -101,7 +104,7 @@ export class MemberTable {
     return this.#names.get(instance);
   }
 
-  /** How often the member's data folder was started, as far as this node knows. */
+  /** How often the member's data directory was started, as far as this node knows. */
   bootOf(name: string): number | undefined {
     const member = this.#members.get(name);
     return member && this.#options.facts.gossip.bootOf(member.instance);
@@ -148,7 +151,8 @@ export class MemberTable {
   }
 
   /**
-   * The stamp that the next event must exceed: the highest of all known events, and of those that are being written.
+   * The timestamp that the next event must exceed: the highest of all known events, and of those that are being
+   * written.
    */
   get newestStamp(): Stamp {
     return Math.max(this.#newestRecorded, this.ring.events.at(-1)?.stamp ?? NO_STAMP) as Stamp;

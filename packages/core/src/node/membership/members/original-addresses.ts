@@ -1,6 +1,6 @@
 /**
- * The addresses of the cluster from which this one was restored (I1553). The original may still run there, so a restored
- * member does not dial them.
+ * The addresses of the cluster from which this one was restored (I1553). The original may still run there, so a
+ * restored member does not dial them.
  */
 import { Reader, Writer } from "../../../base/bytes.js";
 import { limits } from "../../../base/limits.js";

@@ -83,7 +83,10 @@ export class Releases {
     return (this.#sharedFromMs = times.length === 0 ? 0 : Math.min(...times));
   }
 
-  /** Whether a write may still be retried whose first attempt has reached a member of 0.2. */
+  /**
+   * Whether the upgrade from release 0.2 is so recent that a client may still retry a write whose first attempt reached
+   * a member of 0.2.
+   */
   get isUpgrading(): boolean {
     const upgrades = this.#earliestFirst;
     const last = upgrades.at(-1);

@@ -1,4 +1,7 @@
-/** Assignments on disk: in blocks of neighbouring partitions, so that a change of the whole ring needs only a few writes. */
+/**
+ * Assignments on disk: in blocks of neighbouring partitions, so that a change of the whole ring needs only a few
+ * writes.
+ */
 import { MalformedError, Reader } from "../../../base/bytes.js";
 import type { Primitives } from "../../../base/primitives.js";
 import { scratchFor } from "../../../base/scratch.js";
@@ -43,7 +46,10 @@ export function encodeBlock(
   return { name, value: seal(primitives, name, writer.view()) };
 }
 
-/** `done` receives the assignments of all readable blocks, and the number of damaged blocks. */
+/**
+ * Reads the stored blocks of assignments. `done` receives the assignments of all readable blocks, and the number of
+ * damaged blocks.
+ */
 export function loadBlocks(
   { primitives, storage }: { readonly primitives: Primitives; readonly storage: Storage },
   prefix: Prefix,

@@ -96,7 +96,10 @@ export class AssignmentTable {
     return this.#digests;
   }
 
-  /** The assignments of all blocks whose digest differs from `digests`, which another member has sent. */
+  /**
+   * Compares another member's `digests`, one for each block of partitions, with this node's. Returns this node's
+   * assignments in the blocks that differ.
+   */
   differing(digests: readonly bigint[]): PartitionAssignment[] {
     return this.#digests.flatMap((digest, block) => (digest === digests[block] ? [] : knownIn(this.#inForce, block)));
   }

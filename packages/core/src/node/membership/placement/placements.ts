@@ -73,7 +73,10 @@ export class Placements {
     return this.#knownOf(partition).isOwn;
   }
 
-  /** The partitions of which this node is an owner, in ascending order. Among many members they are few. */
+  /**
+   * The partitions of which this node is an owner, in ascending order. In a large cluster they are only a small part of
+   * all partitions.
+   */
   get owned(): readonly number[] {
     const { digest, partitions: count } = this.#options.table;
     if (this.#owned?.digest === digest) return this.#owned.partitions;
