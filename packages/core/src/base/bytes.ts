@@ -260,7 +260,10 @@ export class Reader {
     throw new MalformedError("a number above 2^53 - 1");
   }
 
-  /** A count of items of at least `eachBytes` bytes. Throws if it is above `most`, or if the remaining bytes can't hold that many. */
+  /**
+   * Reads the number of items in a list whose items take at least `eachBytes` bytes each. Throws if it is above `most`,
+   * or if the remaining bytes can't hold that many.
+   */
   count(eachBytes = 1, most = Infinity): number {
     const count = this.uvarint();
     if (count > most) throw new MalformedError(`${count} items at once, at most ${most}`);
@@ -396,15 +399,15 @@ export function u32At(bytes: Uint8Array, at: number): number {
   return ((high << 16) | low) >>> 0;
 }
 
-/**
- * Copies small records into shared 64 KiB buffers, because allocating one buffer for each costs more than the copy. A
- * retained copy keeps its whole buffer alive.
- */
-
+/** The size of the buffers that the copies of a {@link CopyPool} share. */
 const CHUNK_BYTES = 64 * 1024;
 /** A record larger than this is copied into a buffer of its own, and not into a shared one. */
 const SHARED_BYTES_MAX = 8 * 1024;
 
+/**
+ * Copies small records into shared 64 KiB buffers, because allocating one buffer for each costs more than the copy. A
+ * retained copy keeps its whole buffer alive.
+ */
 export class CopyPool {
   #chunk = new Uint8Array(CHUNK_BYTES);
   #used = 0;

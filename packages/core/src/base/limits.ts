@@ -537,7 +537,10 @@ export const limits = /* @__PURE__ */ (() =>
     /** How long a client is told to wait after a write was refused for lack of memory. */
     writeRetryMs: 100,
 
-    /** The size at which the log starts a new segment: in a large store, and in a small one. Less on a small disk. */
+    /**
+     * The size at which the log starts a new segment: `segmentBytes` in a large store, and `segmentBytesMin` in a small
+     * one. On a small disk, segments are smaller still.
+     */
     segmentBytes: 64 * 1024 * 1024,
     segmentBytesMin: 16 * 1024 * 1024,
     /**

@@ -29,7 +29,10 @@ interface Row {
   readonly share: MemoryShare;
   /** The limit in MiB for each of the memory budgets in `BUDGETS`. */
   readonly at: readonly [number, number, number, number, number];
-  /** The MiB that the largest request needs. The limit is never lower, so large requests can exceed a small share. */
+  /**
+   * A lower bound for the limit, in MiB: what the largest valid request needs. With a small budget, the limit can
+   * therefore exceed its share of that budget.
+   */
   readonly least?: number;
 }
 

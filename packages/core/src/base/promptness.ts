@@ -97,7 +97,9 @@ interface Ping {
 
 export class Promptness {
   isLate = false;
-  /** Whether this process has found the peer slow itself, and not only by the peer's report. */
+  /**
+   * Whether this process has judged the peer slow itself, as opposed to the peer reporting that others find it slow.
+   */
   isFoundSlow = false;
   /**
    * When a request to the peer was last timed. `suspectedAtMs` is when the peer last came under suspicion for another

@@ -1,6 +1,9 @@
 /** Writes the arguments of a printed command so that it stays on one line, and means the same in every POSIX shell. */
 
-/** C0 and C1 controls, and marks that reverse or hide text: what could steer a terminal or deceive its reader. */
+/**
+ * Matches control characters (C0 and C1), and Unicode characters that reverse or hide text. They could control a
+ * terminal or deceive its reader.
+ */
 // oxlint-disable-next-line no-control-regex -- they are what is looked for
 export const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
 

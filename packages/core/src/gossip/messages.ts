@@ -116,7 +116,10 @@ export function isAhead(a: Pick<Digest, "boot" | "version">, b: Pick<Digest, "bo
   return a.boot > b.boot || (a.boot === b.boot && a.version > b.version);
 }
 
-/** Keys are chosen by Kvorum and are printable ASCII, so one character is one byte. */
+/**
+ * Whether a text is a valid key for a gossiped entry. Kvorum chooses these keys itself, and they are printable ASCII,
+ * so one character is one byte.
+ */
 export function isEntryKey(key: string, bytesMax: number): boolean {
   return key.length <= bytesMax && /^[\x21-\x7e]+$/.test(key);
 }

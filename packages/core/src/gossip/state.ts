@@ -19,7 +19,7 @@ export interface GossipOptions {
   readonly instance: number;
   /** The number of times this node has been started, from 1. It must be on disk before it is used here. */
   readonly boot: number;
-  /** Chooses what goes into a message when not all fits. */
+  /** The source of randomness for choosing what goes into a message when not everything fits. */
   readonly rng: Rng;
   /**
    * The gossip entries that this node keeps across restarts, and publishes again now. Peers keep using the entries from

@@ -10,7 +10,10 @@ import { high32 } from "../base/bytes.js";
 import { BITS_PER_LEVEL, LEVEL_MAX, topLevel, type Prefix } from "./prefix.js";
 import { NO_DIGEST, shareOf, Sum } from "./sum.js";
 
-/** A tree is built deep enough that a leaf has about this many keys at most. An exchange lists all keys of a differing leaf. */
+/**
+ * A Merkle tree is built deep enough that its leaves have at most this many keys on average. When a leaf differs
+ * between two replicas, all its keys are listed.
+ */
 export const LEAF_KEYS_MAX = 32;
 /**
  * When the leaves have more than this many keys on average, the tree is rebuilt one level deeper, with sixteen times as

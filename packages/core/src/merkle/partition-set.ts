@@ -14,7 +14,9 @@ export class PartitionSet {
     return set;
   }
 
-  /** Undefined for bytes of the wrong length. */
+  /**
+   * Reads a set from its bitmap. Returns undefined if the bytes have the wrong length for this number of partitions.
+   */
   static from(partitions: number, bytes: Uint8Array): PartitionSet | undefined {
     const set = new PartitionSet(partitions);
     if (bytes.length !== set.#bits.length) return undefined;

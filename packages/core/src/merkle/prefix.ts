@@ -25,7 +25,7 @@ export function childOf({ level, path }: Prefix, index: number): Prefix {
   return { level: level + 1, path: path * FANOUT + index };
 }
 
-/** The first level whose nodes lie within one partition each. */
+/** The shallowest level of the Merkle tree at which each tree node lies within a single partition. */
 export function topLevel(partitionBits: number): number {
   return Math.ceil(partitionBits / BITS_PER_LEVEL);
 }

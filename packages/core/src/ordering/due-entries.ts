@@ -45,7 +45,10 @@ export const ALL_DUE = /* @__PURE__ */ spanUnder(/* @__PURE__ */ Uint8Array.of(s
 
 export interface Due {
   readonly lane: number;
-  /** Milliseconds since the epoch. */
+  /**
+   * When the entry is due, in milliseconds since the epoch: when its value expires, or its record may be garbage
+   * collected.
+   */
   readonly atMs: number;
   readonly traits: number;
   /**

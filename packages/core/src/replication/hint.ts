@@ -21,7 +21,7 @@ export interface Hint {
   readonly id: Uint8Array;
   /** The digest of the state when the hint was last written. */
   readonly digest: bigint;
-  /** The size of that state in bytes. */
+  /** The size of the key's state in bytes, when the hint was last written. */
   readonly bytes: number;
   /**
    * When this node stored the first of the writes that the target missed, in milliseconds since the epoch by the wall
@@ -34,7 +34,10 @@ export const hintPrefix = "hint/";
 
 const HINT_VERSION = 1;
 
-/** `slot` distinguishes keys with equal hashes. The partition comes first, so that a partition's hints are one range of names. */
+/**
+ * The name under which a hint is stored on disk. `slot` distinguishes keys with equal hashes. The partition comes
+ * first, so that a partition's hints are one range of names.
+ */
 export function hintName(partition: number, hash: bigint, instance: number, slot: number): string {
   const high = Math.floor(instance / 2 ** 32);
   const low = instance >>> 0;

@@ -24,7 +24,7 @@ interface Use {
 export type EndUse = (mayHaveBegun: boolean) => void;
 
 export class IdempotencyMemory {
-  /** Oldest first: a `Map` iterates in insertion order. */
+  /** The remembered idempotency keys, oldest first, since a `Map` iterates in insertion order. */
   readonly #uses = new Map<string, Use>();
 
   constructor(

@@ -65,7 +65,9 @@ const FLAG_LIFETIME = 2;
 const FLAG_REAPED = 4;
 const FLAG_VOTED = 8;
 const FLAG_UNLISTED = 16;
-/** version u8, flags u8, boot u32, birth u48, digest u64, seal u32. */
+/**
+ * The size of a record's header: version u8, flags u8, boot u32, birth u48, digest u64, and the header's checksum u32.
+ */
 export const RECORD_HEADER_BYTES = 24;
 const BOOT_AT = 2;
 const BIRTH_AT = 6;

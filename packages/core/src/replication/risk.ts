@@ -62,7 +62,7 @@ export interface OldestDead {
   readonly bucket: string;
   readonly key: string;
   readonly sort?: string | undefined;
-  /** Milliseconds since the epoch. */
+  /** When the tombstone was written, in milliseconds since the epoch. */
   readonly since: number;
   readonly why: string;
 }

@@ -3,7 +3,7 @@ import { compareTexts } from "./membership-log.js";
 
 /** The first phase: write to the old and the new owners, with W replies from each set; read from the old owners. */
 export const COPYING = 1;
-/** The second phase: the same writes; read from the new owners. */
+/** The second phase of a change of owners: still write to the old and the new owners, but read from the new ones. */
 export const SWITCHING = 2;
 /** The third phase, and the time between changes: read from and write to the new owners only. */
 export const STABLE = 3;

@@ -116,8 +116,8 @@ class Balance {
   }
 
   /**
-   * Moves one replica's worth of load from a source to a sink. Returns false when there is no source, no sink, or no
-   * path between them.
+   * Moves one replica's worth of load from a member that `isSource` selects to one that `isSink` selects, along the
+   * cheapest chain of moves. Returns false if there are no such members, or no chain between them.
    */
   #shift(isSource: (m: number) => boolean, isSink: (m: number) => boolean): boolean {
     const members = Array.from(this.#least.keys());
@@ -142,7 +142,8 @@ class Balance {
     for (const partition of table.partitionsOf[giver] as readonly number[]) {
       if (search.isDone) return;
       const untouched = table.touched[partition] === 0;
-      // Every move in an unchanged partition costs 1, so it can only reach members that the search has not reached yet.
+      // Skip a partition that the giver no longer holds. Also skip an unchanged partition once the search has reached
+      // all members: each move in it costs 1, so it cannot improve any path.
       if ((untouched && search.unreached === 0) || table.slotOf(partition, giver) < 0) continue;
       const counts = table.countZones(partition);
       const giverIsNew = !untouched && !table.ownedBefore(partition, giver);

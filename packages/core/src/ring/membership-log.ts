@@ -33,7 +33,7 @@ export interface Joined extends Authored {
   readonly weight: number;
 }
 
-/** A member continues with a new, empty data folder and keeps its partitions. */
+/** A member continues with a new, empty data directory, and keeps its partitions. */
 export interface Replaced extends Authored {
   readonly kind: "replaced";
   readonly instance: number;

@@ -10,7 +10,7 @@ export interface PartitionWeight {
   readonly bytes: number;
 }
 
-/** What one member would receive. */
+/** The data that one member (`to`) would receive in a change of the membership. */
 export interface Arrival extends PartitionWeight {
   readonly to: string;
   readonly partitions: number;

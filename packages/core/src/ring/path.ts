@@ -43,7 +43,10 @@ export class PathSearch {
     this.unreached = members;
   }
 
-  /** The cheapest path from any source to a sink, or undefined. It uses each partition at most once. */
+  /**
+   * The cheapest chain of moves from any of the `sources` to a member for which `isSink` is true, or undefined if there
+   * is none. It uses each partition at most once.
+   */
   find(
     sources: readonly number[],
     isSink: (member: number) => boolean,
@@ -80,8 +83,8 @@ export class PathSearch {
 
   /** Offers a step from the member that the search is visiting. */
   offer(step: ReplicaMove, cost: 0 | 1): void {
-    // A path may use a partition once: each step was checked against its present owners, and two steps together might
-    // break the spread over zones.
+    // A path may use each partition only once. Each move was checked against the partition's current owners, so two
+    // moves together might break its spread over zones.
     if (!this.wants(step.taker, cost) || this.#uses(step.giver, step.partition)) return;
     if (this.#distance[step.taker] === UNREACHED) this.unreached--;
     this.#distance[step.taker] = this.#depth + cost;

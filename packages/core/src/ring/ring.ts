@@ -163,7 +163,10 @@ function changesPlacement(before: Members, after: Members): boolean {
   return text(before) !== text(after);
 }
 
-/** The number of events, the last stamp, and a hash of all events. */
+/**
+ * The text that identifies a ring: the number of membership events, the last one's timestamp, and a hash of all events
+ * and the ring's settings.
+ */
 function versionOf(config: RingConfig, events: readonly MembershipEvent[]): string {
   let low = config.partitions;
   let high = config.replicas;

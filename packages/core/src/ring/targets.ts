@@ -32,7 +32,10 @@ export interface Targets {
   readonly ideal: readonly number[];
 }
 
-/** Rounding errors in sums of fractions stay below this. */
+/**
+ * An upper bound on floating-point error in a member's ideal number of replicas. It keeps a value such as 11.9999999
+ * from being rounded down to 11.
+ */
 const ROUNDING = 1e-6;
 const BISECTIONS = 80;
 

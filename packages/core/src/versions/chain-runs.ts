@@ -37,8 +37,9 @@ export function eventfulChains(runs: ChainRuns): number {
 }
 
 /**
- * Calls `visit` for each group of successive chains in which neither counter changes, up to the end of the longer list.
- * Stops and returns false when `visit` returns false.
+ * Iterates over two lists of run-length encoded counters together. It calls `visit` for each stretch of chains in which
+ * both counters are constant, with its length and the two counters, up to the end of the longer list. Stops and returns
+ * false when `visit` returns false.
  */
 function walk(a: ChainRuns, b: ChainRuns, visit: (length: number, x: number, y: number) => boolean): boolean {
   let i = 0;

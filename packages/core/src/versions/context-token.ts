@@ -47,8 +47,8 @@ export function followsRead(write: {
 }
 
 /**
- * Encodes and seals a context: version (1 byte), keyed hash (16), stamp, vector. `secret` is the cluster's, `keyId` is
- * `bucket/key` in UTF-8.
+ * Encodes a causal context as a signed token for a client: format version (1 byte), keyed hash (16 bytes), timestamp
+ * and vector. `secret` is the cluster's, and `keyId` is `bucket/key` in UTF-8.
  */
 export function sealContext(
   primitives: Primitives,
@@ -148,7 +148,10 @@ function hashedFor(primitives: Primitives, keyId: Uint8Array): Writer {
   return writer;
 }
 
-/** Takes the same time wherever the first difference is, so that a hash can't be guessed byte by byte. */
+/**
+ * Compares two hashes in constant time, wherever the first difference is, so that an attacker cannot guess a hash byte
+ * by byte.
+ */
 function equalSecretly(a: Uint8Array, b: Uint8Array): boolean {
   let difference = a.length ^ b.length;
   for (let i = 0; i < a.length; i++) difference |= (a[i] as number) ^ (b[i] ?? 0);

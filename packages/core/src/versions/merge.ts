@@ -24,7 +24,8 @@ import { withoutDeletedTouches } from "./touch.js";
 export function merge(a: KeyState, b: KeyState, mode: ConflictMode): KeyState {
   if (a === b) return inMode(a, mode);
   const vector = a.vector.union(b.vector);
-  // Of equal siblings, those of the later state are taken. Then `isSame` need not compare their values again.
+  // If both states have a sibling, take the object from the state that has seen more. The result usually equals that
+  // state, and `isSame` then recognizes its siblings by identity, without comparing their values again.
   const [later, other] = vector === a.vector ? [a, b] : [b, a];
   const siblings =
     mode === "lww" ? newest(mergeSorted(later.siblings, other.siblings, compareSiblings)) : survivors(later, other);

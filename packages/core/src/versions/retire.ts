@@ -15,7 +15,10 @@ import { eventsBytes, vectorBytes } from "./vector-codec.js";
 import { VersionVector, withRuns } from "./version-vector.js";
 import type { LifetimeEvents } from "./version-vector.js";
 
-/** The least that an instance adds to an encoded vector, besides its lifetimes. */
+/**
+ * The fewest bytes that an instance's header takes in an encoded version vector: its ID, and the number of its entries
+ * (lifetimes).
+ */
 const INSTANCE_HEADER_BYTES = 7;
 
 export interface VectorBound {
@@ -49,7 +52,10 @@ export interface BoundedVector {
   readonly dropped: number;
 }
 
-/** Shortens a vector to `bytesMax`, or as far as `keep` and `minting` allow. Deterministic. */
+/**
+ * Truncates a version vector to `bound.bytesMax` by removing actors, as far as `bound.keep` and `bound.minting` allow.
+ * The result is deterministic.
+ */
 export function boundVector(vector: VersionVector, bound: VectorBound): BoundedVector {
   let excess = vectorBytes(vector) - bound.bytesMax;
   if (excess <= 0) return { vector, dropped: 0 };
@@ -134,7 +140,10 @@ function inOrderOfRetirement(vector: VersionVector, bound: VectorBound): readonl
     .map(({ events }) => events);
 }
 
-/** The chains of a lifetime that contain one of its dots in `keep`. */
+/**
+ * What must remain of one vector entry (`events`) when it is truncated: the counters of those chains that have a dot in
+ * `keep`.
+ */
 function keptRuns(events: LifetimeEvents, keep: readonly Dot[]): ChainRuns {
   let runs = NO_CHAINS;
   for (const { actor } of keep) {

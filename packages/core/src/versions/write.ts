@@ -40,7 +40,7 @@ export interface WriteRequest extends Extension, Receipting {
   readonly stamp: Stamp;
   /** Whether the write is a tombstone. */
   readonly deleted: boolean;
-  /** Milliseconds since the epoch; undefined if the value never expires. */
+  /** When the value expires, in milliseconds since the epoch. Undefined if it never does. */
   readonly expiresAtMs?: number | undefined;
   readonly contentType: string;
   readonly value: Uint8Array;

@@ -39,7 +39,7 @@ export interface ReplacingWrite extends Extension, Receipting {
   /** Whether the client sent a context. */
   readonly withContext: boolean;
   readonly contentType: string;
-  /** Undefined for a tombstone. */
+  /** The value to write, or undefined for a tombstone. */
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number | undefined;
   readonly operation: Operation | undefined;
