@@ -1,6 +1,6 @@
 /**
- * Encodes batches as records into a group and adds them to the index at once, so that they can be read before they are on disk. LogWriter decides
- * when a group is flushed.
+ * Encodes batches as records into a commit group, and adds them to the index at once, so that they can be read before
+ * they are on disk. LogWriter decides when a group is fsynced.
  */
 import { assert, type Batch, type EntryChanges, type MetaWrite, type RecordWrite } from "@kvorum/core";
 import { encodeEntryChanges } from "./format/entry-changes.js";
@@ -29,11 +29,14 @@ export interface BatchWriterOptions {
   readonly encodeName: (name: string) => Uint8Array;
   readonly index: KeyIndex;
   readonly cache: RecordCache;
-  /** `apply` returns what undoes the changes. */
+  /** The sorted index. Its `apply` returns a function that undoes the changes. */
   readonly order: { apply(changes: EntryChanges): () => void };
 }
 
-/** How many batches and facts were written to the store so far. */
+/**
+ * The store's counters: `sequence` is the number of the last batch, and `facts` is how many facts (metadata records)
+ * were written so far.
+ */
 export interface Counts {
   readonly sequence: number;
   readonly facts: number;
@@ -43,7 +46,10 @@ const NOTHING = new Uint8Array(0);
 
 export class BatchWriter {
   readonly #options: BatchWriterOptions;
-  /** Set while the active segment is empty: its first record must then name the segment before it. */
+  /**
+   * The previous segment, which the active segment's first record must name. It is set only while the active segment is
+   * still empty.
+   */
   opening: Predecessor | undefined;
   #sequence: number;
   #facts: number;
@@ -60,7 +66,7 @@ export class BatchWriter {
     return { sequence: this.#sequence, facts: this.#facts };
   }
 
-  /** Takes back the numbers of batches that were undone. */
+  /** Resets the counters of batches and facts, for example after batches were undone. */
   goBackTo({ sequence, facts }: Counts): void {
     this.#sequence = sequence;
     this.#facts = facts;
@@ -79,7 +85,10 @@ export class BatchWriter {
     assert(left === 0, "the last record of a batch is marked as its end");
   }
 
-  /** Writes a batch again that recovery found behind the flushed part of a segment. It keeps its number, so that a second recovery sees it once. */
+  /**
+   * Writes a batch again that recovery found after the fsynced part of a segment. The batch keeps its sequence number,
+   * so that a second recovery that finds both copies treats them as one.
+   */
   rewrite(group: Group, batch: Batch, sequence: number): void {
     const last = this.#sequence;
     this.#sequence = sequence - 1;
@@ -124,8 +133,8 @@ export class BatchWriter {
   #drop(group: Group, partition: number, isLast: boolean): void {
     const { segment } = group;
     this.#open(group);
-    // The record names its own position as the boundary. When a merge copies it into a later segment, it still removes only what was written before
-    // this position.
+    // The record stores its own position in the log as the boundary of the drop. When compaction copies it into a later
+    // segment, it still removes only what was written before this position.
     const fields = withoutValue(kinds.drop, partition, segment.id, segment.end / UNIT_BYTES);
     this.#append(group, fields, NOTHING, NOTHING, isLast);
     group.undo.drop(this.#options.index, partition);
@@ -156,7 +165,10 @@ export class BatchWriter {
     this.#append(group, withoutValue(kinds.heard), NOTHING, NOTHING, isLast);
   }
 
-  /** Writes a record into the group and lists it for the segment's index file. Returns where its words begin in that list. */
+  /**
+   * Encodes a record into the commit group, and adds an entry for it to the list for the segment's index file. Returns
+   * the offset of that entry in the list's `words`, or -1 for a kind of record that gets no such entry.
+   */
   #append(
     group: Group,
     fields: RecordFields,
@@ -184,7 +196,10 @@ export class BatchWriter {
     return isFact(kind) || kind === kinds.entries ? -1 : listRecord(segment, fields, fingerprint, offset, length);
   }
 
-  /** Reuses one object: a new one for each record would be garbage on the write path. */
+  /**
+   * Fills in the header of a record. It reuses one object, because allocating one for each record would load the
+   * garbage collector on the write path.
+   */
   #headOf(fields: RecordFields, keyLength: number, valueLength: number, isLast: boolean, proven: number): Head {
     const head = this.#head;
     head.kind = fields.kind;
@@ -205,7 +220,7 @@ export class BatchWriter {
   }
 }
 
-/** The fields of a record that is not a key's value. */
+/** The header fields for any record other than a put of a key's value. */
 function withoutValue(kind: number, partition = 0, high = 0, low = 0, digestLow = 0): RecordFields {
   return { kind, partition, high, low, digestHigh: 0, digestLow, mark: 0, tag: 0 };
 }

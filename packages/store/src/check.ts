@@ -20,7 +20,7 @@ import { RecordReader, type ReadRecord } from "./record-reader.js";
 import { readWhole, recover, type Recovered } from "./recovery/recover.js";
 import { scanSegment } from "./recovery/scan-segment.js";
 
-/** A live record that fails its checks. */
+/** A current record, identified by its partition and its key's hash, that fails its checksums. */
 export interface DamagedRecord {
   readonly partition: number;
   readonly hash: bigint;
@@ -33,13 +33,16 @@ export interface CheckReport {
   readonly keys: number;
   readonly facts: number;
   readonly damagedRecords: readonly DamagedRecord[];
-  /** Names of facts that fail their checks. */
+  /** The names of the facts (metadata records) that fail their checksums. */
   readonly damagedFacts: readonly string[];
-  /** Damage that cannot be attributed to one live record, one line each, for people. */
+  /** Damage that cannot be attributed to one live record, as one line of text for each problem. */
   readonly problems: readonly string[];
-  /** Bytes behind the last complete batch, left by a process that ended while it wrote. Not damage. */
+  /**
+   * The bytes after the last complete batch, left by a process that ended in the middle of a write. They are not
+   * damage.
+   */
   readonly tornBytes: number;
-  /** Damaged records and gaps that hold no live data. */
+  /** The number of damaged records and unreadable ranges that hold no live data. */
   readonly deadDamage: number;
 }
 
@@ -105,7 +108,10 @@ function* checkRecords(state: Recovered, hash64: Hash64): Task<readonly DamagedR
   return damaged;
 }
 
-/** The index keeps a copy of each fact, so this compares the copy with its record. */
+/**
+ * Returns the names of the facts whose record in the log is damaged. The index serves facts from a copy in memory, so
+ * this must read each record from its file.
+ */
 function* checkFacts({ index, segments }: Recovered, hash64: Hash64): Task<readonly string[]> {
   const damaged: string[] = [];
   for (const [name, fact] of index.facts) {
@@ -121,7 +127,10 @@ function* checkFacts({ index, segments }: Recovered, hash64: Hash64): Task<reado
   return damaged;
 }
 
-/** Checks the rest of a segment's files: its header, its dead records and its index file. */
+/**
+ * Checks the parts of a segment that checking the live records does not cover: its header, its dead records and its
+ * index file.
+ */
 function* checkSegment(
   disk: Disk,
   primitives: Primitives,
@@ -145,12 +154,16 @@ function* checkSegment(
   const { records, gaps } = yield* scanSegment(file, id, end, seededHash(primitives, salt), () => false);
   if (listed !== undefined && size < listed.length) problems.push(`${name} has lost its end`);
   yield* wait<void>((done) => file.close(done));
-  // Without an index file, the end may be torn rather than damaged. Recovery has already told the two apart.
+  // Without an index file, an unreadable range may be a torn write at the end rather than damage. Recovery has already
+  // told the two apart and reported any damage, so such ranges are not counted here.
   const damaged = listed === undefined ? 0 : gaps.length;
   return { problems, damaged: damaged + records.filter(({ value }) => value === undefined).length };
 }
 
-/** A store without an order is intact, as after a restore. */
+/**
+ * Reads all files of the sorted index, and returns whether they are undamaged. A store that has no sorted index yet, as
+ * after a restore, counts as intact.
+ */
 function* isOrderIntact(disk: Disk, hash64: Hash64): Task<boolean> {
   const files = new RunFiles(disk, hash64);
   const found = yield* files.load();

@@ -1,4 +1,7 @@
-/** Maintains the segments in the background: prepares the next one, writes index files, merges, and tells the budget how much space merging needs. */
+/**
+ * Maintains the log's segments in the background. It creates the next segment ahead of time, writes index files, runs
+ * compactions (called *merges* in this package), and tells the space budget how much disk space compaction needs.
+ */
 import { assert, limits, run, wait, type Task, type WriteRank } from "@kvorum/core";
 import type { RecordCache } from "./record-cache.js";
 import { WriteThrottle } from "./write-throttle.js";
@@ -43,24 +46,48 @@ export interface CompactorOptions {
 const INPUTS_MAX = 8;
 /** The next segment is created once the active one is half full. */
 const SPARE_AT = 0.5;
-/** The need for a merge is checked again after the total size has changed by this share of the largest segment. */
+/**
+ * Whether a compaction is needed is checked again after the store's size has changed by this fraction of the maximum
+ * segment size.
+ */
 const LOOK_SHARE = 1 / 64;
-/** Kept free for writes that are never throttled, as a share of a segment. */
+/**
+ * The throttle keeps this fraction of a segment free below the store's size limit, for the writes that it never delays.
+ */
 const MARGIN_SHARE = 1 / 8;
-/** However short space is, one byte may be written for every four that a merge copies, so that writes never stop. */
+/**
+ * However close the store is to its size limit, one byte may be written for every four that a compaction copies, so
+ * that writes never stop.
+ */
 const WRITES_LEAST = 1 / 4;
-/** A merge that runs early, on a disk that is short of space, copies at most this share of a segment. */
+/**
+ * When the disk is short of space, a compaction may start before the store has reached its usual size threshold. Such a
+ * compaction copies at most this fraction of a segment.
+ */
 const SHORT_COPIES_SHARE = 0.7;
-/** When deletes are about to be refused, they may use this share of what the running merge frees. */
+/**
+ * When the disk is so full that deletes are about to be refused, writes are throttled to this fraction of the space
+ * that the running compaction frees.
+ */
 const PRESSED_WRITES_SHARE = 1 / 2;
-/** A merge may free nothing itself, when it only clears the way to removal records. */
+/**
+ * On a nearly full disk, at least this many bytes may be written for each byte that a compaction copies. A minimum is
+ * needed because a compaction may free nothing: it may only move old segments out of the way, so that removal records
+ * can be dropped later.
+ */
 const PRESSED_WRITES_LEAST = 1 / 256;
-/** Removed entries of the order take four times their size: as entry and as removal, and both again as the room for their merge. */
+/**
+ * An entry that was removed from the sorted index takes four times its size in disk space: once as the entry, once as
+ * its removal marker, and both again as space reserved for merging them.
+ */
 const REMOVED_ENTRY_COST = 4;
 
 export class Compactor {
   readonly #options: CompactorOptions;
-  /** One object for all merges. V8 gives each result of a spread a new shape, and would compile the merge again for it. */
+  /**
+   * The options for all compactions, built only once. V8 gives each result of a spread a new hidden class, and would
+   * recompile the compaction's code for it.
+   */
   readonly #mergeOptions: MergeOptions;
   #writer: LogWriter | undefined;
   #spare: Segment | undefined;
@@ -71,21 +98,27 @@ export class Compactor {
   #isLookDue = false;
   #isShrinkingOrder = false;
   #hasClearedQuarantine = false;
-  /** Segments whose index file found no room. Without one they cannot be merged. */
+  /**
+   * Finished segments whose index file could not be written because the disk was full. Without that file, they cannot
+   * be compacted.
+   */
   readonly #unclosed: { readonly segment: Segment; readonly counts: Counts }[] = [];
-  /** A merge that ran out of disk space. It must be finished before another one starts. */
+  /** A compaction that ran out of disk space. Its output must be finished before another compaction starts. */
   #unfinished: Merge | undefined;
-  /** Segments that the current merge reads, and whether it is copying right now. */
+  /** The segments that the running compaction reads. `#isCopying` says whether it is copying records right now. */
   #inputs: readonly Segment[] = [];
   #isCopying = false;
-  /** What the current merge frees for each byte that it copies. */
+  /** How many bytes the running compaction frees for each byte that it copies. */
   #gainPerCopied = 0;
-  /** How many merges are waiting for earlier batches to become durable. */
+  /** How many calls of `barrier` are waiting for earlier batches to become durable. */
   #barriers = 0;
   readonly #throttle = new WriteThrottle((bytes) => this.#perCopied(bytes));
   #closings = 0;
   #isClosing = false;
-  /** The writer must switch to the next segment at its next group, full or not. */
+  /**
+   * If true, the log writer must switch to the next segment with its next commit group, even if the current one is not
+   * full.
+   */
   #mustRotate = false;
   #lookedAtBytes = 0;
   #onQuiet: (() => void) | undefined;
@@ -105,7 +138,10 @@ export class Compactor {
     };
   }
 
-  /** Called once the writer exists; the writer needs the compactor first. */
+  /**
+   * Starts the background work. The log writer is passed here rather than to the constructor, because creating it
+   * requires the compactor.
+   */
   start(writer: LogWriter): void {
     this.#writer = writer;
     const { budget } = this.#options;
@@ -133,7 +169,11 @@ export class Compactor {
     };
   }
 
-  /** Merges of runs leave the room for a merge of segments, unless there is none: then they are the only way to gain some. */
+  /**
+   * How many bytes a merge of the sorted index's files (runs) may write now. Normally it must leave enough space for a
+   * compaction of segments. If that space is missing anyway and no compaction is running, it may use all free space,
+   * because it is then the only way to gain some.
+   */
   roomForRuns(): number {
     const { budget } = this.#options;
     if (budget.isShort) budget.measure();
@@ -141,7 +181,11 @@ export class Compactor {
     return roomBytes < 0 && !this.#isMerging ? budget.freeBytes : roomBytes;
   }
 
-  /** At least a whole segment, which several small ones may become. An index file repeats the facts of its segment. */
+  /**
+   * The most that one compaction writes: the live data of the largest segment, but at least a full segment, since
+   * several small ones may be compacted into one. The facts are added once more, because an index file repeats the
+   * facts of its segment.
+   */
   get #largestMergeBytes(): number {
     const { segments, index } = this.#options;
     let largest = 0;
@@ -179,7 +223,11 @@ export class Compactor {
     return this.#options.budget.isShort ? 1 : urgencyAt(this.#options.segments.totalBytes, this.#bounds);
   }
 
-  /** For the throttle: how many bytes may be written for each byte that the merge copies, so that both fit. Infinite when writes need not wait. */
+  /**
+   * The rate for the write throttle: how many bytes may be written for each byte that the compaction copies, so that
+   * both stay within the store's size limit. It is infinite if a write of `bytes` need not wait, and 0 if it must wait
+   * although nothing is being copied.
+   */
   #perCopied(bytes: number): number {
     if ((!this.#isMerging && this.#closings === 0) || this.#barriers > 0) return Number.POSITIVE_INFINITY;
     const { segments, budget } = this.#options;
@@ -195,7 +243,10 @@ export class Compactor {
     return this.#isMaking || this.#isMerging || this.#closings > 0;
   }
 
-  /** The segment for the next group: the prepared one when the current one is full. */
+  /**
+   * Returns the segment for the next commit group: the current one, or the one created in advance if the current one is
+   * full.
+   */
   nextSegment(current: Segment): Segment {
     const spare = this.#spare;
     if (spare === undefined || (current.end < this.#segmentBytes && !this.#mustRotate)) return current;
@@ -204,11 +255,11 @@ export class Compactor {
     return spare;
   }
 
-  /** Writes the index file of a segment that takes no more groups. All its groups are flushed. */
+  /** Writes the index file of a segment that receives no more writes. Everything in the segment is already fsynced. */
   segmentFinished(segment: Segment, counts: Counts): void {
     const { files, index } = this.#options;
     this.#closings++;
-    // Without its index file the segment is merely read in full at the next start.
+    // A failure here loses no data: without its index file, the segment is merely read in full at the next start.
     const close = files.alone(() => files.close(segment, counts, index));
     run(close, (error) => {
       if (error === "full") this.#unclosed.push({ segment, counts });
@@ -219,12 +270,16 @@ export class Compactor {
     });
   }
 
-  /** Called after each group: prepares a segment or starts a merge when it is time. */
+  /**
+   * Creates the next segment in advance, or starts a compaction, if either is due. It is called after each commit
+   * group.
+   */
   look(): void {
     const writer = this.#writer;
     if (writer === undefined || writer.hasFailed || this.#isClosing) return;
     const { segments, budget } = this.#options;
-    // One merge often follows another, and starts sooner if its segment exists.
+    // Also create a segment in advance during a compaction. One compaction often follows another, and starts sooner if
+    // its output segment already exists.
     const needsSpare = this.#isCopying || writer.active.end > this.#segmentBytes * SPARE_AT;
     if (needsSpare && this.#spare === undefined && !this.#isMaking && !this.#isRotating) this.#makeSpare();
     const total = segments.totalBytes;
@@ -235,7 +290,10 @@ export class Compactor {
     this.mergeIfDue();
   }
 
-  /** Like {@link look}, but not in the middle of the caller's work, and once for many calls. */
+  /**
+   * Schedules {@link look} for a later turn of the event loop, so that it does not run in the middle of the caller's
+   * work. Several calls before then cause only one run.
+   */
   lookSoon(): void {
     if (this.#isLookDue) return;
     this.#isLookDue = true;
@@ -263,7 +321,10 @@ export class Compactor {
     });
   }
 
-  /** No segment is worth merging. On a full disk, the order may still have space to give. */
+  /**
+   * Called when no segment is worth compacting. On a full disk, it tries to free space by merging the files of the
+   * sorted index instead.
+   */
   #rest(): void {
     const { budget, order } = this.#options;
     if (this.#isShrinkingOrder || this.#closings > 0) return;
@@ -291,7 +352,10 @@ export class Compactor {
     done?.();
   }
 
-  /** Calls `go` when a group may be written. Groups that add no data wait only on a full disk. */
+  /**
+   * Calls `go` when a commit group of this size may be written. Groups with values or tombstones can always be
+   * throttled. Groups with only facts or removals wait only on a nearly full disk, and the writes of a start never do.
+   */
   throttle(bytes: number, rank: WriteRank, go: () => void): void {
     const { budget, order } = this.#options;
     if (rank === "value" || rank === "tombstone") order.whenRoom(() => this.#throttle.pass(bytes, go));
@@ -320,7 +384,10 @@ export class Compactor {
     return this.#options.segments.all.filter(({ isClosed }) => isClosed);
   }
 
-  /** The segments to merge. On a full disk it may be the active one, which must be closed first. */
+  /**
+   * Chooses the segments to compact next, or none. On a full disk, the choice may be the active segment, which must
+   * then be closed first.
+   */
   #plan(): readonly Segment[] {
     const { segments, budget } = this.#options;
     const active = { bytes: 0, liveBytes: 0 };
@@ -339,7 +406,10 @@ export class Compactor {
     return chosen !== undefined && (chosen.isClosed || chosen === this.#writer?.active) ? [chosen] : [];
   }
 
-  /** Completes what a full disk has interrupted, and deletes the damaged segments that were kept for examination if their space is needed. */
+  /**
+   * Completes the work that a full disk has interrupted: an unfinished compaction, missing index files, and the
+   * deletion of old segments. If space is tight, it also deletes the damaged segments that were kept for examination.
+   */
   *#tidy(): Task<DiskError | undefined> {
     const { files, index, budget } = this.#options;
     if (budget.isTight && !this.#hasClearedQuarantine) yield* files.thinOut(0);
@@ -361,7 +431,8 @@ export class Compactor {
     const isEmpty = ({ liveRecords, pinnedRecords }: Segment): boolean => liveRecords === 0 && pinnedRecords === 0;
     const empty = this.#closed().filter(isEmpty);
     if (empty.length > 0) {
-      // A segment may be empty only because of a batch that is not on disk yet. Wait for that batch: if it fails, the old records are live again.
+      // A segment may have no live records only because a batch that is not on disk yet has replaced them. Wait for
+      // that batch: if it fails, the old records are live again.
       if (!(yield* wait<boolean>((done) => this.barrier(done)))) return "failed";
       return yield* this.#discard(empty.filter(isEmpty));
     }
@@ -395,14 +466,15 @@ export class Compactor {
   }
 
   /**
-   * Switches the log to a new segment and returns an older, empty one for the copies. So copies lie behind every closed segment and before all writes
-   * made during the merge.
+   * Switches the log to a new segment, and returns an empty segment with a lower number as the output of a compaction.
+   * So the copied records are ordered after every closed segment, and before all writes made during the compaction.
    */
   *#rotate(): Task<Segment | DiskError> {
     const output = yield* this.#takeSpare();
     if (typeof output === "string") return output;
     const error = yield* this.#switchSegment();
-    // The log has not moved on, so the empty segment can serve as its next one.
+    // If the switch has failed, the log is still in its old segment, so the empty output segment can serve as its next
+    // one.
     if (error !== undefined) this.#spare ??= output;
     if (error !== undefined) return error;
     assert(output.id < (this.#writer as LogWriter).active.id, "copies lie before the writes made during a merge");
@@ -414,7 +486,8 @@ export class Compactor {
     if (typeof next === "string") return next;
     this.#spare = next;
     this.#mustRotate = true;
-    // A group that the disk refuses switches too, and is undone. Only a failed store never switches.
+    // The next commit group performs the switch, even if the disk refuses that group and it is undone. Only a store
+    // that has failed never switches.
     while (this.#mustRotate) {
       yield* wait<boolean>((done) => this.barrier(done));
       if (this.#writer?.hasFailed === true) return "failed";
@@ -422,7 +495,11 @@ export class Compactor {
     return undefined;
   }
 
-  /** Waits for a segment that is being prepared. Otherwise that would stay empty and open, and keep all later removal records alive. */
+  /**
+   * Returns an empty segment: the one created in advance, or else a new one. If one is being created, this waits for
+   * it. Otherwise that segment would stay empty and open, and as an older segment it would prevent all later removal
+   * records from being dropped.
+   */
   *#takeSpare(): Task<Segment | DiskError> {
     while (this.#isMaking) yield* wait<void>((done) => void (this.#onMade = done));
     const spare = this.#spare;
@@ -430,10 +507,13 @@ export class Compactor {
     return spare ?? (yield* this.#create());
   }
 
-  /** Calls `done` when all batches applied so far have settled; with false if some were undone. */
+  /**
+   * Calls `done` when all batches applied so far are on disk or have failed. It passes false if some of them were
+   * undone.
+   */
   barrier(done: (isWhole: boolean) => void): void {
     this.#barriers++;
-    // Let a throttled group go first: the barrier waits for it.
+    // Release a commit group that the throttle is holding, because the barrier has to wait for that group.
     this.#throttle.release();
     this.#writer?.apply({}, (error) => {
       this.#barriers--;

@@ -10,9 +10,12 @@ export type Settle = (error: StorageError | undefined) => void;
 
 export class Group {
   readonly settles: Settle[] = [];
-  /** Set when the group's first record opens a segment: what that record says. */
+  /** If this group contains the first record of a new segment: the previous segment that this record names. */
   opens: Predecessor | undefined;
-  /** That of its strictest batch. */
+  /**
+   * The group's class for the disk space budget. It is that of the batch in the group that must leave the most space
+   * free.
+   */
   rank: WriteRank = "start";
   readonly #pinned: readonly [number, number];
   readonly #listed: readonly [number, number];
@@ -21,7 +24,7 @@ export class Group {
     readonly segment: Segment,
     readonly slab: Slab,
     readonly undo: UndoLog,
-    /** The store's counts before this group, restored when it is undone. */
+    /** The store's counters of batches and facts before this group. They are restored if the group is undone. */
     readonly before: { readonly sequence: number; readonly facts: number },
   ) {
     this.base = segment.end;

@@ -17,7 +17,10 @@ export interface RecordFields {
   readonly tag: number;
 }
 
-/** Returns where the words of the entry begin. */
+/**
+ * Adds an entry for a record to the list for its segment's index file. Returns the entry's offset in the list's
+ * `words`.
+ */
 export function listRecord(
   segment: Segment,
   fields: RecordFields,

@@ -1,11 +1,12 @@
 /**
- * The live entries of a segment when a merge looked at them. Kept in one typed array: a segment has tens of thousands, and a garbage collector that
- * walks an object for each would stall the writes that go on during the merge.
+ * A snapshot of the index entries that point into one segment, taken by a compaction. It is kept in one typed array: a
+ * segment has tens of thousands of entries, and a garbage collector that had to scan an object for each would stall the
+ * writes during the compaction.
  */
 import { assert } from "@kvorum/core";
 import { ENTRY_WORDS, word } from "./index/entry-table.js";
 
-/** The entry's words, then its partition. */
+/** The number of 32-bit words for each item of the list: the words of its index entry, followed by its partition. */
 const WORDS = ENTRY_WORDS + 1;
 const INITIAL_ENTRIES = 256;
 const PARTITION = ENTRY_WORDS;
@@ -14,7 +15,7 @@ export class LiveList {
   #words = new Uint32Array(INITIAL_ENTRIES * WORDS);
   #length = 0;
 
-  /** Valid until the next entry is added. */
+  /** The array that holds the entries. It is valid only until the next entry is added. */
   get words(): Uint32Array {
     return this.#words;
   }
@@ -34,7 +35,10 @@ export class LiveList {
     this.#words[at + PARTITION] = partition;
   }
 
-  /** Returns where the words of each entry begin, sorted by position in the segment, so that the merge reads the segment once from start to end. */
+  /**
+   * Returns the offset of each entry in `words`, sorted by the position of its record in the segment. The compaction
+   * can then read the segment once from start to end.
+   */
   inOrder(): Float64Array {
     const count = this.#length;
     assert(count < 2 ** 21, "an offset and the number of an entry fit one number");

@@ -41,7 +41,10 @@ import type { SpaceBudget } from "./space-budget.js";
 export interface LogStats {
   readonly diskBytes: number;
   readonly liveBytes: number;
-  /** The share of each partition, by its number. Metadata has the rest. It changes with the store. */
+  /**
+   * The live bytes of each partition, indexed by its number. The rest of `liveBytes` is metadata. The array is not a
+   * copy, and changes with the store.
+   */
   readonly liveBytesByPartition: readonly number[];
   readonly segments: number;
   readonly keys: number;
@@ -55,12 +58,15 @@ export interface LogStats {
   readonly order: OrderStats;
 }
 
-/** The files of a log as a power cut at one moment could have left them. */
+/** A crash-consistent snapshot of the log: its files as a power cut at one moment could have left them. */
 export interface LogSnapshot {
   readonly manifest: Uint8Array;
-  /** For each file, how many of its bytes belong to the snapshot at most. Infinite for a file that no longer changes. */
+  /**
+   * For each file name, the maximum number of its bytes that belong to the snapshot. It is Infinity for a file that no
+   * longer changes.
+   */
   readonly files: ReadonlyMap<string, number>;
-  /** Call this once the files are linked or copied. Until then, none is deleted, and the log does not close. */
+  /** Call this once the files are linked or copied. Until then, none of them is deleted, and the log does not close. */
   release(): void;
 }
 
@@ -106,7 +112,10 @@ export class LogStorage implements Storage {
     return this.#parts.report;
   }
 
-  /** Why the start has emptied the order: a file of it was damaged or missing, or it did not match the log. */
+  /**
+   * Why the sorted index was discarded when the store was opened, if it was: one of its files was damaged or missing,
+   * or it did not match the log.
+   */
   get orderLossAtStart(): Order["lossAtStart"] {
     return this.#parts.order.lossAtStart;
   }
@@ -118,7 +127,7 @@ export class LogStorage implements Storage {
     return most;
   }
 
-  /** Where a key's record lies, so that a test can damage it there. */
+  /** Returns the file and offset of a key's record, so that a test can damage it there. */
   placeOf(key: RecordKey): RecordPlace | undefined {
     return placeIn(this.#parts.index, key, this.#nameOf(key));
   }
@@ -130,7 +139,10 @@ export class LogStorage implements Storage {
     else this.#read(key, done, isUncached);
   }
 
-  /** The value if it is cached, `absent` if there is no record, undefined if only {@link get} can tell. Allocates no objects, because nearly all reads end here. */
+  /**
+   * Returns the key's value if it is cached, `absent` if there is no record, and undefined if only {@link get} can
+   * tell. It allocates no objects, because nearly all reads end here.
+   */
   peek(key: RecordKey): Uint8Array | "absent" | undefined {
     const { reader, writer } = this.#parts;
     return writer.hasFailed ? undefined : reader.cached(key);
@@ -145,7 +157,8 @@ export class LogStorage implements Storage {
     if (isDamaged(entry, 0)) return done(DAMAGED);
     const take = (record: ReadRecord | undefined): void => {
       if (record !== undefined) return done(outcomeOf(record, key.key));
-      // A merge moved the record, or a write replaced it, while it was read: read the current one.
+      // The read has failed. If the index still points there, the record is damaged. Otherwise a compaction moved it or
+      // a write replaced it in the meantime, so read the current record.
       if (this.#foundDamage(key.partition, name, entry)) done(DAMAGED);
       else this.get(key, done, isUncached);
     };
@@ -232,9 +245,11 @@ export class LogStorage implements Storage {
     if (this.#isClosed) return done("failed");
     const { writer, mending, budget, compactor } = this.#parts;
     if (!mending.isDone) return done(mending.refusalOf(batch));
-    // Here, and not in a group, so that a refused batch takes no other with it (I943).
+    // Check the disk space before the batch joins a commit group, so that a refused batch does not make the group's
+    // other batches fail (I943).
     if (!writer.hasFailed && !budget.admits(batch)) {
-      // On a full disk, no group may settle that would make the compactor look for work.
+      // The compactor normally looks for work after each commit group. On a full disk there may be no further group, so
+      // trigger it here.
       compactor.lookSoon();
       return done("full");
     }
@@ -288,10 +303,12 @@ export class LogStorage implements Storage {
     yield* wait<void>((done) => compactor.close(done));
     yield* order.close();
     yield* wait<void>((done) => writer.whenIdle(done));
-    // The last group may have begun a segment, so that the one before is being closed.
+    // Wait for the compactor again. The last commit group may have begun a new segment, in which case the index file of
+    // the previous segment is being written.
     yield* wait<void>((done) => compactor.close(done));
     const { active } = writer;
-    // An index file saves the next start from reading the segment. Not after a failed flush: then only recovery can tell what is on disk.
+    // Write an index file, which saves the next start from reading the segment. Do not after a failed fsync: then only
+    // recovery can tell what is on disk.
     if (mending.isDone && !writer.hasFailed && !active.isClosed && active.end > SEGMENT_HEADER_BYTES)
       yield* files.alone(() => files.close(active, writer.counts, index));
     yield* files.closeAll();
@@ -299,12 +316,16 @@ export class LogStorage implements Storage {
     yield* wait<void>(unlock);
   }
 
-  /** Exactly the batches that are durable now (I502). Files are only appended to, so this needs no I/O. */
+  /**
+   * Takes a snapshot with exactly the batches that are durable now (I502). Files are only appended to, so it need only
+   * note their lengths, and does no I/O.
+   */
   snapshot(): LogSnapshot {
     const { index, writer } = this.#parts;
     const files = new Map<string, number>();
     for (const segment of index.segments.all) {
-      // The manifest names a lost segment too, so that the copy knows of the loss.
+      // A segment whose file is lost has nothing to copy. The manifest still lists it, so that a restored copy knows of
+      // the loss.
       if (segment.file !== undefined)
         files.set(segmentFile(segment.id), segment.isClosed ? Infinity : writer.flushedEnd(segment));
       if (segment.isClosed) files.set(indexFile(segment.id), Infinity);
@@ -333,7 +354,10 @@ export class LogStorage implements Storage {
     };
   }
 
-  /** Accepts the entries that the filter may want, and the damaged ones: those count in every scan. */
+  /**
+   * Creates a filter that accepts the index entries whose tag (the node's number for a bucket) the scan wants. It also
+   * accepts all damaged entries, because every scan must report those.
+   */
   #isWantedBy({ tag }: ScanFilter): IsWanted {
     let lastTag = -1;
     let isOfTag = false;
@@ -356,15 +380,16 @@ export class LogStorage implements Storage {
   }
 
   /**
-   * The current record of an entry if it is cached. Undefined if it must be read from the file, and for every other special case: {@link
-   * #readPage} handles them all.
+   * Returns the current record for an index entry if it is cached. Returns undefined if it must be read from the file,
+   * and in every other special case, all of which {@link #readPage} handles.
    */
   #cachedAt(partition: number, entries: Uint32Array, at: number): StoredRecord | undefined {
     const { index, reader, writer } = this.#parts;
     const high = entries[at] as number;
     const low = entries[at + word.hashLow] as number;
     const next = at + ENTRY_WORDS;
-    // Two keys with one hash are ordered by name.
+    // Two keys with the same hash must be returned in the order of their keys, so leave them to `#readPage`, which
+    // sorts.
     if (entries[next] === high && entries[next + word.hashLow] === low) return undefined;
     const table = index.tableOf(partition, high);
     const now = table?.find(high, low, entries[at + word.fingerprint] as number) ?? -1;
@@ -425,7 +450,10 @@ export class LogStorage implements Storage {
     this.#parts.reader.read(entry, 0, take, purpose);
   }
 
-  /** Marks a record as damaged after a failed read. Returns false when the index names another position by now: then the read was merely late. */
+  /**
+   * Marks a record as damaged after a failed read. Returns false if the index points to another position by now: the
+   * record was then moved or replaced during the read, and the failure does not mean damage.
+   */
   #foundDamage(partition: number, name: Name, entry: Uint32Array): boolean {
     const { index } = this.#parts;
     const now = index.find(partition, name);
@@ -434,7 +462,10 @@ export class LogStorage implements Storage {
     return true;
   }
 
-  /** Whether a failed flush left this key's state unknown. Such keys read as damaged until a restart. */
+  /**
+   * Whether a failed fsync has left it unknown what the disk has for this key. Such keys read as damaged until a
+   * restart.
+   */
   #isInDoubt(partition: number, name: Name): boolean {
     const { doubtful } = this.#parts.writer;
     return doubtful.some((undo) => undo.touches(partition, name));
@@ -466,7 +497,10 @@ function scanned(hashes: readonly bigint[]): Scanned {
   return { damaged: hashes.length, hashes };
 }
 
-/** The end of a page. Entries with the same hash stay on one page, because they are sorted by key together. */
+/**
+ * Returns where the page of scanned entries that begins at `from` ends. Entries with the same hash stay on one page,
+ * because they are sorted by key together.
+ */
 function endOfPage(entries: Uint32Array, from: number): number {
   let end = Math.min(entries.length, from + READS_AT_ONCE * ENTRY_WORDS);
   const isSame = (a: number, b: number): boolean => entries[a] === entries[b] && entries[a + 1] === entries[b + 1];

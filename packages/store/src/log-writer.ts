@@ -1,7 +1,7 @@
 /**
- * Appends batches to the log with group commit: all batches that arrive during one flush, and until `defer` ends the
- * wait after it, form the next group, which is one append and one flush. A batch is in the index, and can be read, before
- * it is on disk.
+ * Appends batches to the log with group commit. All batches that arrive during one fsync, or in the short wait after it
+ * that `defer` controls, form the next *group*. A group is written with one append and one fsync. A batch is in the
+ * index, and can be read, before it is on disk.
  */
 import { assert, rankOf, stricter, type Batch, type StorageError, type WriteRank } from "@kvorum/core";
 import { BatchWriter, type BatchWriterOptions, type Counts } from "./batch-writer.js";
@@ -15,11 +15,17 @@ import type { SpaceBudget } from "./space-budget.js";
 import { UndoLog } from "./undo-log.js";
 
 export interface WriterOptions extends BatchWriterOptions {
-  /** Runs `run` later, so that all batches that arrive until then share a group. `lastBatches`: how many the last group had. */
+  /**
+   * Calls `run` after a short wait, so that all batches that arrive until then are committed together. `lastBatches` is
+   * the number of batches in the previous commit group.
+   */
   readonly defer: (run: () => void, lastBatches: number) => void;
   /** Called after each batch, with the number of batches in its group. */
   readonly onBatch: ((batches: number) => void) | undefined;
-  /** Calls `go` when a group of this size may be written. It may have to wait for a merge. */
+  /**
+   * Calls `go` when a commit group of this size may be written. The group may have to wait for a compaction to free
+   * space.
+   */
   readonly throttle: (bytes: number, rank: WriteRank, go: () => void) => void;
   readonly budget: Pick<SpaceBudget, "makeRoom" | "wroteValues">;
   /** Called after each group, so that the compactor can look for work. */
@@ -30,7 +36,7 @@ export interface WriterOptions extends BatchWriterOptions {
   readonly onSegmentFinished: (segment: Segment, counts: Counts) => void;
 }
 
-/** A segment that takes no more groups, and the store's counts at its end. */
+/** A segment that receives no more writes, with the store's counters of batches and facts at its end. */
 interface Finished {
   readonly segment: Segment;
   readonly counts: Counts;
@@ -48,7 +54,7 @@ function newBuffers(): Buffers {
 export class LogWriter {
   readonly #options: WriterOptions;
   readonly #batches: BatchWriter;
-  /** Until {@link begin}, a segment without a file. */
+  /** The segment to which the log appends. Until {@link begin} is called, it is a placeholder without a file. */
   #active = new Segment(0, 0, undefined, 0);
   #finished: Finished | undefined;
   #pending: Group | undefined;
@@ -58,7 +64,10 @@ export class LogWriter {
   /** Two sets of buffers: one group is filled while the other is flushed. */
   readonly #buffers: Buffers[] = [newBuffers(), newBuffers()];
   #onIdle: (() => void) | undefined;
-  /** Set after a failed flush: the undo logs of the groups whose state on disk is unknown. From then on, every batch is refused. */
+  /**
+   * Set after a failed fsync: the undo logs of the commit groups whose state on disk is unknown. From then on, every
+   * batch is refused.
+   */
   #doubtful: readonly UndoLog[] | undefined;
   flushes = 0;
 
@@ -80,7 +89,10 @@ export class LogWriter {
     return this.#doubtful !== undefined;
   }
 
-  /** Undo logs of the groups that a failed flush left in an unknown state; empty while the store works. */
+  /**
+   * The undo logs of the commit groups that a failed fsync has left in an unknown state. It is empty while the store
+   * works.
+   */
   get doubtful(): readonly UndoLog[] {
     return this.#doubtful ?? [];
   }
@@ -114,7 +126,7 @@ export class LogWriter {
     this.#schedule();
   }
 
-  /** Writes a batch again that recovery found behind the flushed part of a segment, under its old number. */
+  /** Writes a batch again, under its old sequence number, that recovery found after the fsynced part of a segment. */
   replay(batch: Batch, sequence: number): void {
     const group = this.#groupFor();
     this.#batches.rewrite(group, batch, sequence);
@@ -122,12 +134,12 @@ export class LogWriter {
     this.#schedule();
   }
 
-  /** Gives all further batches a higher number than this. */
+  /** Makes sure that all further batches get a sequence number higher than `sequence`. */
   numberAbove(sequence: number): void {
     this.#batches.goBackTo({ ...this.counts, sequence: Math.max(sequence, this.counts.sequence) });
   }
 
-  /** Calls `done` once every batch has settled. */
+  /** Calls `done` once every batch is on disk or has failed. */
   whenIdle(done: () => void): void {
     assert(this.#onIdle === undefined, "one waits for the end of the log");
     this.#onIdle = done;
@@ -138,7 +150,8 @@ export class LogWriter {
     if (this.#pending !== undefined) return this.#pending;
     const next = this.#options.nextSegment(this.#active);
     if (next !== this.#active) {
-      // If nothing was written to the active segment, the new one continues the log from the segment before it.
+      // The new segment's first record names the previous segment. If nothing was written to the active segment, it
+      // names the segment before that one instead.
       this.#batches.opening ??= this.#active;
       this.#finished = { segment: this.#active, counts: this.counts };
       this.#active = next;
@@ -167,7 +180,7 @@ export class LogWriter {
     this.#lastBatches = group.settles.length;
     const { file } = group.segment;
     assert(file !== undefined, "a segment that is written to has its file");
-    // All groups of the previous segment have settled, so it can be closed.
+    // All commit groups of the previous segment are on disk or undone by now, so that segment can be closed.
     if (this.#finished !== undefined) this.#finishSegment();
     if (group.slab.used === 0) return this.#settled(group);
     this.#options.throttle(group.slab.used, group.rank, () => this.#write(group, file, ATTEMPTS_MAX));
@@ -192,8 +205,9 @@ export class LogWriter {
   }
 
   /**
-   * The disk is full. The partly written group is cut off, and the cut flushed, before any callback runs. Unless the reserve file makes room, this
-   * group is undone with the next one, whose batches may have been computed from what this one wrote.
+   * Handles a commit group that did not fit on the disk. The partly written bytes are truncated, and the truncation is
+   * fsynced, before any callback runs. The write is retried if the reserve file can release space. Otherwise the group
+   * is undone, and so is the next group, whose batches may have been computed from what this one wrote.
    */
   #full(group: Group, file: DiskFile, attemptsLeft: number): void {
     const goOn = (hasRoom: boolean): void =>
@@ -208,7 +222,10 @@ export class LogWriter {
     });
   }
 
-  /** A failed flush is not repeated: the kernel may have dropped the pages and report success the second time. */
+  /**
+   * Fails the store after an fsync has failed. The fsync is not retried, because the kernel may have dropped the dirty
+   * pages, and would report success the second time.
+   */
   #fail(): void {
     this.#undo("failed");
   }
@@ -220,12 +237,13 @@ export class LogWriter {
       // If the group contained the segment's first record, the next group must write it again.
       this.#batches.opening = group.opens ?? this.#batches.opening;
       group.revert(this.#options.index);
-      // After a failed flush the undo logs are kept: they say which keys are in an unknown state.
+      // After a failed fsync, the group's undo log is not reused: it says which keys are in an unknown state.
       if (error !== "failed") this.#giveBack(group);
     }
     const first = groups[0];
     if (first !== undefined) this.#batches.goBackTo(first.before);
-    // The index file of the finished segment must not count the batches that were undone: a start would miss them in the order.
+    // The index file of the finished segment must not count the batches that were undone. Otherwise the next start
+    // would look for their changes to the sorted index, and find them missing.
     if (this.#finished !== undefined) this.#finished = { segment: this.#finished.segment, counts: this.counts };
     this.#options.cache.clear();
     this.#flushing = undefined;

@@ -1,4 +1,7 @@
-/** The segment that a merge writes. Copies are collected in memory, then appended and flushed a slice at a time. A last record seals the segment. */
+/**
+ * The segment that a compaction writes. Copied records are collected in memory, and then appended and fsynced one slice
+ * at a time. A final record seals the segment.
+ */
 import { assert, limits, wait, type Task } from "@kvorum/core";
 import type { Counts } from "./batch-writer.js";
 import type { DiskError } from "./disk.js";
@@ -22,8 +25,8 @@ import type { SegmentFiles } from "./segment-files.js";
 import { Slab } from "./slab.js";
 
 /**
- * Throttles a merge: calls `go` when it may copy this many bytes, at once or later. `urgency` is 0 when there is time and 1 when space is short; then
- * the merge must not wait.
+ * Throttles a compaction: calls `go`, at once or later, when it may copy this many bytes. `urgency` ranges from 0, when
+ * there is plenty of space, to 1, when space is short and the compaction must not wait.
  */
 export type Pace = (bytes: number, urgency: number, go: () => void) => void;
 
@@ -39,7 +42,10 @@ export interface OutputOptions {
   readonly onStep: (bytes: number) => void;
 }
 
-/** The flushed state of the output, to return to if a later slice does not fit on the disk. */
+/**
+ * The state of a compaction's output segment as of its last fsync. The output is rolled back to it if a later slice
+ * does not fit on the disk.
+ */
 interface Flushed {
   readonly end: number;
   readonly entries: number;
@@ -47,7 +53,10 @@ interface Flushed {
   readonly pinned: readonly [number, number];
 }
 
-/** A slice is at most this fraction of a segment, so that writes get their turn also with small segments. */
+/**
+ * A compaction divides a segment into at least this many slices, so that writes can run in between even if segments are
+ * small.
+ */
 const SLICES_LEAST = 4;
 
 export const NOTHING = new Uint8Array(0);
@@ -56,7 +65,7 @@ export class MergeOutput {
   readonly #options: OutputOptions;
   readonly #slab = new Slab();
   readonly #onFlushed: () => void;
-  /** How much a merge works on before it lets others have a turn. */
+  /** How many bytes a compaction processes before it lets other work run. */
   readonly sliceBytes: number;
   #flushed: Flushed;
   copiedBytes = 0;
@@ -73,7 +82,7 @@ export class MergeOutput {
     this.#flushed = flushedOf(segment);
   }
 
-  /** Where the next record will lie. */
+  /** The offset in the output segment at which the next record will be written. */
   get end(): number {
     return this.segment.end;
   }
@@ -93,7 +102,7 @@ export class MergeOutput {
     this.#place(head, at, length, fingerprint);
   }
 
-  /** Copies a record of another segment that has passed its checks. */
+  /** Copies a record from another segment. Its checksums must already have been verified. */
   copy(head: Head, record: Uint8Array, fingerprint: number): void {
     const length = recordBytes(head.keyLength, head.valueLength);
     const at = this.#slab.take(length);
@@ -101,7 +110,10 @@ export class MergeOutput {
     this.#place(head, at, length, fingerprint);
   }
 
-  /** Makes the record at `at` in the slab the next one of the segment. */
+  /**
+   * Makes the record at offset `at` of the buffer the segment's next record: updates its header for the new position,
+   * and lists it for the index file.
+   */
   #place(head: Head, at: number, length: number, fingerprint: number): void {
     const { segment } = this;
     const { hash64, counts } = this.#options;
@@ -163,7 +175,10 @@ export class MergeOutput {
     return yield* files.alone(() => files.close(this.segment, { sequence: 0, facts: 0 }, index));
   }
 
-  /** Waits for the throttle before writing `bytes`, or 0 after work that wrote nothing. */
+  /**
+   * Waits until the compaction may write `bytes`, and lets other work run meanwhile. After a step that wrote nothing,
+   * call it with 0.
+   */
   *breathe(bytes: number): Task<void> {
     if (bytes === 0) this.#options.onStep(0);
     yield* wait<void>((done) => this.#options.pace(bytes, this.#options.urgency(), done));
@@ -181,7 +196,10 @@ function flushedOf({ end, entries, pinnedRecords, pinnedUnits }: Segment): Flush
   return { end, entries: entries?.length ?? 0, facts: entries?.facts.length ?? 0, pinned };
 }
 
-/** The head of a record that stands in for a damaged one. Its entry, at `at` in `words`, has everything but the key's name. */
+/**
+ * Builds a header for a record that replaces a damaged one. It takes the fields from the record's index entry at offset
+ * `at` of `words`, which has the key's hash and fingerprint, but not the key itself.
+ */
 export function headFromWords(words: Uint32Array, at: number, kind: number, partition: number): Head {
   const head = emptyHead(kind);
   head.partition = partition;

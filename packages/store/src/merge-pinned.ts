@@ -1,6 +1,7 @@
 /**
- * Copies removal and drop records during a merge. They must be kept as long as an older segment, outside this merge, may hold what they remove: else
- * a start would bring it back.
+ * Copies the *pinned* records during a compaction: those that remove a key or a fact, or drop a partition. They must be
+ * kept as long as an older segment outside this compaction may hold what they remove. Otherwise a restart would bring
+ * that data back.
  */
 import type { Task } from "@kvorum/core";
 import type { DiskError } from "./disk.js";
@@ -20,7 +21,7 @@ export interface PinnedOptions {
   readonly index: KeyIndex;
   readonly files: SegmentFiles;
   readonly segments: SegmentSet;
-  /** Whether a segment older than `id` remains after this merge. */
+  /** Whether a segment older than `id` remains after this compaction. */
   readonly hasOlder: (id: number) => boolean;
 }
 
@@ -59,7 +60,8 @@ export class PinnedCopier {
     const since = kind === kinds.drop ? (words[at + listed.hashHigh] as number) : input.id;
     if (!hasOlder(since)) return undefined;
     if (kind === kinds.remove) {
-      // The key was written again. If that record is on disk, it replaces the removal.
+      // The key may have been written again. If that newer record is on disk, it supersedes the removal, which need not
+      // be copied.
       const again = index.find(partition, nameAt(words, at));
       if (again !== undefined && this.#isProven((again[word.slotAndSize] as number) >>> 16)) return undefined;
     }
@@ -73,8 +75,9 @@ export class PinnedCopier {
   }
 
   /**
-   * Whether a record is certainly on disk. Everything in front of the output was flushed before this merge began. A record behind it may still fail
-   * for want of space, and then the removal counts.
+   * Whether the records in the segment `slot` are certainly on disk. All segments older than the compaction's output
+   * were fsynced before it began. A record in a later segment may still be undone for lack of space, and a removal that
+   * it superseded is then needed again.
    */
   #isProven(slot: number | undefined): boolean {
     return slot !== undefined && this.#options.segments.at(slot).id < this.#output.segment.id;

@@ -1,32 +1,41 @@
-/** Chooses the segments to merge, and how much space the store may use: pure functions on numbers. The aim is to stay below twice the live data. */
+/**
+ * Chooses the segments to compact, and how much disk space the store may use. These are pure functions on numbers. The
+ * aim is to stay below twice the size of the live data.
+ */
 import { limits as fixed } from "@kvorum/core";
 
 export interface SegmentStats {
   readonly id: number;
   readonly bytes: number;
   readonly liveBytes: number;
-  /** Removal and drop records, which must be kept while an older segment may hold what they remove. */
+  /**
+   * The size of the segment's removal and drop records, which must be kept while an older segment may hold what they
+   * remove.
+   */
   readonly pinnedBytes: number;
 }
 
 export interface MergeLimits {
   /** The size of new segments: see {@link segmentBytesFor}. */
   readonly segmentBytes: number;
-  /** The store may have this size however little of it is live. */
+  /** The store may always grow to this size, however little of it is live. */
   readonly allowedBytes: number;
-  /** A merge starts when all bytes exceed the live bytes by this factor. */
+  /** A compaction starts when the store's size exceeds its live bytes by this factor. */
   readonly spaceTarget: number;
   readonly inputsMax: number;
-  /** The disk is nearly full: merge small segments too. */
+  /** Whether the disk is nearly full. `allowedBytes` then does not apply, so even a small store is compacted. */
   readonly isTight: boolean;
-  /** Above 0 if the disk is short of space. A segment is then merged before the store reaches its target, if it has no more to copy than this. */
+  /**
+   * Above 0 if the disk is short of space. A segment is then compacted before the store reaches `spaceTarget`, provided
+   * that at most this many bytes must be copied.
+   */
   readonly earlyCopiesMost?: number;
 }
 
 export interface SpaceBounds {
-  /** Above this many bytes a merge starts. */
+  /** A compaction starts when the store is larger than this. */
   readonly startBytes: number;
-  /** The store must not grow beyond this. */
+  /** The store must not grow beyond this size. */
   readonly mostBytes: number;
 }
 
@@ -37,45 +46,56 @@ export function spaceBounds(
   const most = Math.max(fixed.storeSpaceMax, spaceTarget);
   const allowed = isTight ? 0 : allowedBytes;
   const mostBytes = Math.max(liveBytes * most, allowed);
-  // The later a merge starts, the less it must copy. It needs one segment for its copies and one for the writes meanwhile.
+  // The later a compaction starts, the less it must copy. But it must start two segments below the limit: one for its
+  // copies, and one for the writes in the meantime.
   return { startBytes: Math.max((mostBytes * spaceTarget) / most, allowed - 2 * segmentBytes), mostBytes };
 }
 
 const SEGMENTS_OF_LIVE_DATA = 8;
 
 /**
- * Segments grow with the live data. Among a few large ones, a merge would find none that is mostly dead. Many small
- * ones would cost a large store too many merges, each of which reads the whole index.
+ * The size for new segments, which grows with the live data. With only a few large segments, a compaction would find
+ * none that is mostly dead. With many small ones, a large store would need too many compactions, each of which reads
+ * the whole index.
  */
 export function segmentBytesFor(liveBytes: number, least: number, most: number): number {
   return Math.min(most, Math.max(least, liveBytes / SEGMENTS_OF_LIVE_DATA));
 }
 
-/** How urgent merging is: 0 at the size where it starts, 1 from half-way to the limit on. */
+/**
+ * How urgent compaction is, from 0 to 1. It is 0 at the store size where compaction starts, and 1 from half-way between
+ * that size and the limit.
+ */
 export function urgencyAt(totalBytes: number, { startBytes, mostBytes }: SpaceBounds): number {
   const share = (totalBytes - startBytes) / Math.max(1, (mostBytes - startBytes) / 2);
   return Math.max(0, Math.min(1, share));
 }
 
-/** Many short runs of a node leave many small segments. When there are more than this, they are merged into one. */
+/**
+ * A segment counts as small below this fraction of the segment size. Frequent restarts leave many small segments, and
+ * when there are more than `SMALL_MAX`, they are compacted into one.
+ */
 const SMALL_SHARE = 0.25;
 const SMALL_MAX = 8;
-/** A merge must free at least this share of the bytes that it reads. */
+/** A compaction must free at least this fraction of the bytes that it reads. */
 const GAIN_MIN = 0.2;
 
 /**
- * The fixed cost of a segment: its header, its sealing record and the rest of its index file. Without it, a small segment would be merged again and
- * again.
+ * The fixed overhead of a segment in bytes: its header, its sealing record and the fixed part of its index file. If
+ * this counted as garbage, a small segment would be compacted again and again.
  */
 export const SEGMENT_COSTS = 256;
 
 /**
- * When removal records exceed this share of the live data, the oldest segments are merged although they gain little: only when nothing older is left
- * can the removals go.
+ * When removal records exceed this fraction of the live data, the oldest segments are compacted even if that frees
+ * little. A removal record can be dropped only when no older segment is left.
  */
 const PINNED_MAX = 0.25;
 
-/** Returns the segments to merge, oldest first, or nothing. `active` counts the segments that are still being written. */
+/**
+ * Returns the ids of the segments to compact, oldest first, or an empty list. `active` has the total sizes of the
+ * segments that are still being written.
+ */
 export function planMerge(
   closed: readonly SegmentStats[],
   active: Pick<SegmentStats, "bytes" | "liveBytes">,
@@ -98,10 +118,16 @@ export function planMerge(
   return small.length > SMALL_MAX ? fitting(small, limits).map(({ id }) => id) : [];
 }
 
-/** An early merge must free this share of a segment. Each merge closes a small segment, which must not cause the next one. */
+/**
+ * A compaction that starts early, because the disk is short of space, must free at least this fraction of a segment.
+ * Each compaction closes a small segment, and that alone must not trigger the next compaction.
+ */
 const EARLY_GAIN_MIN = 1 / 32;
 
-/** On a disk that is short of space, the store cannot grow to its target. Returns the one segment that frees most, or nothing. */
+/**
+ * Chooses an early compaction for a disk that is too short of space for the store to grow to its usual threshold.
+ * Returns the id of the one segment that frees most, or an empty list.
+ */
 function pickEarly(
   closed: readonly SegmentStats[],
   { earlyCopiesMost = 0, segmentBytes }: MergeLimits,
@@ -118,10 +144,11 @@ function pickEarly(
 }
 
 function pick(closed: readonly SegmentStats[], roomBytes: number, limits: MergeLimits): readonly number[] {
-  // Removal records can be dropped only if every older segment is merged too. So consider the oldest one, two, three … segments.
+  // Removal records can be dropped only if every older segment is compacted too. So the candidates include the oldest
+  // segment, the oldest two, the oldest three, and so on.
   const prefixes = closed.map((_, count) => closed.slice(0, count + 1)).slice(0, limits.inputsMax);
-  // Inputs are deleted only after the merge, so copies and new writes need space beside them. A merge of a quarter segment is allowed even without
-  // that space, since it frees more than it takes.
+  // The input segments are deleted only after the compaction, so its copies and the new writes need additional space.
+  // Copying a quarter of a segment is allowed even without that space, since it frees more than it takes.
   const copiesMost = Math.max(limits.segmentBytes / 4, Math.min(limits.segmentBytes, roomBytes / 2));
   const lightest = deadest(closed, copiesMost, limits);
   const candidates = [...prefixes.map((prefix) => score(prefix, true)), score(lightest, false)];
@@ -131,7 +158,10 @@ function pick(closed: readonly SegmentStats[], roomBytes: number, limits: MergeL
   return best === undefined ? [] : best.segments.map(({ id }) => id).toSorted((a, b) => a - b);
 }
 
-/** Every merge creates a segment. So take the most efficient candidate that frees at least half a segment, else the one that frees most. */
+/**
+ * Chooses among candidate compactions. Every compaction creates a segment, so it should free a fair amount. This takes
+ * the most efficient candidate that frees at least half a segment, or else the one that frees most.
+ */
 function bestOf(candidates: readonly Score[], { segmentBytes }: MergeLimits): Score | undefined {
   const byWorth = candidates.toSorted((a, b) => b.worth - a.worth);
   const byGain = candidates.toSorted((a, b) => b.gained - a.gained);

@@ -1,9 +1,11 @@
 /**
- * Compaction: copies the live records of some closed segments into a new one, then deletes the old ones. Reads and writes continue meanwhile. The
- * process may end at any point: the old segments are only deleted once the new one is complete on disk.
+ * Compaction, called a *merge* in this package: copies the live records of some closed segments into a new segment,
+ * then deletes the old ones. Reads and writes continue meanwhile. The process may end at any point: the old segments
+ * are deleted only once the new one is complete on disk.
  *
- * Of two records of a key, the one in the later segment is newer. The new segment lies behind all closed ones and in front of the one that receives
- * writes during the merge. So a copied record is the newest up to that point, and the record that replaces it lies behind it.
+ * Of two records of a key, the one in the later segment is newer. The new segment is ordered after all closed ones, and
+ * before the one that receives writes during the compaction. So a copied record is the newest up to that point, and any
+ * record that replaces it comes after it.
  */
 import { assert, wait, type Task } from "@kvorum/core";
 import type { DiskError } from "./disk.js";
@@ -29,15 +31,21 @@ export interface MergeOptions extends OutputOptions {
   readonly encodeName: (name: string) => Uint8Array;
   readonly segments: SegmentSet;
   readonly cache: RecordCache;
-  /** Calls `done` when all batches applied so far have settled; with false if the store has failed. */
+  /**
+   * Calls `done` when all batches applied so far are on disk or have failed. It passes false if some of them have
+   * failed.
+   */
   readonly barrier: (done: (isWhole: boolean) => void) => void;
   readonly discard: (segments: readonly Segment[]) => Task<DiskError | undefined>;
 }
 
-/** An entry whose copy is in the output but not flushed yet. */
+/**
+ * A record that has been copied to the compaction's output, but not fsynced yet. The index still points to the
+ * original.
+ */
 interface Copy {
   readonly live: LiveList;
-  /** Where the entry begins in the words of that list. */
+  /** The offset of the record's index entry in `live.words`. */
   readonly at: number;
   readonly offset: number;
   readonly isDamaged: boolean;
@@ -72,7 +80,10 @@ export class Merge {
     return this.#output.copiedBytes;
   }
 
-  /** Returns undefined on success. After an error, {@link finish} must run before any other merge: the index already uses some of the copies. */
+  /**
+   * Runs the compaction, and returns undefined on success. After an error, {@link finish} must run before any other
+   * compaction, because the index already points to some of the copies.
+   */
   *run(): Task<DiskError | undefined> {
     const { discard, segments } = this.#options;
     const hasOlder = (id: number): boolean =>
@@ -80,8 +91,8 @@ export class Merge {
     const pinned = new PinnedCopier({ ...this.#options, hasOlder }, this.#output);
     let error: DiskError | undefined;
     for (const input of this.#inputs) error ??= yield* pinned.copy(input);
-    // A record that was replaced when we looked becomes live again if its replacement does not fit on the disk. So repeat until the inputs hold
-    // nothing live.
+    // A record that was skipped as replaced becomes live again if its replacement is undone because the disk is full.
+    // So repeat until the input segments have no live records left.
     for (let isLeft = true; isLeft && error === undefined;) {
       error = yield* this.#copyLive();
       if (error === undefined && !(yield* wait<boolean>((done) => this.#options.barrier(done)))) return "failed";
@@ -94,8 +105,9 @@ export class Merge {
   }
 
   /**
-   * Seals the output of a merge that ran out of disk space, with the copies that were flushed. Until then no segment may be deleted: recovery ignores
-   * the unflushed end of an unsealed output, so the originals are still needed.
+   * Seals the output of a compaction that ran out of disk space, keeping the copies that were fsynced. Until then no
+   * segment may be deleted: recovery ignores the end of an unsealed output unless it is known to be fsynced, so the
+   * originals are still needed.
    */
   *finish(): Task<DiskError | undefined> {
     this.#copies = [];
@@ -133,7 +145,7 @@ export class Merge {
       const indexedBytes = ((words[at + word.slotAndSize] as number) & SIZE_MAX) * UNIT_BYTES;
       if (!window.has(offset, indexedBytes)) yield* window.moveTo(offset, indexedBytes);
       const head = this.#headAt(window, { segment: input.id, offset }, words, at);
-      // The index does not have the whole size of a large record.
+      // Take the length from the record's header, because the size in the index entry is capped for a large record.
       const length = head === undefined ? 0 : recordBytes(head.keyLength, head.valueLength);
       if (!window.has(offset, length)) yield* window.moveTo(offset, length);
       const to = this.#output.end;
@@ -146,7 +158,10 @@ export class Merge {
     return undefined;
   }
 
-  /** The head of the record of the entry at `at`; undefined if it is damaged. */
+  /**
+   * Decodes the header of the record that the index entry at `at` points to. Returns undefined if the record is
+   * damaged, or does not match the entry.
+   */
   #headAt({ bytes, view, from }: Window, place: Place, words: Uint32Array, at: number): Head | undefined {
     if (isDamaged(words, at)) return undefined;
     const head = decodeHead(this.#options.hash64, bytes, view, place.offset - from, place);
@@ -157,7 +172,7 @@ export class Merge {
     return isOfEntry ? head : undefined;
   }
 
-  /** Returns false, and copies nothing, if the value is damaged. */
+  /** Copies a record to the output. Returns false, and copies nothing, if its value is damaged. */
   #copy({ bytes, view, from }: Window, offset: number, head: Head, fingerprint: number): boolean {
     const at = offset - from;
     if (valueOf(this.#options.hash64, bytes, view, at, head) === undefined) return false;
@@ -192,7 +207,7 @@ export class Merge {
     this.damagedRecords++;
   }
 
-  /** The copies are on disk: point the index to them. */
+  /** Points the index to the copies made so far. It is called once they are on disk. */
   #switchAll(): void {
     const { index } = this.#options;
     const { slot } = this.#output.segment;
@@ -225,7 +240,10 @@ export class Merge {
   }
 }
 
-/** Adds each entry of a table to the list of its segment, if that has one. Empty places have the slot 0, which no segment has. */
+/**
+ * Adds each entry of an index table to the list for its segment, if `lists` has one. The table's unused slots are
+ * skipped, because their segment number is 0, which no segment has.
+ */
 function addBySlot(lists: ReadonlyMap<number, LiveList>, partition: number, entries: Uint32Array): void {
   for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
     lists.get((entries[at + word.slotAndSize] as number) >>> 16)?.add(partition, entries, at);

@@ -1,4 +1,7 @@
-/** Opens a store: locks the folder, recovers the index, completes what the last process left unfinished, and starts a new segment. */
+/**
+ * Opens a store: locks the directory, recovers the index, completes what the last process left unfinished, and starts a
+ * new segment.
+ */
 import { wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk, DiskError, Unlock } from "./disk.js";
 import { fingerprintOf } from "./format/fingerprint.js";
@@ -22,30 +25,44 @@ import { SpaceBudget } from "./space-budget.js";
 export interface LogOptions {
   readonly disk: Disk;
   readonly primitives: Primitives;
-  /** Draws an unpredictable number for a new store. */
+  /** Draws the unpredictable number that seeds the checksums of a new store. */
   readonly salt: () => bigint;
-  /** Runs `run` after the current turn of the event loop, or still later. All batches that arrive until then are flushed together. */
+  /**
+   * Calls `run` after the current turn of the event loop, or later. All batches that arrive until then share one fsync.
+   */
   readonly defer: (run: () => void, lastBatches: number) => void;
-  /** Is told after each batch how many wait for the next flush, so that `defer` can end its wait. */
+  /**
+   * Called after each batch with the number of batches that wait for the next fsync, so that `defer` can end its wait
+   * early.
+   */
   readonly onBatch?: (batches: number) => void;
   readonly pace: Pace;
   readonly segmentBytes: number;
   /** The size of segments while the store is small. By default all have `segmentBytes`. */
   readonly segmentBytesMin?: number;
   readonly cacheBytes: number;
-  /** The memory of the order. By default half of `segmentBytes`. */
+  /** The memory budget of the sorted index. By default it is half of `segmentBytes`. */
   readonly orderBytes?: number;
-  /** The memory in which a start keeps the lists of index files. By default it keeps all. */
+  /**
+   * How much memory recovery may use to hold the contents of index files. Files beyond that are read a second time. By
+   * default there is no limit.
+   */
   readonly listsBytesMax?: number;
-  /** A merge starts when all bytes exceed the live bytes by this factor. */
+  /** A compaction starts when the store's size exceeds its live bytes by this factor. */
   readonly spaceTarget: number;
-  /** The least margin that the store keeps free above the space for merging. With 0 it keeps nothing free. */
+  /**
+   * The minimum disk space that the store keeps free, in addition to the space that compaction needs. With 0, it keeps
+   * nothing free.
+   */
   readonly reserveBytes: number;
-  /** If the disk has no room for the writes of a start, the store opens for reads, and takes writes as soon as there is room. */
+  /**
+   * If true, and the disk has no space for the writes that recovery needs, the store still opens for reads. It accepts
+   * writes as soon as there is space.
+   */
   readonly opensWhenFull?: boolean;
 }
 
-/** `locked`: another process uses the folder. */
+/** The opened store, or why it could not be opened. `locked` means that another process is using the directory. */
 export type OpenLog = LogStorage | "locked" | DiskError;
 
 const NEW_REPORT: RecoveryReport = {
@@ -71,8 +88,8 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
   const { primitives } = options;
   const reserve = new ReserveFile(options.disk);
   const disk = reserve.guard();
-  // A killed process may have left names that are only in the kernel's memory. Flush them, so that a power cut cannot take back what this start
-  // relies on.
+  // A killed process may have created or renamed files without an fsync of the directory. Do that now, so that a power
+  // cut cannot undo what this start relies on.
   const flushed = yield* wait<DiskError | undefined>((done) => disk.flushFolder(done));
   if (flushed !== undefined) return flushed;
   const found = yield* recover({ disk, primitives, listsBytesMax: options.listsBytesMax });
@@ -91,7 +108,8 @@ function* openLocked(options: LogOptions, unlock: Unlock): Task<OpenLog> {
     yield* reserve.close();
     return error;
   }
-  // The order has deleted the runs that a crash left unfinished, so there may be room now.
+  // Loading the sorted index has deleted any files that a crash left unfinished. So if the disk was full, there may be
+  // space now.
   if (!isReadOnly || (yield* mending.write()) === undefined) yield* mending.finish();
   return storage;
 }
@@ -207,7 +225,10 @@ function compose(
   return { storage, order, mending };
 }
 
-/** The last segment that was written but not closed. Its end is known now and is recorded in the new segment. */
+/**
+ * The last segment that the previous process wrote to without closing it, ignoring the output of a compaction. Its
+ * final length is known now, and is stored in the first record of the new segment.
+ */
 function predecessorOf({ read }: Recovered): Predecessor | undefined {
   const last = read.filter(({ verdict }) => !verdict.records.some(({ head }) => head.isMoved)).at(-1);
   return last === undefined ? undefined : { id: last.segment.id, end: last.verdict.proven };

@@ -1,29 +1,36 @@
 /**
- * Maps a key's hash to a position in the cache's slab: a hash table with linear probing over words, because a hundred thousand objects would
- * burden the garbage collector. Entries are only removed all at once.
+ * Maps a key's hash to an offset in the record cache's buffer. It is a hash table with linear probing in a typed array,
+ * because a hundred thousand objects would burden the garbage collector. Entries are only removed all at once.
  *
- * When it is half full, it gets a larger table and moves a few entries with each new one: to move a million at once would stop the node for a tenth of a second.
+ * When the table is half full, it allocates a larger one and rehashes incrementally, moving a few entries with each
+ * insert. Moving a million at once would block the node for a tenth of a second.
  */
 
-/** The two halves of the hash, and the position in the slab plus one: 0 marks a free slot. */
+/**
+ * The 32-bit words in each slot: the two halves of the hash, and the offset in the cache's buffer plus one, so that 0
+ * marks a free slot.
+ */
 const WORDS = 3;
 const SLOTS_MIN = 1024;
-/** Slots of the smaller table that are moved with each new entry. It has twice as many as there are new entries until the larger table is half full. */
+/**
+ * During a resize, each insert moves this many slots of the old table. That is enough to finish before the new table is
+ * half full, because the old table has only about twice as many slots as there are inserts until then.
+ */
 const MOVED_AT_ONCE = 4;
 
 export class PlaceTable {
   #words = new Uint32Array(SLOTS_MIN * WORDS);
   #count = 0;
-  /** The smaller table, until all of its entries are moved. */
+  /** During a resize: the old, smaller table, until all of its entries are moved. */
   #before: Uint32Array | undefined;
   #moved = 0;
 
-  /** By how much it has grown. */
+  /** The memory that the table takes beyond its initial size. */
   get grownBytes(): number {
     return 4 * (this.#words.length - SLOTS_MIN * WORDS);
   }
 
-  /** Returns -1 when there is no such entry. */
+  /** Returns the buffer offset that is stored for this hash, or -1 if there is none. */
   get(high: number, low: number): number {
     const where = placeIn(this.#words, high, low);
     return where < 0 && this.#before !== undefined ? placeIn(this.#before, high, low) : where;
@@ -35,7 +42,7 @@ export class PlaceTable {
     if (this.#before !== undefined) this.#moveSome(this.#before);
   }
 
-  /** Keeps the capacity: the next generation will be about as large. */
+  /** Removes all entries. The table keeps its capacity, because the cache's next generation will be about as large. */
   clear(): void {
     this.#before = undefined;
     this.#words.fill(0);
@@ -63,7 +70,7 @@ export class PlaceTable {
       const high = before[from] as number;
       const low = before[from + 1] as number;
       const where = (before[from + 2] as number) - 1;
-      // An entry that was set again since is newer in the larger table.
+      // Skip an entry that was set again during the resize: the new table already has its newer value.
       if (where >= 0 && placeIn(this.#words, high, low) < 0) this.#put(high, low, where);
     }
     this.#moved = end;
@@ -75,7 +82,7 @@ function placeIn(words: Uint32Array, high: number, low: number): number {
   return (words[slotOf(words, high, low) + 2] as number) - 1;
 }
 
-/** Returns where the words of this entry begin, or of the free slot where it belongs. */
+/** Returns the offset in `words` of the slot that has this hash, or of the free slot where it belongs. */
 function slotOf(words: Uint32Array, high: number, low: number): number {
   const mask = words.length / WORDS - 1;
   const mixed = Math.imul(low ^ Math.imul(high, 0x85eb_ca6b), 0x9e37_79b1);

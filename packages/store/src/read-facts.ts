@@ -1,9 +1,12 @@
-/** Reads the facts of a store without opening or changing it, for example to tell whose data folder it is. */
+/**
+ * Reads the facts (the node's metadata) of a store without opening or changing it, for example to tell which node a
+ * data directory belongs to.
+ */
 import { wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk } from "./disk.js";
 import { recover } from "./recovery/recover.js";
 
-/** A damaged fact has the value undefined. */
+/** Returns all facts of the store by name. A damaged fact has the value undefined. */
 export function* readFacts(
   disk: Disk,
   primitives: Primitives,

@@ -1,17 +1,21 @@
 /**
- * Chooses the segment to merge on a disk that is too full for the usual plans of merge-plan.ts. Those wait until a merge
- * is cheap, which never happens if deletes thin out all segments evenly. This plan frees all garbage in the end (I941). Pure.
+ * Chooses the segment to compact on a disk that is too full for the usual plans of merge-plan.ts. Those plans wait
+ * until a compaction is cheap, which never happens if deletes thin out all segments evenly. This plan eventually frees
+ * all garbage (I941). These are pure functions.
  */
 import { SEGMENT_COSTS, type SegmentStats } from "./merge-plan.js";
 
 export interface MergeRoom {
-  /** The most that the merge can write. */
+  /** The most that the compaction can write. */
   readonly freeBytes: number;
-  /** The part of it that the largest merge does not need. */
+  /** The part of `freeBytes` that is not reserved for the largest possible compaction. */
   readonly spareBytes: number;
 }
 
-/** What a merge of these segments writes. Their removal records go only if no older segment remains. */
+/**
+ * How many bytes a compaction of `inputs` writes (`keptBytes`), and how many of those are removal records
+ * (`pinnedBytes`). A segment's removal records are dropped only if no older segment remains.
+ */
 export function copiesOf(
   inputs: readonly SegmentStats[],
   all: readonly SegmentStats[],
@@ -25,13 +29,19 @@ export function copiesOf(
   return { keptBytes: liveBytes + pinnedBytes, pinnedBytes };
 }
 
-/** After a crash, the removal records that a merge has copied exist twice. They must not take the space of the next merge. */
+/**
+ * Whether the disk has room to compact these segments. The removal records that must be copied have to fit into
+ * `spareBytes`: after a crash they exist twice, and must not take the space that the next compaction needs.
+ */
 export function fits(inputs: readonly SegmentStats[], all: readonly SegmentStats[], room: MergeRoom): boolean {
   const { keptBytes, pinnedBytes } = copiesOf(inputs, all);
   return keptBytes === 0 || (keptBytes <= room.freeBytes && (pinnedBytes === 0 || pinnedBytes <= room.spareBytes));
 }
 
-/** `all`: the oldest first, with the one that is being written. Undefined if there is too little garbage, or no room for any merge. */
+/**
+ * Chooses one segment to compact on a full disk. `all` has the segments oldest first, including the one being written.
+ * Returns undefined if there is too little garbage, or no room for any compaction.
+ */
 export function planReclaim<Stats extends SegmentStats>(
   all: readonly Stats[],
   room: MergeRoom,
@@ -43,13 +53,16 @@ export function planReclaim<Stats extends SegmentStats>(
   const total = all.reduce((sum, { bytes }) => sum + bytes, 0);
   const keptOf = (segment: SegmentStats): number => copiesOf([segment], all).keptBytes;
   const gainOf = (segment: SegmentStats): number => segment.bytes - keptOf(segment) - SEGMENT_COSTS;
-  // Each merge closes a small segment. If those counted, they could keep the large ones waiting for ever.
+  // Ignore segments that would free very little. Each compaction closes a small segment, and if those counted, they
+  // could keep the large ones waiting forever.
   const gainful = all
     .filter((segment) => gainOf(segment) >= garbage / all.length / 4)
     .toSorted((a, b) => gainOf(b) / b.bytes - gainOf(a) / a.bytes);
   const best = gainful.find((segment) => fits([segment], all, room));
   if (best !== undefined && gainOf(best) / best.bytes >= garbage / total) return best;
-  // The garbage is in removal records, then. Merging from the oldest segment on reaches them, and frees the average on its way.
+  // No segment that fits frees the average fraction, so the garbage must be in removal records. Those can be dropped
+  // only once all older segments are gone, so compact from the oldest segment on. A whole pass frees the average
+  // fraction.
   if (fits([oldest], all, room)) return oldest;
   return best ?? gainful.find((segment) => keptOf(segment) <= room.freeBytes);
 }

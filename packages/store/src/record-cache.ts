@@ -1,19 +1,22 @@
 /**
- * A cache of recently written and read records, bounded in bytes. It has two generations; a record that is read from the
- * older one moves to the younger. Of each record it holds the key and the value: their checksums were verified before they
- * came here.
+ * A cache of recently written and read records, bounded in bytes. It has two generations; a record that is read from
+ * the older one moves to the younger. For each record it holds the key and the value, whose checksums were verified
+ * before they were added.
  *
- * A record is found by its key's hash, and the next record of the key takes its room. So keys that are written often do
- * not displace the others. A record is only returned if it has the position in the log that the caller asks for.
+ * A record is found by its key's hash, and the key's next record reuses its space. So keys that are written often do
+ * not evict the others. A record is returned only if it has the position in the log that the caller asks for.
  *
- * The cache also remembers that the index has named a record as the current one of its key, until the index changes that
+ * The cache also remembers that the index has confirmed a record as its key's current one, until the index changes that
  * entry. So most reads need not look into the index.
  */
 import { word } from "./index/entry-table.js";
 import { PlaceTable } from "./place-table.js";
 import type { SegmentSet } from "./segment.js";
 
-/** Names a record: the two halves of its key's hash, its segment's number, and its offset there in units of 16 bytes. */
+/**
+ * Identifies a record: the two halves of its key's hash, its segment's number, and its offset there in units of 16
+ * bytes.
+ */
 export interface RecordId {
   readonly high: number;
   readonly low: number;
@@ -21,7 +24,7 @@ export interface RecordId {
   readonly offset: number;
 }
 
-/** Names the record of an index entry, whose words begin at `at`. */
+/** Returns the id of the record that the index entry at offset `at` points to. */
 export function idAt(segments: SegmentSet, entry: Uint32Array, at: number): RecordId {
   return {
     high: entry[at + word.hashHigh] as number,
@@ -31,14 +34,19 @@ export function idAt(segments: SegmentSet, entry: Uint32Array, at: number): Reco
   };
 }
 
-/** The key and, behind it, the value. Valid until the next call. */
+/**
+ * A record in the cache. `bytes` has the key followed by the value, and is valid only until the next call of the cache.
+ */
 export interface CachedRecord {
   readonly keyLength: number;
   readonly bytes: Uint8Array;
 }
 
 export class RecordCache {
-  /** How many bytes can be added before older ones may be forgotten. */
+  /**
+   * The size of one of the cache's two generations. At least this many bytes can be added before older records are
+   * evicted.
+   */
   readonly generationBytes: number;
   #young: Generation;
   #old: Generation;
@@ -53,30 +61,42 @@ export class RecordCache {
     return this.#young.memoryBytes + this.#old.memoryBytes;
   }
 
-  /** This does not count as a use of the record, because a scan reads each record once. */
+  /**
+   * Returns a cached record for a scan. This does not protect the record from eviction as a normal read does, because a
+   * scan reads each record only once.
+   */
   get(id: RecordId): CachedRecord | undefined {
     return this.#young.get(id) ?? this.#old.get(id);
   }
 
-  /** The value that {@link confirm} has returned for this key, unless {@link doubt} was called since. Valid until the next call. */
+  /**
+   * Returns a key's current value without asking the index. That works if {@link confirm} has returned the value
+   * before, and {@link doubt} has not been called for the key since. The bytes are valid only until the next call of
+   * the cache.
+   */
   current(partition: number, high: number, low: number, key: Uint8Array): Uint8Array | undefined {
     return this.#young.current(partition, high, low, key);
   }
 
   /**
-   * Returns the value of the record that the index has for a key now; undefined if it is not cached or belongs to another key. Valid until
-   * the next call.
+   * Returns the value of the record `id`, which the index says is the key's current one, and remembers that for
+   * `current`. Returns undefined if the record is not cached, or belongs to another key. The bytes are valid only until
+   * the next call of the cache.
    */
   confirm(partition: number, id: RecordId, key: Uint8Array): Uint8Array | undefined {
     const young = this.#young.confirm(partition, id, key);
     if (young !== undefined) return young;
     const old = this.#old.value(this.#old.find(id), key);
-    // The record was used again, so it moves to the younger generation. But do not make room for it there: that would clear the older one.
+    // The record was used again, so copy it to the younger generation. If that is full, do not rotate the generations,
+    // because that would clear the older one, which holds the returned bytes.
     if (old !== undefined) this.#young.add(id, key, old);
     return old;
   }
 
-  /** Must be called when the index changes or removes an entry with this hash. */
+  /**
+   * Forgets that the cached record with this hash is its key's current one. It must be called whenever the index
+   * changes or removes an entry with this hash.
+   */
   doubt(high: number, low: number): void {
     this.#young.doubt(high, low);
   }
@@ -89,13 +109,16 @@ export class RecordCache {
     this.#young.add(id, key, value);
   }
 
-  /** A merge has copied the record to another position. */
+  /** Updates a cached record's position in the log, after a compaction has copied it there. */
   move(id: RecordId, segment: number, offset: number): void {
     this.#young.move(id, segment, offset);
     this.#old.move(id, segment, offset);
   }
 
-  /** Needed when positions in the log may be written again with other records. */
+  /**
+   * Forgets all records. This is needed after writes were undone, because their positions in the log may be reused for
+   * other records.
+   */
   clear(): void {
     this.#young.clear();
     this.#old.clear();
@@ -117,8 +140,9 @@ export class RecordCache {
 }
 
 /**
- * What is stored in front of a key and its value. `spare`: the number of unused bytes behind them. `currentIn`: the partition in
- * which the index has confirmed the record, or {@link NOWHERE}.
+ * The byte offsets of the fields in the header that precedes each cached key and value. `spare` is the number of unused
+ * bytes after the value. `currentIn` is the partition in which the index has confirmed the record as current, or
+ * {@link NOWHERE}.
  */
 const head = { segment: 0, offset: 4, valueLength: 8, keyLength: 12, spare: 14, currentIn: 16 } as const;
 const HEAD_BYTES = 20;
@@ -128,15 +152,19 @@ const GROWTH_BYTES = 96;
 const GROWTH_FROM_BYTES = 8 * GROWTH_BYTES;
 
 /**
- * The next record of a key is often a little larger. So a record gets spare room, unless it is small and its key's first one.
- * A key that has outgrown its room gets more, because each move leaves that room unused.
+ * How many spare bytes to allocate after a cached record, because the key's next record is often a little larger and
+ * can then reuse the space. A small record gets none if its key was not cached before (`isFirst`). A key that has
+ * outgrown its space gets more, because each move wastes the old space.
  */
 function spareFor(length: number, isFirst: boolean): number {
   if (isFirst) return length < GROWTH_FROM_BYTES ? 0 : GROWTH_BYTES;
   return Math.min(SPARE_BYTES_MAX, Math.max(GROWTH_BYTES, length >>> 2));
 }
 
-/** V8 collects the whole heap when a large buffer is allocated. A store that holds little, or has just started, is spared that. */
+/**
+ * The initial size of a cache generation's buffer, which grows to its full size only when needed. Allocating a large
+ * buffer makes V8 collect the whole heap, and a store that holds little, or has just started, avoids that.
+ */
 const FIRST_SLAB_BYTES = 2 * 1024 * 1024;
 
 class Generation {
@@ -150,7 +178,10 @@ class Generation {
     this.#view = new DataView(this.#slab.buffer);
   }
 
-  /** With small records, the table of places takes a third of it. */
+  /**
+   * The memory in use, including the hash table that locates the records. With small records, that table is a third of
+   * the total.
+   */
   get memoryBytes(): number {
     return this.used + this.#places.grownBytes;
   }
@@ -159,7 +190,7 @@ class Generation {
     return this.memoryBytes + HEAD_BYTES + length <= this.bytesMax;
   }
 
-  /** Returns where the record's head begins, or -1. */
+  /** Returns the offset of the cached record's header in the buffer, or -1 if that record is not cached. */
   find({ high, low, segment, offset }: RecordId): number {
     const view = this.#view;
     const at = this.#places.get(high, low);
@@ -190,7 +221,10 @@ class Generation {
     if (at >= 0) this.#view.setInt32(at + head.currentIn, NOWHERE);
   }
 
-  /** `at`: what {@link find} has returned. */
+  /**
+   * Returns the value of the cached record at offset `at`, which {@link find} has returned. Returns undefined if `at`
+   * is -1, or the record has another key.
+   */
   value(at: number, key: Uint8Array): Uint8Array | undefined {
     if (at < 0 || this.#keyLength(at) !== key.length || !this.#keyBeginsWith(at, key)) return undefined;
     return this.#bytes(at + HEAD_BYTES + key.length, this.#view.getUint32(at + head.valueLength));
@@ -250,7 +284,7 @@ class Generation {
     return this.#view.getUint16(at + head.keyLength);
   }
 
-  /** Of key and value together. */
+  /** The length of the cached record's key and value together. */
   #length(at: number): number {
     return this.#keyLength(at) + this.#view.getUint32(at + head.valueLength);
   }
@@ -259,7 +293,10 @@ class Generation {
     return this.#length(at) + this.#view.getUint16(at + head.spare);
   }
 
-  /** Compares from the end, because the keys of a bucket often begin alike. */
+  /**
+   * Whether the cached record's key begins with `prefix`. It compares from the end, because the keys of a bucket often
+   * have the same beginning.
+   */
   #keyBeginsWith(at: number, prefix: Uint8Array): boolean {
     if (this.#keyLength(at) < prefix.length) return false;
     const slab = this.#slab;

@@ -12,7 +12,7 @@ import { recover } from "./recovery/recover.js";
 export interface RecordPlace {
   readonly file: string;
   readonly at: number;
-  /** The head and the key; for a fact, the value too. */
+  /** The length of the record's header and key. For a fact, it includes the value too. */
   readonly length: number;
 }
 

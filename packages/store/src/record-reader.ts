@@ -19,7 +19,12 @@ export interface ReadRecord {
   readonly value: Uint8Array;
 }
 
-/** A long scan reads each record once. In the cache, those would displace the records that clients use. A check does not look there either. */
+/**
+ * The purpose of a read, which determines how it uses the cache.
+ * - `key`: an ordinary read, whose record is added to the cache.
+ * - `scan`: part of a long scan. Its records are not added, because they would evict those that clients use.
+ * - `check`: verifies the record on disk, so it does not look in the cache either.
+ */
 export type ReadFor = "key" | "scan" | "check";
 
 export interface ReaderOptions {
@@ -27,14 +32,17 @@ export interface ReaderOptions {
   readonly index: KeyIndex;
   readonly segments: SegmentSet;
   readonly cache: RecordCache;
-  /** Returns bytes of a group that is not flushed yet. */
+  /**
+   * Returns the bytes at this position from memory if they belong to a commit group that is not on disk yet, and
+   * otherwise undefined.
+   */
   readonly unflushed: (segment: Segment, offset: number, length: number) => Uint8Array | undefined;
 }
 
 export class RecordReader {
   readonly #options: ReaderOptions;
   readonly #copies = new CopyPool();
-  /** How many reads needed a file. */
+  /** How many reads had to go to a file, because the record was not in memory. */
   fileReads = 0;
 
   constructor(options: ReaderOptions) {
@@ -80,7 +88,7 @@ export class RecordReader {
     return { key: bytes.subarray(0, cached.keyLength), value: bytes.subarray(cached.keyLength) };
   }
 
-  /** Gives undefined when the record is damaged. */
+  /** Reads the record that the index entry at `at` points to. `done` gets undefined if the record is damaged. */
   read(entry: Uint32Array, at: number, done: (record: ReadRecord | undefined) => void, purpose: ReadFor = "key"): void {
     const slotAndSize = entry[at + word.slotAndSize] as number;
     const segment = this.#options.segments.at(slotAndSize >>> 16);
@@ -92,7 +100,7 @@ export class RecordReader {
     const parse = (bytes: Uint8Array | undefined): ReadRecord | undefined => bytes && this.#parse(bytes, id);
     const unflushed =
       units >= SIZE_MAX ? undefined : this.#options.unflushed(segment, offset * UNIT_BYTES, units * UNIT_BYTES);
-    // Copy it: the buffer is reused by the next group.
+    // Copy the bytes, because a later commit group reuses their buffer.
     if (unflushed !== undefined) return done(parse(this.#copies.copy(unflushed)));
     this.#readFile(segment, offset, units, (bytes) => {
       const record = parse(bytes);
@@ -118,7 +126,10 @@ export class RecordReader {
     this.#readLarge(segment, at, done);
   }
 
-  /** Sizes above the index's 16 bits are read from the record's head first. */
+  /**
+   * Reads a record whose size does not fit into the 16 bits of its index entry. It first reads the record's header to
+   * learn the size.
+   */
   #readLarge(segment: Segment, at: number, done: (bytes: Uint8Array | undefined) => void): void {
     const read = (length: number, then: (bytes: Uint8Array | undefined) => void): void => {
       const held = this.#options.unflushed(segment, at, length);
@@ -129,14 +140,17 @@ export class RecordReader {
       if (bytes === undefined || bytes.length < HEAD_BYTES) return done(undefined);
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       const length = recordBytes(view.getUint16(20), view.getUint32(24));
-      // A damaged head may claim any length, so check it against the segment's.
+      // A damaged header may claim any length, so check that the record ends within the segment.
       if (at + length > segment.end) return done(undefined);
       read(length, done);
     });
   }
 }
 
-/** If the record belongs to another key with the same hash and fingerprint, the answer is "damaged" (don't know), not "absent". */
+/**
+ * Converts a record that was read for `key` into the read's outcome. If it belongs to another key with the same hash
+ * and fingerprint, the outcome is `damaged`, meaning unknown, rather than `absent`.
+ */
 export function outcomeOf(record: ReadRecord | undefined, key: Uint8Array): ReadOutcome {
   if (record === undefined) return DAMAGED;
   return compareBytes(record.key, key) === 0 ? { kind: "found", value: record.value } : DAMAGED;

@@ -1,17 +1,26 @@
 /**
- * A file without meaning that occupies space, so that other programs cannot take it. When the disk refuses one of the
- * store's writes, the file shrinks by what that write needs, and the write is repeated (I942).
+ * The reserve file is filler that occupies disk space, so that other programs cannot take it. When the disk refuses one
+ * of the store's writes, the file shrinks by what that write needs, and the write is retried (I942).
  */
 import { wait, type Task } from "@kvorum/core";
 import type { Disk, DiskError, DiskFile, Done } from "./disk.js";
 import { TaskQueue } from "./task-queue.js";
 
 export const RESERVE_FILE = "RESERVE";
-/** The file grows in slices, so that a write which needs its space does not wait long. */
+/**
+ * The reserve file grows by this much at a time, so that a write which needs the file to shrink does not wait long for
+ * a running append.
+ */
 const SLICE_BYTES = 256 * 1024;
-/** File systems allocate whole blocks, and may need one more for their own bookkeeping. */
+/**
+ * Released in addition to what a write needs. File systems allocate whole blocks, and may need one more for their own
+ * bookkeeping.
+ */
 const EXTRA_BYTES = 8 * 1024;
-/** Another program may take the released space first, and a quota may refuse the write in any case. */
+/**
+ * How often a write is retried after space was released for it. Retries can fail, because another program may take the
+ * space first, or a quota may refuse the write in any case.
+ */
 export const ATTEMPTS_MAX = 3;
 
 export class ReserveFile {
@@ -22,7 +31,10 @@ export class ReserveFile {
   #isResizing = false;
   #isClosed = false;
   bytes = 0;
-  /** What only a start may take. It is 0 while the store opens. */
+  /**
+   * The part of the reserve file that is released only for the writes of a node's start. It is 0 while the store is
+   * being opened.
+   */
   startBytes = 0;
 
   constructor(disk: Disk) {
@@ -36,13 +48,19 @@ export class ReserveFile {
     this.bytes = (yield* wait<number | undefined>((done) => file.size(done))) ?? 0;
   }
 
-  /** Grows or shrinks in the background. The file is never flushed: if a power cut shortens it, it grows again. */
+  /**
+   * Grows or shrinks the reserve file to `bytes` in the background. The file is never fsynced: if a power cut shortens
+   * it, it grows again.
+   */
   resize(bytes: number): void {
     this.#targetBytes = Math.floor(bytes);
     if (!this.#isResizing) this.#goOn(true);
   }
 
-  /** Makes room for a write of this size. `done` gets false if nothing was left to release. */
+  /**
+   * Shrinks the reserve file to make room for a write of this size. `done` gets false if there was nothing left to
+   * release.
+   */
   release(bytes: number, isForStart: boolean, done: (hasReleased: boolean) => void): void {
     this.#targetBytes = Math.min(this.#targetBytes, this.bytes);
     this.#steps.run(() => {
@@ -57,7 +75,10 @@ export class ReserveFile {
     yield* wait<void>((done) => this.#steps.run(() => this.#closeFile(), done));
   }
 
-  /** Returns the disk as the store uses it: creating a file and appending to it draw on the reserve. LogWriter decides about commits. */
+  /**
+   * Returns a wrapper of the disk that the store uses. If creating a file or appending to a new one fails for lack of
+   * space, it shrinks the reserve file and retries. It does not do that for `commit`, where LogWriter decides.
+   */
   guard(): Disk {
     const disk = this.#disk;
     const create: Disk["create"] = (name, done) => {
@@ -107,7 +128,8 @@ export class ReserveFile {
     const file = this.#file;
     const bytes = this.#targetBytes;
     if (file === undefined || bytes >= this.bytes) return false;
-    // Counted as gone first, so that a measurement in between does not count these bytes twice.
+    // Reduce the recorded size before truncating. Otherwise a measurement in between could count these bytes twice, as
+    // free space and as reserve.
     this.bytes = bytes;
     return (yield* wait<DiskError | undefined>((done) => file.truncate(bytes, done))) === undefined;
   }
@@ -119,7 +141,7 @@ export class ReserveFile {
   }
 }
 
-/** A file system that compresses, such as ZFS, would store zeros in no space at all. */
+/** Generates pseudo-random filler. Zeros would not reserve any space on a file system that compresses, such as ZFS. */
 function noise(length: number, seed: number): Uint8Array {
   const words = new Uint32Array(Math.ceil(length / 4));
   for (let at = 0, word = seed | 1; at < words.length; at++) {
@@ -130,9 +152,14 @@ function noise(length: number, seed: number): Uint8Array {
   return new Uint8Array(words.buffer, 0, length);
 }
 
-/** A new file whose appends draw on the reserve. */
+/**
+ * Wraps a newly created file, so that an append that fails for lack of space shrinks the reserve file and is retried.
+ */
 class GuardedFile implements DiskFile {
-  /** Only of appends. A file that takes commits is never appended to again. */
+  /**
+   * The file's length, to which a failed append is truncated before its retry. It does not count bytes written with
+   * `commit`, because a file never gets an `append` after its first `commit`.
+   */
   #length = 0;
 
   constructor(

@@ -1,5 +1,6 @@
 /**
- * Creates, replaces and deletes the files of a store. After each single step the folder can be recovered, so that a power cut may come at any time.
+ * Creates, replaces and deletes the files of a store. The directory can be recovered after each single step, so a power
+ * cut may come at any time.
  */
 import { assert, limits, wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk, DiskError, DiskFile } from "./disk.js";
@@ -31,7 +32,10 @@ const TEMPORARY = /\.tmp$/;
 
 export class SegmentFiles {
   readonly #queue = new TaskQueue();
-  /** Segments that have left the store, but that the manifest on disk may still name. */
+  /**
+   * Segments that were removed from the store, but whose files cannot be deleted yet, because the manifest on disk may
+   * still list them.
+   */
   readonly #leaving: Segment[] = [];
 
   constructor(
@@ -40,11 +44,11 @@ export class SegmentFiles {
     readonly salt: bigint,
     readonly segments: SegmentSet,
     public nextSegment: number,
-    /** Calls `go` after other events of the process had their turn. */
+    /** Calls `go` after other pending events of the process have been handled. */
     readonly pause: (go: () => void) => void,
   ) {}
 
-  /** Runs these steps alone: two changes of the manifest must not overlap. */
+  /** Runs `steps` under a lock, so that two changes of the manifest never overlap. */
   *alone<T>(steps: () => Task<T>): Task<T> {
     return yield* wait<T>((done) => this.#queue.run(steps, done));
   }
@@ -75,7 +79,7 @@ export class SegmentFiles {
     return error;
   }
 
-  /** From now on, the store consists of the current segments. */
+  /** Writes the manifest, which makes the current set of segments durable. */
   *writeManifest(): Task<DiskError | undefined> {
     return yield* replaceFile(this.disk, MANIFEST, this.manifest());
   }
@@ -160,7 +164,10 @@ export class SegmentFiles {
     for (const segment of [...this.segments.all, ...this.#leaving]) yield* wait<void>((done) => segment.release(done));
   }
 
-  /** Deletes the oldest `.bad` files above this number. */
+  /**
+   * Deletes the oldest of the damaged segments that were kept for examination (`.bad` files), so that at most `most`
+   * remain.
+   */
   *thinOut(most: number): Task<void> {
     const names = (yield* wait<readonly string[] | undefined>((done) => this.disk.list(done))) ?? [];
     const aside = names.filter((name) => name.endsWith(QUARANTINED)).toSorted();
@@ -194,7 +201,10 @@ export function* replaceFile(disk: Disk, name: string, bytes: Uint8Array): Task<
   return error;
 }
 
-/** Leaves out records that a later one of the same segment replaced: both became durable together. */
+/**
+ * Returns the list for a segment's index file without the puts that a later record in the same segment has replaced.
+ * That is safe because the whole segment is durable by now.
+ */
 function* withoutReplaced(entries: EntryList, segment: Segment, index: KeyIndex): Interruptible<EntryList> {
   const kept = new EntryList();
   for (let from = 0; from < entries.length; from += ENTRIES_AT_ONCE) {

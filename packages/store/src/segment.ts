@@ -9,23 +9,29 @@ import { SharedFile } from "./shared-file.js";
 export class Segment extends SharedFile {
   /** The length including groups that are not flushed yet. The next group begins here. */
   end: number;
-  /** Records that the index refers to, including facts, and their size in units of 16 bytes. */
+  /**
+   * The number of records in this segment that the index points to, including facts. `liveUnits` is their size in units
+   * of 16 bytes.
+   */
   liveRecords = 0;
   liveUnits = 0;
-  /** Removal and drop records: no live data, but they must be kept while an older segment may hold what they remove. */
+  /**
+   * The number of removal and drop records in this segment. They hold no live data, but must be kept while an older
+   * segment may hold what they remove.
+   */
   pinnedRecords = 0;
   pinnedUnits = 0;
-  /** A damaged record was found in it. */
+  /** Whether a damaged record was found in this segment. */
   isDamaged = false;
-  /** It takes no more groups, and its index file is on disk. */
+  /** Whether the segment receives no more writes, and its index file is on disk. */
   isClosed = false;
-  /** The size of its index file, once there is one. */
+  /** The size of the segment's index file, once there is one. */
   indexBytes = 0;
-  /** The list for its index file; dropped once that is written. */
+  /** The list of the segment's records for its index file. It is dropped once that file is written. */
   entries: EntryList | undefined;
-  /** The size of its largest record, live or not. */
+  /** The size of the segment's largest record, live or not, in units of 16 bytes. */
   largestUnits = 0;
-  /** By offset, the sizes that do not fit into an entry of the index. */
+  /** The sizes of the records that are too large for the 16-bit size field of an index entry, by their offset. */
   #largeUnits: Map<number, number> | undefined;
 
   constructor(
@@ -38,12 +44,12 @@ export class Segment extends SharedFile {
     this.end = end;
   }
 
-  /** Its size on disk, including its index file or the one that it will get. */
+  /** The segment's size on disk, including its index file or the one that it will get. */
   get bytes(): number {
     return this.end + (this.entries === undefined ? this.indexBytes : this.entries.bytes);
   }
 
-  /** The size of its live records, including their entries in an index file. */
+  /** The size of the segment's live records, including their entries in an index file. */
   get liveBytes(): number {
     return liveBytesOf(this.liveUnits, this.liveRecords);
   }
@@ -52,13 +58,19 @@ export class Segment extends SharedFile {
     return this.pinnedUnits * UNIT_BYTES + this.pinnedRecords * LISTED_BYTES;
   }
 
-  /** Call this for each record, before the index gets its entry. Both numbers are in units. */
+  /**
+   * Notes the size of a record. Call this for each record before its entry is added to the index. `offset` and `units`
+   * are both in units of 16 bytes.
+   */
   noteRecord(offset: number, units: number): void {
     if (units > this.largestUnits) this.largestUnits = units;
     if (units >= SIZE_MAX) (this.#largeUnits ??= new Map()).set(offset, units);
   }
 
-  /** The whole size of the record at `offset`, given the size in its entry. */
+  /**
+   * The real size of the record at `offset`. `indexedUnits` is the size in its index entry, which is capped for a large
+   * record.
+   */
   unitsAt(offset: number, indexedUnits: number): number {
     return indexedUnits < SIZE_MAX ? indexedUnits : (this.#largeUnits?.get(offset) ?? indexedUnits);
   }

@@ -1,11 +1,11 @@
-/** A file that many read at once, and that is closed when the last of them has finished. */
+/** A file with concurrent readers. Closing it waits until the last of them has finished. */
 import type { DiskFile } from "./disk.js";
 
 export class SharedFile {
   #readers = 0;
   #onIdle: (() => void) | undefined;
 
-  /** `file` is undefined when it is missing. Then all reads fail. */
+  /** `file` is undefined if the file is missing. All reads then fail. */
   constructor(readonly file: DiskFile | undefined) {}
 
   read(at: number, length: number, done: (bytes: Uint8Array | undefined) => void, room?: Uint8Array): void {
@@ -19,7 +19,7 @@ export class SharedFile {
     this.file.read(at, length, take, room);
   }
 
-  /** Keeps the file from being deleted, as a read does, until the result is called. */
+  /** Keeps the file from being closed and deleted, as a running read does, until the returned function is called. */
   hold(): () => void {
     this.#readers++;
     return () => {

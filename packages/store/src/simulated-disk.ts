@@ -1,6 +1,7 @@
 /**
- * A disk for tests and the simulator that fails as real ones do. A power cut takes any sectors that were not flushed, in any order, and any names and
- * renames. Writes end early when the disk is full. After a failed flush, the next one reports success although the data is gone.
+ * A disk for tests and the simulator that fails as real ones do. A power cut may lose any sectors that were not
+ * flushed, in any order, and any new names and renames that were not. A write stops part-way when the disk is full.
+ * After a failed flush, the next one reports success although the data is gone.
  */
 import type { Rng } from "@kvorum/core";
 import { appendThenFlush, type Disk, type DiskError, type DiskFile, type Done, type Unlock } from "./disk.js";
@@ -9,7 +10,7 @@ const SECTOR_BYTES = 512;
 
 export interface SimulatedDiskOptions {
   readonly rng: Rng;
-  /** Delivers an answer: at once or later, as the test wants. */
+  /** Runs the completion callback of a disk operation, at once or later, as the test wants. */
   readonly answer: (run: () => void) => void;
   /** Called before each step that changes something. It may throw, to end the process there. */
   readonly onStep?: (step: string) => void;
@@ -19,7 +20,7 @@ export interface SimulatedDiskOptions {
 class Inode {
   bytes = new Uint8Array(256);
   length = 0;
-  /** Bytes up to here survive a power cut. */
+  /** The flushed length. Bytes up to this offset survive a power cut. */
   proven = 0;
   /** Flushed bytes that a truncation removed. They come back if the truncation is lost. */
   cutOff = new Uint8Array(0);
@@ -49,7 +50,10 @@ class Inode {
       .filter(({ from, to }) => from < to);
   }
 
-  /** A flush that fails. */
+  /**
+   * Simulates a flush that fails: the bytes that were not flushed yet may be lost at a power cut, even after a later
+   * flush succeeds.
+   */
   drop(): void {
     this.#dropped.push({ from: this.proven, to: this.length });
   }
@@ -59,7 +63,10 @@ class Inode {
     this.cutOff = new Uint8Array(0);
   }
 
-  /** Keeps the flushed bytes. Each sector behind them holds either the old or the new content. */
+  /**
+   * Simulates a power cut. The flushed bytes are kept, and each sector after them ends up with the old or the new
+   * content, or rarely with that of another sector.
+   */
   losePower(rng: Rng): void {
     const written = this.bytes.slice(this.proven, this.length);
     const before = this.cutOff;
@@ -95,7 +102,10 @@ function sector(written: Uint8Array, rng: Rng, length: number): Uint8Array {
 }
 
 export class SimulatedDisk implements Disk {
-  /** The names that programs see, and those that survive a power cut. */
+  /**
+   * `#names` is the directory as programs see it. `#proven` is the directory as of its last flush, which survives a
+   * power cut.
+   */
   #names = new Map<string, Inode>();
   #proven = new Map<string, Inode>();
   readonly #linked = new Map<string, Map<string, Inode>>();
@@ -103,7 +113,7 @@ export class SimulatedDisk implements Disk {
   /** The size of the disk. */
   capacity = Number.POSITIVE_INFINITY;
   failNextFlush = false;
-  /** How many steps have changed something. */
+  /** How many operations have changed the disk so far. */
   steps = 0;
   bytesRead = 0;
 
@@ -185,7 +195,7 @@ export class SimulatedDisk implements Disk {
     this.#answer(() => done(unlock));
   }
 
-  /** The folder into which {@link link} made names, as a disk of its own. */
+  /** Returns the directory `name`, into which {@link link} has made hard links, as a disk of its own. */
   folder(name: string, options: SimulatedDiskOptions): SimulatedDisk {
     return new SimulatedDisk(options, this.#linked.get(name));
   }
@@ -244,7 +254,7 @@ export class SimulatedDisk implements Disk {
     return [...this.#names.keys()].sort();
   }
 
-  /** Cuts a file without the store's knowledge. */
+  /** Truncates a file without the store's knowledge, to simulate damage. */
   shorten(name: string, length: number): void {
     const inode = this.#names.get(name);
     if (inode === undefined) return;
@@ -272,7 +282,7 @@ class SimulatedFile implements DiskFile {
   append(bytes: Uint8Array, done: Done): void {
     const { disk, inode } = this;
     const room = disk.capacity - disk.usedBytes;
-    // In two steps, so that a process can end with half of it written.
+    // Append in two halves, so that a test can end the process with only half of the bytes written.
     const half = bytes.length >>> 1;
     inode.append(bytes.subarray(0, Math.min(half, Math.max(0, room))));
     disk.step(`append to ${this.name}`);

@@ -1,6 +1,7 @@
 /**
- * Decides whether the disk has room for a batch. No batch may use the space that a merge needs. Above that space lies a
- * margin, and the less a batch adds to the live data, the deeper it may reach into it (I940; decision 13 has the argument).
+ * Decides whether the disk has room for a batch. No batch may use the space that a compaction needs. Above that space
+ * lies a margin, and the less a batch adds to the live data, the more of the margin it may use. So deletes still work
+ * when values are refused (I940; decision 13 has the argument).
  */
 import { rankOf, type Batch, type WriteRank } from "@kvorum/core";
 import type { Disk } from "./disk.js";
@@ -8,59 +9,103 @@ import { LISTED_BYTES } from "./format/entry-list.js";
 import { recordBytes } from "./format/record.js";
 import type { ReserveFile } from "./reserve-file.js";
 
-/** What the store's parts say of themselves, in bytes. */
+/** The disk space that the parts of the store use or will need, in bytes. */
 export interface SpaceUse {
-  /** The groups that are not on disk yet. */
+  /** The size of the commit groups that are not on disk yet. */
   readonly unflushedBytes: number;
-  /** What follows from earlier batches: the index files of open segments, and the order's next run. */
+  /**
+   * The space that earlier batches will still need: for the index files of open segments, and for the sorted index's
+   * next file.
+   */
   readonly owedBytes: number;
-  /** The most that one merge of segments and one merge of runs write before they delete their inputs. */
+  /**
+   * The most that one compaction of segments and one merge of the sorted index's files write before they delete their
+   * inputs.
+   */
   readonly mergeBytes: number;
   readonly storeBytes: number;
   readonly largestRecordBytes: number;
-  /** Whether a merge has files on the disk now, or is about to free space. */
+  /**
+   * Whether a compaction or a merge of the sorted index is running, and so has temporary files on the disk or is about
+   * to free space.
+   */
   readonly isMerging: boolean;
 }
 
 export interface SpaceBudgetOptions {
   readonly disk: Disk;
   readonly reserve: ReserveFile;
-  /** The least size of the margin. With 0 the store keeps nothing free, and writes until the disk refuses. */
+  /**
+   * The minimum size of the free margin above the space for compaction. With 0, the store keeps nothing free, and
+   * writes until the disk refuses.
+   */
   readonly reserveBytes: number;
   readonly use: () => SpaceUse;
 }
 
-/** A large store gets a larger margin, so that the number of passes which merging needs does not grow with its size. */
+/**
+ * The free margin is at least this fraction of the store's size. A large store gets a larger margin, so that the number
+ * of compaction passes needed to free space does not grow with its size.
+ */
 const MARGIN_SHARE = 1 / 32;
-/** The margin is divided into this many steps, in which the following numbers are given. */
+/** The free margin is divided into this many equal *steps*. The thresholds below are given in steps. */
 const STEPS = 16;
-/** For a merge's small files, for the rounding to blocks, and for starts. */
+/**
+ * Steps (sixteenths of the free margin) that are set aside for a compaction's small files, for rounding to the file
+ * system's blocks, and for the writes of a start.
+ */
 const SLACK_STEPS = 2;
-/** How much a batch must leave above the merges' space and the slack. */
+/**
+ * For each class of write, how many steps (sixteenths of the free margin) must remain free after it, in addition to the
+ * space for compaction and `SLACK_STEPS`.
+ */
 const FLOORS: Readonly<Record<WriteRank, number>> = { start: -Infinity, removal: 0, fact: 3, tombstone: 6, value: 14 };
-/** While merging frees space, removals can wait for it, and leave room to facts. */
+/**
+ * While a compaction is freeing space, removals must leave this many steps (sixteenths of the free margin) instead of
+ * none. They can wait for the compaction, which leaves room for facts.
+ */
 const PATIENT_REMOVAL_FLOOR = 4;
-/** Below this, writes wait for the merge, so that deletes are slowed down before they are refused. */
+/**
+ * With fewer free steps (sixteenths of the free margin) than this, writes are throttled to the pace of the compaction,
+ * so that deletes slow down before they are refused.
+ */
 const PRESSED_FLOOR = 10;
-/** The reserve file holds the space up to here, which is a little less than values must leave anyway. */
+/**
+ * On a small disk, the reserve file occupies the space for compaction and this many steps (sixteenths of the free
+ * margin). That is a little less than values must leave free anyway.
+ */
 const RESERVED_FLOOR = 12;
-/** Within this distance of the values' floor, merging frees what is cheap to free, so that values find room before they are refused. */
+/**
+ * When the free space is within this many steps (sixteenths of the free margin) of the point where values are refused,
+ * cheap compactions start early, so that values still find room.
+ */
 const SHORT_STEPS = 32;
-/** A batch takes its own size, and as much again when a start after a crash writes it once more, or its segment is merged. */
+/**
+ * A batch is charged this multiple of its size. It needs its own size, and as much again when recovery writes it once
+ * more or its segment is compacted.
+ */
 const CHARGE = 2;
 
-/** With fewer free margins than this, the reserve file protects deleting and merging too. Otherwise it only protects a start. */
+/**
+ * A disk counts as small if its free space is less than this many times the store's free margin. The reserve file then
+ * also protects the space for deletes and compaction. Otherwise it protects only the space for a start.
+ */
 const SMALL_DISK_MARGINS = 32;
-/** The reserve file is at most so many times as large as the store, so that an empty node does not write megabytes. */
+/**
+ * The reserve file is at most this many times as large as the store, so that an empty node does not write megabytes.
+ */
 const RESERVE_PER_STORE = 4;
 const START_BYTES_MAX = 256 * 1024;
 
 export class SpaceBudget {
   readonly #options: SpaceBudgetOptions;
   readonly #startBytes: number;
-  /** The free space above what merges need: as last measured, less the batches admitted since. */
+  /**
+   * The free space beyond what compaction needs. It is the last measurement, minus the batches that were admitted
+   * since.
+   */
   #leftBytes = Infinity;
-  /** As last measured, with the reserve file. */
+  /** The disk's free space when it was last measured, counting the reserve file as free. */
   #freeBytes = Infinity;
   #use: SpaceUse = {
     unflushedBytes: 0,
@@ -70,16 +115,22 @@ export class SpaceBudget {
     largestRecordBytes: 0,
     isMerging: false,
   };
-  /** The part of {@link #leftBytes} that lies in the reserve file. Values get none of it, and leave a little more for the small files of a backup. */
+  /**
+   * The part of {@link #leftBytes} that is in the reserve file, plus one step (a sixteenth of the free margin) for the
+   * small files of a backup. Writes of values must leave this much free.
+   */
   #reservedBytes = 0;
   #stepBytes = 0;
   #owedBytesMost = 0;
-  /** The cost of the last value, if it was refused. */
+  /** The space that the last batch with values needed, if it was refused. It is 0 once such a batch is admitted. */
   #refusedBytes = 0;
-  /** See {@link noteIdle}. Undefined until that has decided; infinite if the normal floors apply. */
+  /**
+   * If the space for compaction was already missing at the start: the free space that deletes must leave instead (see
+   * {@link noteIdle}). It is undefined until that is decided, and Infinity if the normal limits apply.
+   */
   #squeezedFloorBytes: number | undefined;
   #isAsking = false;
-  /** The disk has refused a write although it reports free space, as under a quota. */
+  /** Whether the disk has refused a write although it reports free space, as it does under a quota. */
   #isMisreported = false;
 
   constructor(options: SpaceBudgetOptions) {
@@ -87,12 +138,12 @@ export class SpaceBudget {
     this.#startBytes = Math.min(START_BYTES_MAX, options.reserveBytes / 4);
   }
 
-  /** The most that a merge can write now. */
+  /** The most that a compaction can write now. */
   get freeBytes(): number {
     return this.#freeBytes - this.#startBytes / 2;
   }
 
-  /** How much more is free than the largest merge writes. */
+  /** The free space that would remain after the largest possible compaction has written its output. */
   get spareBytes(): number {
     return this.freeBytes - this.#use.mergeBytes;
   }
@@ -101,25 +152,28 @@ export class SpaceBudget {
     return this.#leftBytes - this.#refusedBytes < this.#floorOf("value") + SHORT_STEPS * this.#stepBytes;
   }
 
-  /** Values are refused. */
+  /** Whether the disk is so full that writes of values are refused. */
   get isTight(): boolean {
     return this.#leftBytes - this.#refusedBytes < this.#floorOf("value");
   }
 
-  /** Tombstones will be refused soon, or are already. */
+  /** Whether the disk is so full that even tombstones will soon be refused, or already are. */
   get isPressed(): boolean {
     return this.#leftBytes < this.#above(PRESSED_FLOOR);
   }
 
   /**
-   * On a tight disk, merging goes on until less garbage than this is left. It is less than the room of removals, so they
-   * never wait for garbage that merging leaves alone.
+   * While values are refused for lack of space, compaction continues until less garbage than this is left. It is less
+   * than the space set aside for removals, so removals never wait for garbage that compaction ignores.
    */
   get garbageBytesMax(): number {
     return this.isPressed ? this.#stepBytes : Math.max(this.#stepBytes, this.#use.storeBytes / 128);
   }
 
-  /** Whether a value of this size, or of the size that was last refused, would be admitted. Undefined if the disk does not tell. */
+  /**
+   * Whether the store would admit a value of this size, and also one of the size that it last refused. Undefined if the
+   * disk's reported free space cannot be relied on, or is not tracked.
+   */
   hasRoom(bytes: number): boolean | undefined {
     const cost = Math.max(this.#refusedBytes, this.#costOf("value", bytes));
     if (!this.#fits("value", cost)) this.measure();
@@ -127,14 +181,14 @@ export class SpaceBudget {
     return this.#isMisreported || this.#options.reserveBytes === 0 ? undefined : true;
   }
 
-  /** If the batch is admitted, its space counts as used. */
+  /** Whether the disk has room for the batch. If it has, the batch's space counts as used from now on. */
   admits(batch: Batch): boolean {
     if (this.#options.reserveBytes === 0) return true;
     const bytes = bytesOf(batch);
     if (bytes === 0) return true;
     const rank = rankOf(batch);
     const cost = this.#costOf(rank, bytes);
-    // Only a fresh measurement refuses, so the first write after space has returned succeeds.
+    // Measure again before refusing, so that the first write after space has been freed succeeds.
     if (!this.#fits(rank, cost)) this.measure();
     const isAdmitted = this.#fits(rank, cost);
     if (rank === "value") this.#refusedBytes = isAdmitted ? 0 : cost;
@@ -143,20 +197,27 @@ export class SpaceBudget {
     return isAdmitted;
   }
 
-  /** The disk has refused an admitted group. Releases a part of the reserve file if the group has a right to it. */
+  /**
+   * Handles a commit group that was admitted, but that the disk has refused. It releases a part of the reserve file if
+   * the group's class of write may use it, and tells `done` whether to retry.
+   */
   makeRoom(rank: WriteRank, bytes: number, done: (isWorthRepeating: boolean) => void): void {
     const { disk, reserve } = this.#options;
     const freeBytes = disk.freeBytesNow();
     this.#take(freeBytes);
     this.#isMisreported = freeBytes === undefined || freeBytes > bytes + this.#startBytes;
-    // Other writes were admitted at their own floors. They are undone only if the room for merging is at stake.
+    // Values get space only if they still fit. All other writes were already admitted under their own limits, and are
+    // refused now only if they would take the space for compaction.
     const isEntitled =
       rank === "value" ? this.#fits(rank, 0) && !this.#isMisreported : this.#leftBytes >= 0 || this.#fits(rank, 0);
     if (isEntitled) reserve.release(bytes, rank === "start", done);
     else done(false);
   }
 
-  /** Call this when a group with values is on disk. */
+  /**
+   * Call this when a commit group with values is on disk. That shows that the disk's reported free space can be trusted
+   * again.
+   */
   wroteValues(): void {
     this.#isMisreported = false;
   }
@@ -165,7 +226,10 @@ export class SpaceBudget {
     this.#take(this.#options.disk.freeBytesNow());
   }
 
-  /** Like {@link measure}, but does not block. The answer is older than the store's own numbers, so it only serves to notice that space is short. */
+  /**
+   * Like {@link measure}, but does not block. Its result is out of date when it arrives, so it is only used to notice
+   * that space is short. In that case it measures again, and calls `onShort`.
+   */
   measureLater(onShort: () => void): void {
     if (this.#isAsking || this.#options.reserveBytes === 0) return;
     this.#isAsking = true;
@@ -179,8 +243,9 @@ export class SpaceBudget {
   }
 
   /**
-   * Call this when merging has nothing to do. If its space is missing at the first such moment, then other files or an
-   * earlier release have taken it. To refuse all deletes would then help nothing, so they may use half of what is free.
+   * Call this when compaction has nothing to do. If the space for compaction is missing the first time that happens,
+   * then other files or an earlier release have taken it. Refusing all deletes would then not help, so they may use
+   * half of the free space.
    */
   noteIdle(): void {
     if (this.#squeezedFloorBytes === undefined)
@@ -198,7 +263,8 @@ export class SpaceBudget {
     const start = this.#startBytes;
     // A start after a crash also writes the last batches again, and the index file of their segment.
     const wanted = this.#owedBytesMost + Math.max(start + largestRecordBytes, room);
-    // It must not take back what it has just released for a write that is being repeated.
+    // Leave room for pending writes, so that the reserve file does not take back the space that it has just released
+    // for a retry.
     const target = Math.min(wanted, this.#freeBytes - unflushedBytes - owedBytes - start / 4);
     reserve.startBytes = start / 2;
     const isTooLarge = reserve.bytes > wanted + (this.isShort ? this.#stepBytes : wanted / 2);
@@ -209,11 +275,13 @@ export class SpaceBudget {
     const { reserve, reserveBytes } = this.#options;
     if (reserveBytes === 0) return;
     const use = this.#options.use();
-    // Each admitted byte was counted, so the estimate still holds while a merge has borrowed the space that is kept for it.
+    // A running compaction temporarily uses the space reserved for it, which makes the measurement too low. The running
+    // estimate still holds then, because it has counted every admitted byte.
     const estimate = use.isMerging ? this.#leftBytes : -Infinity;
     this.#use = use;
     this.#stepBytes = Math.max(reserveBytes, use.storeBytes * MARGIN_SHARE) / STEPS;
-    // The peak spares the reserve file from shrinking with each segment, but must not cost values their room.
+    // Size the reserve file for the peak of `owedBytes`, so that it need not shrink with each new segment. Forget the
+    // peak while values are refused, so that it does not cost them space.
     this.#owedBytesMost = Math.max(this.#refusedBytes > 0 ? 0 : this.#owedBytesMost, use.owedBytes);
     this.#freeBytes = (diskFreeBytes ?? Infinity) + reserve.bytes;
     const keptBytes = use.mergeBytes + SLACK_STEPS * this.#stepBytes;
@@ -226,12 +294,17 @@ export class SpaceBudget {
   #fits(rank: WriteRank, cost: number): boolean {
     if (this.#leftBytes - cost >= this.#floorOf(rank)) return true;
     if (rank === "value") return false;
-    // The store's own batches never go so far below the floors. Without facts, a member could not follow its cluster.
+    // The store's own batches never use this much of the space for compaction, so another program has taken it. Admit
+    // facts anyway: without them, a member could not follow changes in its cluster.
     if (rank === "fact" && this.#leftBytes < -SLACK_STEPS * this.#stepBytes) return true;
     return !this.#use.isMerging && this.#freeBytes - cost >= (this.#squeezedFloorBytes ?? Infinity);
   }
 
-  /** An expired value is written once more before it is removed. So values and tombstones leave room for the largest one. */
+  /**
+   * The space to charge for a batch. Values and tombstones must always leave room for the largest record, because an
+   * expired value is written once more before it is removed. So a value that is larger than all earlier ones is also
+   * charged the difference.
+   */
   #costOf(rank: WriteRank, bytes: number): number {
     return CHARGE * (bytes + (rank === "value" ? Math.max(0, bytes - this.#use.largestRecordBytes) : 0));
   }
@@ -248,17 +321,20 @@ export class SpaceBudget {
   }
 }
 
-/** An entry of the order is written to the log and to a run. Each has a few bytes of framing. */
+/**
+ * An entry of the sorted index is written twice: to the log, and to one of the index's files. Each copy has
+ * `ENTRY_FRAME_BYTES` of framing.
+ */
 const ENTRY_COPIES = 2;
 const ENTRY_FRAME_BYTES = 4;
 
-/** What the batch adds to the store's files. */
+/** How many bytes the batch adds to the store's files. */
 function bytesOf({ records, entries, meta, drops, heard }: Batch): number {
   const empty = recordBytes(0, 0) + LISTED_BYTES;
   let bytes = ((drops?.length ?? 0) + (heard === true ? 1 : 0)) * empty;
   if (records !== undefined)
     for (const { key, value } of records) bytes += recordBytes(key.length, value?.length ?? 0) + LISTED_BYTES;
-  // The index file repeats a fact.
+  // A fact counts twice, because the segment's index file repeats it.
   if (meta !== undefined) for (const { name, value } of meta) bytes += empty + 2 * (name.length + (value?.length ?? 0));
   if (entries === undefined) return bytes;
   return bytes + empty + ENTRY_COPIES * (entryBytes(entries.removed) + entryBytes(entries.added));

@@ -1,13 +1,16 @@
 /**
- * The index entries that a group replaced, so that the group can be undone. Kept as words in one typed array: this is written for each record, and
- * nearly every group succeeds.
+ * The index entries that a commit group has replaced, so that the group can be undone. They are kept as words in one
+ * typed array rather than as objects, because one is saved for every written record, and nearly every group succeeds.
  */
 import { assert } from "@kvorum/core";
 import type { Fact, KeyIndex, Name } from "./index/key-index.js";
 import { ENTRY_WORDS } from "./index/entry-table.js";
 import type { PartitionIndex } from "./index/partition-index.js";
 
-/** A code, the partition, the three words that identify the key, and the previous entry. */
+/**
+ * The 32-bit words of one undo step: a value of `codes`, the partition, the three words that identify the key, and the
+ * key's previous index entry.
+ */
 const WORDS = 5 + ENTRY_WORDS;
 const INITIAL_STEPS = 256;
 /** After an unusually large group, the array is replaced by a small one. */
@@ -15,7 +18,10 @@ const KEPT_STEPS_MAX = 16_384;
 
 const codes = { wasAbsent: 0, wasThere: 1, other: 2 } as const;
 
-/** Changes other than to single keys. */
+/**
+ * What is needed to undo a change other than to a single key: the drop of a partition, changes to the sorted index, or
+ * a write of a fact.
+ */
 type Other =
   | { readonly kind: "table"; readonly partition: number; readonly before: PartitionIndex }
   | { readonly kind: "entries"; readonly undo: () => void }
@@ -56,7 +62,10 @@ export class UndoLog {
     this.#addOther({ kind: "fact", name, before: index.setFact(name, fact) });
   }
 
-  /** `undo`: what `Order.apply` has returned. */
+  /**
+   * Remembers how to undo a batch's changes to the sorted index. `undo` is the function that `Order.apply` has
+   * returned.
+   */
   changedEntries(undo: () => void): void {
     this.#addOther({ kind: "entries", undo });
   }

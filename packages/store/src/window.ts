@@ -1,4 +1,4 @@
-/** Reads a file from start to end in large pieces. */
+/** A read-ahead buffer for reading a file from start to end in large pieces. */
 import { wait, type Task } from "@kvorum/core";
 
 export const WINDOW_BYTES = 1024 * 1024;
@@ -15,25 +15,34 @@ export class Window {
 
   constructor(
     readonly file: Readable,
-    /** Bytes from here on are ignored. */
+    /** The offset at which reading stops. Any bytes of the file after it are ignored. */
     readonly end: number,
-    /** Memory for all pieces in turn. A new buffer for each makes V8 collect its whole heap several times a second. */
+    /**
+     * A buffer that is reused for every piece. Allocating a new one for each would make V8 collect its whole heap
+     * several times a second.
+     */
     readonly room?: Uint8Array,
   ) {}
 
-  /** Gives `length` bytes from `at`, fewer at the end, none when the read fails. Valid until the next call. */
+  /**
+   * Returns `length` bytes from offset `at`: fewer at the end of the file, and none if the read fails. They are valid
+   * only until the next call.
+   */
   *at(at: number, length: number): Task<Uint8Array> {
     if (!this.has(at, length)) yield* this.moveTo(at, length);
     return this.bytes.subarray(at - this.from, at - this.from + Math.max(0, Math.min(length, this.end - at)));
   }
 
-  /** Whether the piece contains as many of these bytes as the file has. */
+  /** Whether the buffered piece contains this range, or as much of it as the file has. */
   has(at: number, length: number): boolean {
     const until = Math.min(at + length, this.end);
     return until <= at || (at >= this.from && until <= this.from + this.bytes.length);
   }
 
-  /** Reads a piece that begins with these bytes. It is empty if the read fails. */
+  /**
+   * Reads a new piece of at least `length` bytes from offset `at`, or up to the end. The piece is empty if the read
+   * fails.
+   */
   *moveTo(at: number, length: number): Task<void> {
     const size = Math.min(Math.max(length, this.room?.length ?? WINDOW_BYTES), this.end - at);
     const bytes = yield* wait<Uint8Array | undefined>((done) => this.file.read(at, size, done, this.room));

@@ -1,9 +1,15 @@
-/** The value of a record of the kind `entries`: what one batch has removed from the order, and then what it has added. */
+/**
+ * Encodes the value of a log record of the kind `entries`: the entries that one batch has removed from the sorted
+ * index, and then those that it has added.
+ */
 import { noText, Reader, Writer, type EntryChanges } from "@kvorum/core";
 
 const writer = new Writer(noText);
 
-/** Valid until the next call. */
+/**
+ * Encodes a batch's changes to the sorted index. The result is in a shared buffer, and is valid only until the next
+ * call.
+ */
 export function encodeEntryChanges({ removed, added }: EntryChanges): Uint8Array {
   writer.reset();
   writer.uvarint(removed.length);
@@ -12,7 +18,10 @@ export function encodeEntryChanges({ removed, added }: EntryChanges): Uint8Array
   return writer.view();
 }
 
-/** The entries are views of `bytes`, whose checksum must have been verified. */
+/**
+ * Decodes a batch's changes to the sorted index. The returned entries are views of `bytes`, whose checksum must already
+ * have been verified.
+ */
 export function decodeEntryChanges(bytes: Uint8Array): EntryChanges {
   const reader = new Reader(noText, bytes);
   const removed = Array.from({ length: reader.uvarint() }, () => reader.blob());

@@ -1,10 +1,13 @@
 /**
- * The records of one segment as its index file lists them, in the order of the segment. Kept as words in one typed array, so that the garbage
- * collector has nothing to walk.
+ * The list of one segment's records for its index file, in the order in which they were written. It is kept as 32-bit
+ * words in one typed array, so that the garbage collector has no objects to scan.
  */
 import { word } from "../index/entry-table.js";
 
-/** The eight words of an index entry, then `partition << 16 | kind`, then the record's size in units of 16 bytes. */
+/**
+ * The number of 32-bit words for each listed record: the eight words of its entry in the in-memory index, then
+ * `partition << 16 | kind`, then the record's size in units of 16 bytes.
+ */
 export const LISTED_WORDS = 10;
 export const LISTED_BYTES = LISTED_WORDS * 4;
 export const listed = { ...word, partitionAndKind: 8, size: 9 } as const;
@@ -13,7 +16,7 @@ const INITIAL_ENTRIES = 256;
 
 export interface ListedFact {
   readonly name: string;
-  /** Undefined when the fact was removed or is damaged. */
+  /** The fact's value; undefined if the fact was removed or is damaged. */
   readonly value: Uint8Array | undefined;
   readonly isDamaged?: boolean;
   readonly offset: number;
@@ -35,7 +38,10 @@ export class EntryList {
     return this.#length;
   }
 
-  /** Its approximate size in the index file. A fact counts as one entry, since its value is counted with the segment. */
+  /**
+   * The list's approximate size in the index file. A fact counts only as one entry here, because its value is already
+   * counted in the segment's size.
+   */
   get bytes(): number {
     return (this.#length + this.facts.length) * LISTED_BYTES;
   }
@@ -52,7 +58,7 @@ export class EntryList {
     return at;
   }
 
-  /** Adds a copy of the entry whose words begin at `from` in another list. */
+  /** Appends a copy of the entry that begins at offset `from` in `words`, the array of another list. */
   add(words: Uint32Array, from: number): void {
     const to = this.grow();
     const own = this.#words;

@@ -1,4 +1,7 @@
-/** The index file of a closed segment (Bitcask's hint file): what a start needs to know of its records, so that it need not read them. */
+/**
+ * The index file of a closed segment (Bitcask's hint file). It has what the in-memory index needs to know about the
+ * segment's records, so that a restart need not read the records themselves.
+ */
 import type { Primitives } from "@kvorum/core";
 import { EntryList, LISTED_WORDS, type ListedFact } from "./entry-list.js";
 
@@ -12,12 +15,15 @@ const FACT_DAMAGED = 0xffff_fffe;
 
 export interface IndexFile {
   readonly segment: number;
-  /** The flushed length of the segment when it was closed. Bytes behind it are ignored. */
+  /** The segment's fsynced length when it was closed. Any bytes after that are ignored. */
   readonly length: number;
-  /** How many facts the store had written after the segment's last record. */
+  /** The store's total count of written facts, as of the segment's last record. */
   readonly factsWritten: number;
   readonly lastSequence: number;
-  /** Records of this segment are lost and their keys unknown; and whether facts may be among them. */
+  /**
+   * `hasGap` says that records of this segment were lost, and that their keys are unknown. `lostFacts` says that facts
+   * may be among them.
+   */
   readonly hasGap: boolean;
   readonly lostFacts: boolean;
   readonly entries: EntryList;
@@ -27,8 +33,8 @@ const FLAG_GAP = 1;
 const FLAG_LOST_FACTS = 2;
 
 /**
- * A segment of small values has hundreds of thousands of entries. Requests would wait while all of them are handled, so
- * work on entries pauses after this many: about a millisecond.
+ * Work on a segment's entries pauses after this many, which takes about a millisecond. A segment of small values has
+ * hundreds of thousands of entries, and requests would have to wait if all were handled at once.
  */
 export const ENTRIES_AT_ONCE = 2_048;
 
@@ -36,8 +42,9 @@ export const ENTRIES_AT_ONCE = 2_048;
 export type Interruptible<T> = Generator<undefined, T, unknown>;
 
 /**
- * magic u32 "KVIX", version u16, flags u16, salt u64, segment u32, entries u32, facts u32, facts written u32, length u64, last sequence u64,
- * then the entries' words, the facts, and a check u64 over all.
+ * Encodes an index file. Its layout is: magic u32 "KVIX", version u16, flags u16, salt u64, segment u32, entries u32,
+ * facts u32, facts written u32, length u64, last sequence u64, then the entries' words, the facts, and a checksum u64
+ * over all of that.
  */
 export function* encodeIndexFile(primitives: Primitives, salt: bigint, file: IndexFile): Interruptible<Uint8Array> {
   const { entries } = file;
@@ -87,7 +94,7 @@ export function decodeIndexFile(
   if (view.getUint32(0) !== MAGIC || view.getUint16(4) !== VERSION) return undefined;
   if (view.getBigUint64(8) !== salt || view.getUint32(16) !== segment) return undefined;
   if (view.getBigUint64(end) !== primitives.hash64(bytes.subarray(0, end))) return undefined;
-  // An attacker's backup has the right check and the wrong counts.
+  // Check the counts too: a backup crafted by an attacker can have a valid checksum and wrong counts.
   const length = view.getUint32(20);
   if (FIXED_BYTES + length * LISTED_WORDS * 4 > end) return undefined;
   const words = new Uint32Array(length * LISTED_WORDS);
@@ -112,7 +119,10 @@ export function decodeIndexFile(
   };
 }
 
-/** name length u32, value length u32 (all ones: removed; one less: damaged), offset in units u32, size in units u32, name, value. */
+/**
+ * Encodes a fact for the index file as: name length u32, value length u32, offset u32, size u32, name, value. Offset
+ * and size are in units of 16 bytes. The value length is `FACT_REMOVED` or `FACT_DAMAGED` for a fact without a value.
+ */
 function encodeFact(primitives: Primitives, { name, value, isDamaged, offset, units }: ListedFact): Uint8Array {
   const room = new Uint8Array(FACT_FIXED_BYTES + name.length * 3 + (value?.length ?? 0));
   const nameLength = primitives.text.encodeInto(name, room, FACT_FIXED_BYTES);
@@ -125,7 +135,10 @@ function encodeFact(primitives: Primitives, { name, value, isDamaged, offset, un
   return room.subarray(0, FACT_FIXED_BYTES + nameLength + (value?.length ?? 0));
 }
 
-/** Undefined if the fact does not end within `bytes`. */
+/**
+ * Decodes the fact at offset `at`, and returns it with the offset of the next one. Returns undefined if the fact
+ * extends beyond `bytes`.
+ */
 function decodeFact(
   primitives: Primitives,
   bytes: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * The manifest lists the segments of the store, oldest first. It is written to a temporary file, flushed and renamed, so that a start finds either
- * the old or the new one.
+ * The manifest lists the segments of the store, oldest first. It is written to a temporary file, fsynced and renamed,
+ * so that after a crash either the old or the new manifest is found.
  */
 import type { Primitives } from "@kvorum/core";
 
@@ -11,11 +11,13 @@ const FIXED_BYTES = 24;
 const CHECK_BYTES = 8;
 
 export interface Manifest {
-  /** Random, drawn when the store is created. Seeds its checksums. */
+  /** A random number drawn when the store is created. It seeds the store's checksums. */
   readonly salt: bigint;
-  /** Greater than the number of any segment that ever existed. */
+  /** The number for the next segment. It is greater than that of any segment that ever existed. */
   readonly nextSegment: number;
-  /** Ascending. Of two records of a key, the one in the later segment is newer. */
+  /**
+   * The numbers of the segments, in ascending order. Of two records of a key, the one in the later segment is newer.
+   */
   readonly segments: readonly number[];
 }
 

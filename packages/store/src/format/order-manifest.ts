@@ -1,4 +1,7 @@
-/** The order's manifest names its runs, and says how much of the log they contain (docs/formats/order.md). */
+/**
+ * The manifest of the sorted index. It lists the index's *runs* (immutable sorted files), and says up to which position
+ * they contain the changes in the log (docs/formats/order.md).
+ */
 import { noText, Reader, u64At, Writer } from "@kvorum/core";
 import type { Hash64 } from "./hash.js";
 import type { BlockPlace } from "./run-block.js";
@@ -17,16 +20,16 @@ export interface Watermark {
 
 export interface RunInfo {
   readonly id: number;
-  /** The last block of the file. */
+  /** The position of the run's root block, which is the last block of its file. */
   readonly root: BlockPlace;
-  /** Removals included. */
+  /** The number of entries in the run, including the removal markers that `removals` counts. */
   readonly entries: number;
   readonly removals: number;
 }
 
 export interface OrderManifest {
   readonly watermark: Watermark;
-  /** The newest first. */
+  /** The runs (sorted files) of the index, the newest first. */
   readonly runs: readonly RunInfo[];
 }
 
@@ -40,7 +43,10 @@ export function encodeOrderManifest(hash64: Hash64, { watermark, runs }: OrderMa
   return writer.take();
 }
 
-/** Undefined if it is damaged, or belongs to a store with another salt. */
+/**
+ * Decodes the manifest of the sorted index. Returns undefined if it is damaged, or belongs to a store with another
+ * salt.
+ */
 export function decodeOrderManifest(hash64: Hash64, bytes: Uint8Array): OrderManifest | undefined {
   const end = bytes.length - CHECK_BYTES;
   if (end <= 0 || u64At(bytes, end) !== hash64(bytes.subarray(0, end))) return undefined;
@@ -58,7 +64,7 @@ export function runFile(id: number): string {
   return `${String(id).padStart(8, "0")}.run`;
 }
 
-/** Undefined for the name of any other file. */
+/** Returns the id in the file name of a run, or undefined for the name of any other file. */
 export function runIdOf(name: string): number | undefined {
   return /^[0-9]{8,}\.run$/.test(name) ? Number.parseInt(name, 10) : undefined;
 }

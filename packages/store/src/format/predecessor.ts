@@ -1,11 +1,13 @@
 /**
- * The value of a segment's first record: the segment before it and that one's final length. Recovery uses it to tell a truncated segment from one
- * with a torn end.
+ * The value of a segment's first record, which names the previous segment and its final length. With that length,
+ * recovery can tell a segment that has lost its end from one whose last write was torn and never acknowledged.
  */
 
 export interface Predecessor {
   readonly id: number;
-  /** Its flushed length, valid once the record that holds it is flushed. */
+  /**
+   * The previous segment's fsynced length. It can be relied on only once the record that contains it is fsynced too.
+   */
   readonly end: number;
 }
 

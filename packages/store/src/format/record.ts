@@ -15,39 +15,52 @@ export const kinds = {
   drop: 3,
   putFact: 4,
   removeFact: 5,
-  /** First record of a segment. Its value names the segment before and that one's flushed length. */
+  /** The first record of a segment. Its value names the previous segment and that segment's fsynced length. */
   opened: 6,
-  /** Written by a merge in place of a damaged record: its key reads as damaged, never as absent or older. */
+  /**
+   * Compaction writes this in place of a damaged record, so that the key still reads as damaged, and never as absent or
+   * as an older value.
+   */
   damaged: 7,
-  /** The node has been told that records were lost and has acted on it. */
+  /** Records that the node has been told about all lost records up to here, and has acted on that. */
   heard: 8,
-  /** Last record of a merged segment: everything before it is flushed, nothing follows. */
+  /** The last record of a segment written by compaction. Everything before it is fsynced, and nothing follows it. */
   sealed: 9,
-  /** As `damaged`, for a fact. */
+  /** Like `damaged`, but written in place of a damaged fact. */
   damagedFact: 10,
-  /** What a batch changes in the order. No index file lists it and no merge copies it: runs take its content. */
+  /**
+   * The changes that a batch makes to the sorted index. Index files do not list this record, and compaction does not
+   * copy it, because the sorted index writes those changes into its own files.
+   */
   entries: 11,
 } as const;
 
 const KIND_MAX = 11;
 
-/** Records that carry no live data but must be kept as long as an older segment may hold what they remove. */
+/**
+ * Whether records of this kind are *pinned*: they carry no live data, but must be kept as long as an older segment may
+ * hold what they cancel.
+ */
 export function isPinned(kind: number): boolean {
   return kind === kinds.remove || kind === kinds.drop || kind === kinds.removeFact || kind === kinds.heard;
 }
 
-/** Facts are listed in the index file by name, not as entries. */
+/**
+ * Whether records of this kind concern a *fact*: a named piece of the node's metadata. The index file lists facts by
+ * name, separately from the entries of keys.
+ */
 export function isFact(kind: number): boolean {
   return kind === kinds.putFact || kind === kinds.removeFact || kind === kinds.damagedFact;
 }
 /** Set on the last record of a batch. */
 const FLAG_LAST = 1;
-/** Set on records that a merge copied. */
+/** Set on records that a compaction has copied. */
 const FLAG_MOVED = 2;
 
 /**
- * Hash and digest are two 32-bit halves each, because numbers cost less than bigints. In `remove` and `damaged` records, the digest field holds the
- * key's fingerprint, so that the index can be updated without the key.
+ * The header of a record. Hash and digest are each stored as two 32-bit halves, because numbers are faster than
+ * bigints. In `remove` and `damaged` records, the digest field holds the key's fingerprint, so that the index can be
+ * updated without the key.
  */
 export interface Head {
   readonly kind: number;
@@ -58,20 +71,26 @@ export interface Head {
   readonly valueLength: number;
   readonly tag: number;
   readonly mark: number;
-  /** Facts written to the store up to and including this record. A jump in this number shows that facts were lost in between. */
+  /**
+   * How many facts were written to the store, up to and including this record. A jump in this number shows that facts
+   * were lost in between.
+   */
   readonly facts: number;
   readonly sequence: number;
   readonly hashHigh: number;
   readonly hashLow: number;
   readonly digestHigh: number;
   readonly digestLow: number;
-  /** How much of this segment was flushed when the record was written. */
+  /** How many bytes of this segment were already fsynced when the record was written. */
   readonly proven: number;
 }
 
 export type OpenHead = { -readonly [Field in keyof Head]: Head[Field] };
 
-/** A head to fill in. It has the same shape in V8 as a decoded one, which keeps the code that reads heads fast. */
+/**
+ * Creates a record header to fill in. It has the same hidden class in V8 as a decoded header, which keeps the code that
+ * reads headers fast.
+ */
 export function emptyHead(kind: number, keyLength = 0, valueLength = 0): OpenHead {
   return {
     kind,
@@ -137,7 +156,10 @@ export function encodeRecord(
   view.setUint32(at, headCheck(hash64, target, at, key.length));
 }
 
-/** Changes the copy of a record at `at` into the record that a merge writes at `place`. The value and its checksum stay as they are. */
+/**
+ * Updates the header of a record that a compaction has copied to offset `at` of `target`. It sets the record's new
+ * position, flags it as copied, and recomputes the header's checksum. The value and its checksum stay as they are.
+ */
 export function markMoved(
   hash64: Hash64,
   target: Uint8Array,

@@ -1,14 +1,19 @@
 /**
- * A block of a run: entries in their order, each without the bytes that it shares with the one before (docs/formats/order.md).
- * A run is a tree of such blocks. Above the leaves, an entry is the last one of a child, and is followed by that child's place.
+ * A block of a *run*, one of the immutable files of the sorted index. It has sorted entries with prefix compression:
+ * each omits the bytes that it shares with the previous entry (docs/formats/order.md). A run is a tree of such blocks.
+ * In an inner block, each entry is the last entry of a child block, and is followed by that child's position in the
+ * file.
  */
 import { noText, Reader, u64At, Writer } from "@kvorum/core";
 import type { Hash64 } from "./hash.js";
 
 const CHECK_BYTES = 8;
-/** Long entries that differ only at their ends would else make a block huge in memory. */
+/**
+ * A block is also full when its entries, decompressed, reach this multiple of the block size. Otherwise long entries
+ * that differ only at their ends would make a block huge in memory.
+ */
 const EXPANSION_MAX = 8;
-/** However long they are, so that the tree stays low. */
+/** A block takes at least this many entries, however long they are, so that the tree stays shallow. */
 const ENTRIES_MIN = 6;
 
 export interface BlockPlace {
@@ -16,18 +21,18 @@ export interface BlockPlace {
   readonly length: number;
 }
 
-/** Sorted entries in memory, whole and one behind the other. */
+/** A decoded block of the sorted index. Its entries are decompressed, and stored one after the other in `bytes`. */
 export interface Block {
   readonly bytes: Uint8Array;
-  /** Where each entry begins, and at last where they end. */
+  /** The offset in `bytes` at which each entry begins, followed by the offset at which the last one ends. */
   readonly starts: Uint32Array;
   /** 1 for each entry that is a removal: it hides the same entry in older runs. */
   readonly removals: Uint8Array;
-  /** Empty in a leaf. */
+  /** The file positions of the child blocks, one for each entry. Empty in a leaf block. */
   readonly children: readonly BlockPlace[];
 }
 
-/** Encodes the blocks of one level, one after the other. */
+/** Encodes the blocks of one level of a run's tree, one block after the other. */
 export class BlockEncoder {
   readonly #body = new Writer(noText);
   #last = new Uint8Array(64);
@@ -46,7 +51,7 @@ export class BlockEncoder {
     );
   }
 
-  /** Valid until the next entry is added. */
+  /** The entry that was added last. These bytes are valid only until the next entry is added. */
   get last(): Uint8Array {
     return this.#last.subarray(0, this.#lastLength);
   }
@@ -74,7 +79,10 @@ export class BlockEncoder {
     this.count++;
   }
 
-  /** Appends the block to `output`. It names its run and its offset, so that a misplaced block is detected. */
+  /**
+   * Appends the finished block to `output`. The block contains its run's id and its own offset, so that a misplaced
+   * block is detected.
+   */
   finish(hash64: Hash64, run: number, offset: number, output: Writer): BlockPlace {
     const from = output.length;
     for (const number of [run, offset, this.level, this.count, this.#wholeBytes]) output.uvarint(number);
@@ -86,7 +94,7 @@ export class BlockEncoder {
   }
 }
 
-/** Undefined if the block is damaged. The result does not refer to `stored`. */
+/** Decodes the block in `stored`, or returns undefined if it is damaged. The result shares no memory with `stored`. */
 export function decodeBlock(hash64: Hash64, run: number, place: BlockPlace, stored: Uint8Array): Block | undefined {
   const end = place.length - CHECK_BYTES;
   if (stored.length !== place.length || u64At(stored, end) !== hash64(stored.subarray(0, end))) return undefined;
@@ -110,7 +118,10 @@ export function decodeBlock(hash64: Hash64, run: number, place: BlockPlace, stor
   return block;
 }
 
-/** Its arrays share one buffer, because allocating one costs as much as decoding fifty entries. */
+/**
+ * Allocates a block for `count` entries of `wholeBytes` in total. Its arrays share one buffer, because allocating a
+ * buffer costs as much as decoding fifty entries.
+ */
 export function emptyBlock(count: number, wholeBytes: number): Block & { readonly children: BlockPlace[] } {
   const startsBytes = 4 * (count + 1);
   const buffer = new ArrayBuffer(startsBytes + count + wholeBytes);

@@ -3,7 +3,7 @@ import type { Primitives } from "@kvorum/core";
 
 export const SEGMENT_HEADER_BYTES = 32;
 const MAGIC = 0x4b56_4c47;
-/** Version 1 differs only in that it has no records of the kind `entries`. */
+/** The version of the segment format. Version 1 differs only in that it has no records of the kind `entries`. */
 const VERSION = 2;
 
 /** magic u32 "KVLG", version u16, zero u16, segment u32, zero u32, salt u64, check u64. */

@@ -1,14 +1,16 @@
 /**
- * A part of a partition's index: hash, digest, marks and position of each key, in a table ordered by hash, so that a range of hashes is contiguous and a
- * key is found within a few slots.
+ * A part of a partition's in-memory index. For each key it has the hash, the digest, some flags and the record's
+ * position in the log. The table is ordered by hash, so that a range of hashes is contiguous and a key is found within
+ * a few slots.
  *
- * This is linear probing in hash order (Amble and Knuth, 1974): an entry's home slot is its hash, scaled to the table; it lies there or behind, and
- * never behind a larger hash. An entry is eight 32-bit words, not an object: at a load of 0.82 to 0.92 that is 35 to 39 bytes a key.
+ * This is linear probing in hash order (Amble and Knuth, 1974). An entry's *home slot* is its hash, scaled to the size
+ * of the table. The entry is in that slot or a later one, and never after an entry with a larger hash. An entry is
+ * eight 32-bit words, not an object: at a load factor of 0.82 to 0.92, that is 35 to 39 bytes a key.
  */
 
 export const ENTRY_WORDS = 8;
 
-/** Words of an entry. */
+/** The offsets of the fields within the eight 32-bit words of an index entry. */
 export const word = {
   hashHigh: 0,
   hashLow: 1,
@@ -16,11 +18,18 @@ export const word = {
   digestLow: 3,
   /** A second, salted hash of the key. It tells two keys with the same hash apart without reading their records. */
   fingerprint: 4,
-  /** In units of 16 bytes. */
+  /** The record's offset in its segment, in units of 16 bytes. */
   offset: 5,
-  /** Upper half: the segment's slot, never 0. Lower half: the record's size in units of 16 bytes, at most 65,535. An empty slot has a 0 here. */
+  /**
+   * The upper 16 bits are the number by which the index refers to the record's segment (`Segment.slot`), which is never
+   * 0. The lower 16 bits are the record's size in units of 16 bytes, capped at 65,535. This word is 0 in an unused slot
+   * of the table.
+   */
   slotAndSize: 6,
-  /** mark u8, flags u8, tag u16. */
+  /**
+   * From the highest byte down: mark u8, flags u8, tag u16. The store only keeps `mark` and `tag` for the node, which
+   * puts the number of live siblings and a number for the bucket there.
+   */
   marks: 7,
 } as const;
 
@@ -33,21 +42,30 @@ export function isDamaged(words: Uint32Array, at: number): boolean {
 }
 
 const LOAD_MAX = 0.92;
-/** Growing by 1.12 leaves a load of 0.82. While a store is opened, tables grow in larger steps and are fitted at the end. */
+/**
+ * The factor by which a full table grows; 1.12 leaves a load factor of 0.82. While a store is being opened, tables grow
+ * by `GROWTH_LOADING` instead, and are shrunk to fit at the end.
+ */
 const GROWTH = 1.12;
 const GROWTH_LOADING = 1.6;
 const GROWTH_FITTED = 1.08;
-/** Evenly spread hashes lie so far from their home once in billions. The items of a key, whose hashes are close together, do so soon. */
+/**
+ * A table is split if an entry is more than this many slots from its home slot. With evenly spread hashes, that happens
+ * once in billions. It soon happens for the items of one key in an ordered bucket, whose hashes are close together.
+ */
 const DISTANCE_MAX = 128;
 /** A table of this size is split instead of grown, so that no write waits long for a rebuild. */
 const GROWN_ENTRIES_MAX = 65_536;
 const SLOTS_MIN = 4;
 const TWO_32 = 0x1_0000_0000;
 
-/** Tells by an entry's words, which begin at `at`, whether it is looked for. */
+/** A filter for scans: whether the index entry that begins at offset `at` of `words` should be returned. */
 export type IsWanted = (words: Uint32Array, at: number) => boolean;
 
-/** How many entries a table will get at most, and bounds on the upper halves of their hashes. */
+/**
+ * What a table is expected to hold: at most `count` entries, whose hashes have their upper 32 bits between `firstHigh`
+ * and `lastHigh`.
+ */
 export interface Expected {
   count: number;
   firstHigh: number;
@@ -56,7 +74,10 @@ export interface Expected {
 
 export class EntryTable {
   #words = new Uint32Array(0);
-  /** The number of home slots. Spare slots behind them take the overflow of the last ones. */
+  /**
+   * The number of slots that hashes map to. The array has some spare slots after them, for entries that overflow from
+   * the last ones.
+   */
   #slots = 0;
   /** A hash's home slot is (hash - base) * scale. */
   #base = 0;
@@ -64,7 +85,10 @@ export class EntryTable {
   #count = 0;
   #wantsSplit = false;
 
-  /** With `expected`, the table has its size from the beginning. Growing step by step took half of a node's start. */
+  /**
+   * With `expected`, the table is allocated at its final size. Growing the tables step by step would take half of a
+   * node's startup time.
+   */
   constructor(expected?: Expected) {
     if (expected === undefined) return;
     this.#slots = fittedSlots(expected.count);
@@ -85,12 +109,15 @@ export class EntryTable {
     return this.#words.byteLength;
   }
 
-  /** Valid until the next change. */
+  /** The table's array of entries. It is valid only until the table changes. */
   get words(): Uint32Array {
     return this.#words;
   }
 
-  /** Returns where the entry's words begin, or -1. Without a fingerprint, the first entry with this hash is meant. */
+  /**
+   * Returns the offset in `words` of the entry with this hash and fingerprint, or -1. Without a fingerprint, it returns
+   * the first entry with this hash.
+   */
   find(hashHigh: number, hashLow: number, fingerprint?: number): number {
     const words = this.#words;
     if (this.#count === 0) return -1;
@@ -107,12 +134,12 @@ export class EntryTable {
     return -1;
   }
 
-  /** How many slots a search for this hash passes. */
+  /** How many slots the entry with this hash is from its home slot, which is how many a search for it has to skip. */
   distanceOf(hashHigh: number, hashLow: number): number {
     return this.find(hashHigh, hashLow) / ENTRY_WORDS - this.#home(hashHigh, hashLow);
   }
 
-  /** Adds an entry, with its words at `from`. The key must not be in the table. */
+  /** Adds the entry that begins at offset `from` of `entry`. Its key must not be in the table yet. */
   insert(entry: Uint32Array, from: number, isLoading = false): void {
     const isFull = this.#count + 1 > this.#slots * LOAD_MAX;
     if (isFull || !this.#place(entry, from))
@@ -122,8 +149,9 @@ export class EntryTable {
   }
 
   /**
-   * Moves the entries whose hash has a 1 in the first bit in which hashes differ to a new table. Returns that, and the
-   * upper half of the lowest hash that belongs there. Undefined if the upper halves of all hashes are equal.
+   * Splits the table at the highest bit in which its hashes differ, and moves the entries with a 1 there to a new
+   * table. Returns the new table, and the upper 32 bits of the lowest hash that belongs in it. Returns undefined if the
+   * upper 32 bits of all hashes are equal.
    */
   split(): { readonly table: EntryTable; readonly firstHigh: number } | undefined {
     const entries = this.all();
@@ -140,7 +168,10 @@ export class EntryTable {
     return { table, firstHigh };
   }
 
-  /** The upper half of a hash whose home is about `slots` behind that of `high`; Infinity if the table ends before. */
+  /**
+   * Returns the upper 32 bits of a hash that maps to about `slots` slots after the hashes that begin with `high`.
+   * Returns Infinity if the table ends before that. Scans use this to read a table in portions.
+   */
   highAfter(high: number, slots: number): number {
     const home = this.#home(high, 0) + slots;
     return home >= this.#slots ? Infinity : Math.max(high, Math.floor((this.#base + home / this.#scale) / TWO_32));
@@ -207,7 +238,10 @@ export class EntryTable {
     return this.#home(words[at] as number, words[at + 1] as number);
   }
 
-  /** Returns false if the spare slots at the end are used up. */
+  /**
+   * Inserts an entry at its position in hash order, and shifts the following entries along. Returns false, without
+   * inserting, if the spare slots at the end of the table are used up.
+   */
   #place(entry: Uint32Array, from: number): boolean {
     const words = this.#words;
     const high = entry[from] as number;
@@ -233,7 +267,8 @@ export class EntryTable {
   }
 
   /**
-   * Rebuilds the table over the smallest aligned power-of-two range that contains its hashes, since a partition has only a part of the hash space.
+   * Rebuilds the table with `slots` slots from the sorted `entries`. The slots cover only the smallest aligned
+   * power-of-two range that contains these hashes, since a partition has only a part of the hash space.
    */
   #fill(slots: number, entries: Uint32Array): void {
     this.#slots = slots;
@@ -272,7 +307,9 @@ function spareSlots(slots: number): number {
   return 1 + (slots >>> 6);
 }
 
-/** Inserts in hash order, behind entries with the same hash. */
+/**
+ * Returns a copy of the sorted `entries` with one entry inserted in hash order, after any entries with the same hash.
+ */
 function withEntry(entries: Uint32Array, entry: Uint32Array, from: number): Uint32Array {
   const all = new Uint32Array(entries.length + ENTRY_WORDS);
   const high = entry[from] as number;

@@ -1,11 +1,17 @@
-/** The index in memory: the entries of each partition, and all facts with their values. Also keeps each segment's count of live records. */
+/**
+ * The in-memory index. It has an entry for each key of each partition, and all facts (the node's metadata) with their
+ * values. It also maintains each segment's count of live records.
+ */
 import { high32, low32 } from "../format/hash.js";
 import { liveBytesOf, type SegmentSet } from "../segment.js";
 import { ENTRY_WORDS, FLAG_DAMAGED, isDamaged, SIZE_MAX, word, type EntryTable, type IsWanted } from "./entry-table.js";
 import { PartitionIndex } from "./partition-index.js";
 import type { GroupCounts } from "./table-plan.js";
 
-/** A fact about the node. `value` is undefined when the fact is damaged. */
+/**
+ * A named piece of the node's metadata, with the position of its record in the log. `value` is undefined if that record
+ * is damaged.
+ */
 export interface Fact {
   readonly value: Uint8Array | undefined;
   readonly slot: number;
@@ -25,15 +31,18 @@ const NOWHERE = { words: new Uint32Array(0), at: -1 };
 export class KeyIndex {
   readonly #partitions = new Map<number, PartitionIndex>();
   readonly #facts = new Map<string, Fact>();
-  /** While a store is opened, tables grow in larger steps, until {@link fit}. */
+  /** True while the store is being opened. Tables then grow in larger steps, until {@link fit} is called. */
   isLoading = false;
-  /** While a store is opened: what the index files list, by partition. */
+  /**
+   * While the store is being opened: how many entries the index files list for each partition, so that its tables can
+   * be allocated at their final size.
+   */
   readonly expected = new Map<number, GroupCounts>();
-  /** By partition, the size of its live records as a segment counts it. */
+  /** The size of each partition's live records, including their entries in index files. */
   readonly #liveBytes: number[] = [];
-  /** The size of all facts. */
+  /** The size of the records of all facts, in units of 16 bytes. */
   factUnits = 0;
-  /** Is told the hash of each entry that is replaced, moved, removed or marked as damaged. */
+  /** Called with the hash of each entry that is replaced, moved, removed or marked as damaged. */
   onChange: (high: number, low: number) => void = () => {};
 
   constructor(readonly segments: SegmentSet) {}
@@ -54,17 +63,17 @@ export class KeyIndex {
     return bytes;
   }
 
-  /** By partition. Facts take the rest of the segments' live bytes. */
+  /** The size of the live records of each partition. The rest of the segments' live bytes belongs to facts. */
   get liveBytes(): readonly number[] {
     return this.#liveBytes;
   }
 
-  /** The table for the hashes with this upper half. Valid only until the index changes. */
+  /** The partition's table for the hashes whose upper 32 bits are `high`. It is valid only until the index changes. */
   tableOf(partition: number, high: number): EntryTable | undefined {
     return this.#partitions.get(partition)?.tableOf(high);
   }
 
-  /** Valid only until the index changes. */
+  /** All tables of a partition. They are valid only until the index changes. */
   tablesOf(partition: number): readonly EntryTable[] {
     return this.#partitions.get(partition)?.tables ?? [];
   }
@@ -76,20 +85,29 @@ export class KeyIndex {
     return at < 0 ? undefined : table?.words.slice(at, at + ENTRY_WORDS);
   }
 
-  /** Whether the index still has this entry at the same position in the log. */
+  /**
+   * Whether the index's current entry for a key still points to the same position in the log as `entry`, an earlier
+   * copy of it.
+   */
   isAs(partition: number, entry: Uint32Array, from: number): boolean {
     const { words, at } = this.#lookup(partition, entry, from);
     return at >= 0 && isSamePlace(words, at, entry, from);
   }
 
-  /** The offset of the key's live record if it lies in this segment, else -1. */
+  /**
+   * The offset of a key's live record if that is in the segment `slot`, and otherwise -1. The key is given by the entry
+   * at `from`.
+   */
   offsetIn(slot: number, partition: number, entry: Uint32Array, from: number): number {
     const { words, at } = this.#lookup(partition, entry, from);
     if (at < 0 || (words[at + word.slotAndSize] as number) >>> 16 !== slot) return -1;
     return words[at + word.offset] as number;
   }
 
-  /** Adds or replaces an entry whose words begin at `from`. Returns true if it replaced one, which is copied into `before` at `beforeAt`. */
+  /**
+   * Adds or replaces a key's entry with the one that begins at offset `from` of `entry`. Returns true if it replaced an
+   * entry, which is then copied into `before` at `beforeAt`.
+   */
   put(partition: number, entry: Uint32Array, from = 0, before?: Uint32Array, beforeAt = 0): boolean {
     const entries = this.#partitions.get(partition) ?? this.#addPartition(partition);
     const table = entries.tableOf(entry[from] as number);
@@ -111,7 +129,7 @@ export class KeyIndex {
     return true;
   }
 
-  /** Returns true if there was an entry, which is copied into `before` at `beforeAt`. */
+  /** Removes a key's entry. Returns true if there was one, which is then copied into `before` at `beforeAt`. */
   remove(partition: number, { high, low, fingerprint }: Name, before?: Uint32Array, beforeAt = 0): boolean {
     const entries = this.#partitions.get(partition);
     if (entries === undefined) return false;
@@ -139,7 +157,11 @@ export class KeyIndex {
     for (let at = 0; at < entries.length; at += ENTRY_WORDS) this.put(partition, entries, at);
   }
 
-  /** Removes only entries written before this position. After a merge, a drop record may lie behind records that are newer than the drop. */
+  /**
+   * Replays the drop of a partition: removes only the entries that were written before this position in the log. After
+   * a compaction, a drop record can come later in the log than records that were written after the drop, and those must
+   * stay.
+   */
   dropBefore(partition: number, segment: number, offset: number): void {
     const entries = this.#partitions.get(partition)?.all() ?? new Uint32Array(0);
     for (let at = 0; at < entries.length; at += ENTRY_WORDS) {
@@ -150,8 +172,9 @@ export class KeyIndex {
   }
 
   /**
-   * Gives copies of the entries with `from <= hash <= to`, eight words each, in order, some thousands at a time: most scans
-   * end early. The index may change between two copies. `filter` is called for each.
+   * Yields copies of the entries with `from <= hash <= to`, eight words each, in order. Each portion has only a few
+   * thousand entries, because most scans end early. The index may change between two portions. `filter` is called anew
+   * for each portion.
    */
   *range(partition: number, from: bigint, to: bigint, filter?: () => IsWanted): Generator<Uint32Array, undefined> {
     const toHigh = high32(to);
@@ -173,7 +196,10 @@ export class KeyIndex {
     return this.#partitions.get(partition)?.all() ?? new Uint32Array(0);
   }
 
-  /** Points an entry to the copy that a merge made. Returns false if the key was written since. */
+  /**
+   * Points an entry to the copy of its record that a compaction has made. Returns false, and changes nothing, if the
+   * key has been written or removed since.
+   */
   move(partition: number, entry: Uint32Array, from: number, slot: number, offset: number): boolean {
     const { words, at } = this.#lookup(partition, entry, from);
     if (at < 0 || !isSamePlace(words, at, entry, from)) return false;
@@ -184,7 +210,10 @@ export class KeyIndex {
     return true;
   }
 
-  /** Returns true if the damage was not known yet. */
+  /**
+   * Flags a key's record as damaged, provided that the index still points to the same position as the entry `seen`.
+   * Returns true if it was not flagged before.
+   */
   markDamaged(partition: number, name: Name, seen: Uint32Array): boolean {
     const table = this.tableOf(partition, name.high);
     const at = table?.find(name.high, name.low, name.fingerprint) ?? -1;
@@ -229,7 +258,10 @@ export class KeyIndex {
     return entries;
   }
 
-  /** Returns the table's words and where the key's entry begins in them. */
+  /**
+   * Looks up the key of the entry at `from`. Returns its table's array, and the offset of the key's current entry in
+   * it, or -1.
+   */
   #lookup(partition: number, entry: Uint32Array, from: number): { readonly words: Uint32Array; readonly at: number } {
     const table = this.tableOf(partition, entry[from] as number);
     if (table === undefined) return NOWHERE;

@@ -1,17 +1,18 @@
 /**
- * The index of one partition: tables of entries for consecutive ranges of hashes. A table is fast only while its hashes
- * are evenly spread, and those of an ordered key's items share their first 16 bits. So a table that has become slow is
- * split, until each part is even or small (I401). A partition of plain keys usually has one table.
+ * The in-memory index of one partition: tables of entries for consecutive ranges of hashes. A table is fast only while
+ * its hashes are evenly spread, but the items of one key in an ordered bucket share the first 16 bits of their hashes.
+ * So a table that has become slow is split, until each part is evenly spread or small (I401). A partition of plain keys
+ * usually has one table.
  */
 import { ENTRY_WORDS, EntryTable } from "./entry-table.js";
 import { planTables, type GroupCounts } from "./table-plan.js";
 
-/** A scan copies about so many entries at a time. */
+/** A scan copies about this many entries at a time. */
 const SLOTS_AT_ONCE = 2_048;
 
 export class PartitionIndex {
   readonly #tables: EntryTable[];
-  /** For each table, the upper half of the lowest hash that belongs to it. */
+  /** For each table, the upper 32 bits of the lowest hash that belongs in it. */
   readonly #firstHighs: number[];
 
   constructor(expected?: GroupCounts) {
@@ -20,7 +21,7 @@ export class PartitionIndex {
     this.#firstHighs = [0, ...others.map(({ firstHigh }) => firstHigh)];
   }
 
-  /** In the order of their hashes. Valid until the next change. */
+  /** The partition's tables, in the order of their hashes. They are valid only until the index changes. */
   get tables(): readonly EntryTable[] {
     return this.#tables;
   }
@@ -29,19 +30,19 @@ export class PartitionIndex {
     return this.#tables.length === 1 && this.#tables[0]?.count === 0;
   }
 
-  /** The table for the hashes with this upper half. Valid until the next change. */
+  /** The table for the hashes whose upper 32 bits are `high`. It is valid only until the index changes. */
   tableOf(high: number): EntryTable {
     return this.#tables[this.#placeOf(high)] as EntryTable;
   }
 
-  /** Adds an entry, with its words at `from`. The key must not be in the index. */
+  /** Adds the entry that begins at offset `from` of `entry`. Its key must not be in the index yet. */
   insert(entry: Uint32Array, from: number, isLoading = false): void {
     const place = this.#placeOf(entry[from] as number);
     (this.#tables[place] as EntryTable).insert(entry, from, isLoading);
     this.#split(place);
   }
 
-  /** Removes the entry at `at` of the table for `high`. */
+  /** Removes the entry at offset `at` from the table for the hashes whose upper 32 bits are `high`. */
   removeAt(high: number, at: number): void {
     const place = this.#placeOf(high);
     const table = this.#tables[place] as EntryTable;
@@ -51,7 +52,10 @@ export class PartitionIndex {
     this.#firstHighs.splice(Math.max(1, place), 1);
   }
 
-  /** Where a scan that has come to `high` pauses next: the upper half of a hash in the same table, or Infinity. */
+  /**
+   * Where the next portion of a scan ends, if it begins at the hashes whose upper 32 bits are `high`. The result is the
+   * upper 32 bits of a hash in the same table, or Infinity if the portion reaches the partition's end.
+   */
   pauseAfter(high: number): number {
     const place = this.#placeOf(high);
     const lastHigh = (this.#firstHighs[place + 1] ?? Infinity) - 1;

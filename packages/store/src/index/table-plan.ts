@@ -1,14 +1,24 @@
-/** Divides a partition's hashes among tables before they are loaded. Finding each large collection by splitting a table takes longer than loading it. */
+/**
+ * Plans how a partition's hashes are divided among index tables, before the entries are loaded at a start. A key with
+ * many items needs its own table, and finding such keys by splitting tables repeatedly would take longer than loading
+ * them.
+ */
 import type { Expected } from "./entry-table.js";
 
-/** How many entries are to come, by the upper 16 bits of their hashes. The items of one key share those. */
+/**
+ * How many entries will be loaded for each *group*: the hashes with the same upper 16 bits. All items of one key are in
+ * the same group.
+ */
 export type GroupCounts = Map<number, number>;
 
-/** A group gets its own table if it has so many entries more than the average, beyond what chance explains. */
+/**
+ * A group of hashes (those with the same upper 16 bits) gets its own table if it has this many more entries than chance
+ * explains. That is the mean plus `DEVIATIONS` standard deviations.
+ */
 const EXCESS_MIN = 32;
 const DEVIATIONS = 4;
 
-/** In the order of their hashes. */
+/** Returns the size and hash range of each table to create, in the order of their hashes. */
 export function planTables(counts: GroupCounts): Expected[] {
   const groups = [...counts].sort(([a], [b]) => a - b);
   const width = (groups.at(-1)?.[0] ?? 0) - (groups[0]?.[0] ?? 0) + 1;

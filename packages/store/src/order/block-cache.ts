@@ -1,12 +1,20 @@
-/** The blocks of runs that were read last, decoded. Those of a deleted run age out. */
+/**
+ * A cache of the most recently read blocks of the sorted index, in decoded form. Blocks of a deleted file are not
+ * removed explicitly, but age out.
+ */
 import type { Block } from "../format/run-block.js";
 
-/** What the engine needs for the objects of a block, and for the place of each child. */
+/**
+ * The estimated memory overhead of a block's JavaScript objects. `CHILD_BYTES` is added for each of its child blocks.
+ */
 const BLOCK_BYTES = 600;
 const CHILD_BYTES = 48;
 
 export class BlockCache {
-  /** Two generations, as in the record cache. */
+  /**
+   * The cache approximates LRU with two generations. Blocks are added to `#young`. When that is full, it becomes
+   * `#old`, and the previous `#old` is dropped.
+   */
   #young = new Map<string, Block>();
   #old = new Map<string, Block>();
   #youngBytes = 0;

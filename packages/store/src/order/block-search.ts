@@ -1,11 +1,17 @@
-/** Finds and compares the entries of a block where they lie: a view of each would cost more than the comparison. */
+/**
+ * Finds and compares the entries of a block of the sorted index in place. Creating a subarray for each entry would cost
+ * more than the comparison.
+ */
 import type { Block } from "../format/run-block.js";
 
 export function entryAt({ bytes, starts }: Block, index: number): Uint8Array {
   return bytes.subarray(starts[index], starts[index + 1]);
 }
 
-/** Negative if the block's entry comes before the bytes of `other` between `from` and `to`. */
+/**
+ * Compares the block's entry number `index` with the bytes of `other` between `from` and `to`. The result is negative
+ * if the entry sorts first.
+ */
 export function compareAt(
   { bytes, starts }: Block,
   index: number,

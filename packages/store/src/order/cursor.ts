@@ -1,17 +1,23 @@
-/** Walks over several sorted sources as if they were one. Where they have the same entry, the newest source counts. */
+/**
+ * Iterates over several sorted sources of the sorted index (memtables and files) as if they were one. Where several
+ * have the same entry, the newest source wins.
+ */
 import { all, cutBehind, restOf, type Span, type Task } from "@kvorum/core";
 import { emptyBlock, type Block } from "../format/run-block.js";
 import { compareAt, countBefore, entryAt } from "./block-search.js";
 
-/** Gives the leaf with its first entry from the span's beginning on, in the span's direction. The leaf may reach beyond the span. */
+/**
+ * A sorted input of a cursor. It returns the leaf block that has its first entry at or after the start of `span`, in
+ * the span's direction. The block may also contain entries outside the span.
+ */
 export type Source = (span: Span) => Task<Block | "end" | "damaged">;
 
-/** All entries that the storage port allows. */
+/** The span that covers every entry that the sorted index can contain. */
 export const WHOLE_ORDER: Span = { from: new Uint8Array(), to: Uint8Array.of(0xff), reverse: false };
 
 const NO_BLOCK = emptyBlock(0, 0);
 
-/** Where the walk is in one source. */
+/** The cursor's position in one of its sources. */
 export interface Position {
   readonly source: Source;
   block: Block;
@@ -19,16 +25,16 @@ export interface Position {
 }
 
 export class Cursor {
-  /** Of the sources that have not ended, the newest first. */
+  /** The positions in the sources that are not exhausted yet, the newest source first. */
   #positions: Position[];
-  /** Those that are at the current entry. */
+  /** The first `#equalCount` items are the positions of all sources that have the current entry. */
   readonly #equal: Position[] = [];
   #equalCount = 0;
-  /** Undefined at the span's end, and after damage. */
+  /** The position of the current entry. Undefined at the end of the span, and after damage was found. */
   current: Position | undefined;
   isDamaged = false;
 
-  /** `sources`: the newest first. Call {@link seek} next. */
+  /** `sources` must be ordered with the newest first. Call {@link seek} before using the cursor. */
   constructor(
     sources: readonly Source[],
     readonly span: Span,
@@ -36,13 +42,16 @@ export class Cursor {
     this.#positions = sources.map((source) => ({ source, block: NO_BLOCK, index: 0 }));
   }
 
-  /** Goes to the beginning of `rest`, which must not lie before the current entry. */
+  /** Moves to the first entry of the span `rest`, which must not begin before the current entry. */
   *seek(rest: Span = this.span): Task<void> {
     yield* all(this.#positions.map((position) => this.#move(position, rest)));
     this.#choose();
   }
 
-  /** Goes to the next entry. If this returns false, {@link load} must finish the step. Most steps so need no generator. */
+  /**
+   * Moves to the next entry. If this returns false, a block must be read first, and the caller must finish the step
+   * with {@link load}. That way, most steps avoid the cost of a generator.
+   */
   step(): boolean {
     let isLoaded = true;
     for (let at = 0; at < this.#equalCount; at++) {

@@ -1,26 +1,36 @@
 /**
- * Spans in which reads have found only removals. Those stay in the runs until a merge with the oldest one, and a queue's
- * reader would pass all of them for each item.
+ * Remembers ranges of the sorted index in which reads have found only removal markers, so that later reads can skip
+ * them. The markers stay in the index's files until a merge includes the oldest file. Without this, a reader that
+ * consumes a queue would scan all earlier removals again for each item.
  */
 import { compareBytes, contains, cutBehind, type Span } from "@kvorum/core";
 
-/** Beyond this, the half that reads have not used for the longest time is forgotten (I1107). */
+/**
+ * The memory limit for the remembered empty ranges. Above it, the half that was least recently used is forgotten
+ * (I1107).
+ */
 const BYTES_MAX = 2 * 1024 * 1024;
 const SPAN_BYTES = 300;
 
-/** A running read. What it has found empty may have got entries since. */
+/**
+ * Tracks a range read that is in progress. `added` collects the entries that were added to its `span` meanwhile,
+ * because a range that the read has found empty may no longer be.
+ */
 export interface Witness {
   readonly span: Span;
   readonly added: Uint8Array[];
 }
 
 interface EmptySpan extends Span {
-  /** When a read last found it or jumped over it, by the count of such uses. */
+  /**
+   * The value of a use counter when a read last found or skipped this range. It decides which ranges are forgotten
+   * first.
+   */
   usedAt: number;
 }
 
 export class EmptySpans {
-  /** In order, and disjoint. */
+  /** The ranges that are known to be empty. They are sorted, and do not overlap. */
   #spans: EmptySpan[] = [];
   readonly #witnesses = new Set<Witness>();
   #uses = 0;
@@ -32,14 +42,17 @@ export class EmptySpans {
     return witness;
   }
 
-  /** `found`: the empty spans that the read has passed. */
+  /**
+   * Ends a read, and remembers the empty ranges that it has `found`, except for the entries that were added during the
+   * read.
+   */
   end(witness: Witness, found: readonly Span[]): void {
     if (!this.#witnesses.delete(witness) || found.length === 0) return;
     for (const span of found) this.#insert(span);
     for (const entry of witness.added) this.#split(entry);
   }
 
-  /** The span that a read at this entry can jump over. */
+  /** Returns the known empty range that contains this entry, if any, so that a read can skip to its end. */
   use(entry: Uint8Array): Span | undefined {
     const span = this.#around(entry);
     if (span !== undefined) span.usedAt = ++this.#uses;

@@ -1,4 +1,4 @@
-/** The changes of the order that no run contains yet. */
+/** The changes to the sorted index that are only in memory and in the log, and not yet in one of the index's files. */
 import { SortedSet, wait, type EntryChanges } from "@kvorum/core";
 import { emptyBlock, type Block } from "../format/run-block.js";
 import { entryBytes } from "../space-budget.js";
@@ -7,18 +7,20 @@ import type { Source } from "./cursor.js";
 const ENTRIES_AT_ONCE = { min: 16, max: 512 };
 
 export class Memtable {
-  /** No entry is in both. */
+  /** The entries that were added, and below those that were removed. No entry is in both sets. */
   readonly #added = new SortedSet();
   readonly #removed = new SortedSet();
 
-  /** The size of all changes that were applied. Their run is not larger. */
+  /**
+   * The total size of all changes that were applied. It is an upper bound for the file that this memtable will become.
+   */
   changedBytes = 0;
 
   get memoryBytes(): number {
     return this.#added.memoryBytes + this.#removed.memoryBytes;
   }
 
-  /** Returns the function that undoes the changes. Later ones must be undone first. */
+  /** Applies a batch's changes, and returns the function that undoes them. Later changes must be undone first. */
   apply({ removed, added }: EntryChanges): () => void {
     const origins: (SortedSet | undefined)[] = [];
     this.changedBytes += entryBytes(removed) + entryBytes(added);
@@ -33,7 +35,9 @@ export class Memtable {
     };
   }
 
-  /** `wanted`: about how many entries will be read. */
+  /**
+   * Returns the added and the removed entries as sources for a cursor. `wanted` is about how many entries will be read.
+   */
   sources(wanted: number): Source[] {
     return [this.#added, this.#removed]
       .filter(({ size }) => size > 0)
@@ -49,7 +53,7 @@ export class Memtable {
   }
 }
 
-/** Returns the set that had the entry before. */
+/** Moves an entry into the set `to`. Returns the set that contained it before, if any. */
 function move(entry: Uint8Array, from: SortedSet, to: SortedSet): SortedSet | undefined {
   if (!to.add(entry)) return to;
   return from.size > 0 && from.delete(entry) ? from : undefined;

@@ -1,6 +1,7 @@
 /**
- * The order: a set of byte strings on disk, as a log-structured merge tree (O'Neil et al., 1996). Its write-ahead log is the
- * store's log. It is derived data, so after any damage it is emptied, and the node builds it again (decision 72).
+ * The *order*, or sorted index: a set of byte strings on disk, as a log-structured merge tree (O'Neil et al., 1996).
+ * Its immutable sorted files are called *runs*, and its write-ahead log is the store's log. It is derived data, so
+ * after any damage it is emptied, and the node builds it again (decision 72).
  */
 import { run, wait, type EntryChanges, type Span, type Task } from "@kvorum/core";
 import type { Disk, DiskError } from "../disk.js";
@@ -22,15 +23,18 @@ import type { Run } from "./run.js";
 export interface OrderOptions {
   readonly disk: Disk;
   readonly hash64: Hash64;
-  /** For memtables and cached blocks together. */
+  /** The memory budget for the memtables and the block cache together. */
   readonly memoryBytes: number;
-  /** How much a merge of runs may write now. */
+  /** How many bytes a merge of the index's files may write now. */
   readonly roomBytes: () => number;
-  /** Calls `go` after other events of the process had their turn. */
+  /** Calls `go` after other pending events of the process have been handled. */
   readonly pause: (go: () => void) => void;
-  /** The position behind the last batch that was applied. */
+  /** Returns the position in the log after the last batch that was applied. */
   readonly logEnd: () => Watermark;
-  /** Calls `done` when all batches applied so far have settled; with false if some were undone. */
+  /**
+   * Calls `done` when all batches applied so far are on disk or have failed. It passes false if some of them were
+   * undone.
+   */
   readonly barrier: (done: (isWhole: boolean) => void) => void;
 }
 
@@ -38,17 +42,26 @@ export interface OrderStats {
   readonly runs: number;
   readonly diskBytes: number;
   readonly memoryBytes: number;
-  /** How often this process has found it damaged. */
+  /** How often this process has found the sorted index damaged, and has had to empty it. */
   readonly losses: number;
 }
 
 const MEMTABLE_BYTES_MAX = 8 * 1024 * 1024;
-/** One memtable is filled while another is written, and both together take at most half of the memory. */
+/**
+ * The fraction of the memory budget for one memtable. One is filled while another is written to disk, so both together
+ * take at most half.
+ */
 const MEMTABLE_SHARE = 1 / 4;
 const BLOCK_BYTES = 4096;
-/** The tiny memtables of tests get blocks so small that their runs have several levels too. */
+/**
+ * Blocks are made small enough that a memtable fills at least this many. That matters only for the tiny memtables of
+ * tests, whose files then also have trees of several levels.
+ */
 const BLOCKS_IN_MEMTABLE_MIN = 16;
-/** With more runs, the next one waits for a merge, and so at last do writes. */
+/**
+ * The limit on the number of sorted files. At the limit, writing the next memtable waits for a running merge, which
+ * eventually makes writes wait too.
+ */
 const RUNS_MAX = 24;
 
 export class Order {
@@ -60,23 +73,31 @@ export class Order {
   readonly #empties = new EmptySpans();
   readonly #checkpoints = new TaskQueue();
   #memtable = new Memtable();
-  /** Memtables that wait to become a run, the newest first. There are several only after a full disk. */
+  /**
+   * Full memtables that wait to be written to a file, the newest first. There are several only after the disk was full.
+   */
   #frozen: readonly Memtable[] = [];
-  /** The segment in which the last checkpoint began. */
+  /** The log segment that was active when the last checkpoint began. A checkpoint writes the memtables to a file. */
   #checkpointSegment = 0;
   #checkpointsDue = 0;
   #isWritingMemtable = false;
   #merges = 0;
   #isOpen = false;
-  /** Before {@link begin}, only recovery writes. It repeats batches, and the replay decides about those. */
+  /**
+   * Whether {@link begin} was called. Before that, changes are ignored: the only writer is recovery, which writes old
+   * batches again, and `load` gets their changes by replaying the log.
+   */
   #hasBegun = false;
-  /** The size of the entries that were removed since all runs were last merged. */
+  /** The total size of the entries that were removed since all files were last merged into one. */
   #removedBytes = 0;
   #isShrinking = false;
-  /** Each is called when a checkpoint or a merge ends. */
+  /** Callbacks to run when the next checkpoint or merge ends. */
   #waiting: (() => void)[] = [];
   losses = 0;
-  /** Why the start has emptied the order, if it had one. */
+  /**
+   * Why the sorted index was emptied when the store was opened, if it existed and was: it was `damaged`, or it did not
+   * match the log (`behind-log`).
+   */
   lossAtStart: "damaged" | "behind-log" | undefined;
 
   constructor(options: OrderOptions) {
@@ -87,7 +108,11 @@ export class Order {
     this.#cache = new BlockCache(options.memoryBytes - 2 * this.#memtableBytes);
   }
 
-  /** Makes the order readable, and needs no space. `hasLosses`: the log has lost records. Older ones may be current again, whose entries were removed. */
+  /**
+   * Opens the sorted index for reads, and replays the log's newer changes into it. This needs no free disk space. If
+   * `hasLosses` says that the log has lost records, the index is emptied instead: older records may be current again,
+   * and their entries were already removed.
+   */
   *load(segments: readonly Segment[], hasLosses: boolean): Task<DiskError | undefined> {
     const { hash64, logEnd } = this.#options;
     const found = yield* this.#files.load();
@@ -98,14 +123,15 @@ export class Order {
       if (found !== "absent") this.losses++;
       if (found !== "absent" || hasStrayRuns) this.lossAtStart = found === "whole" ? "behind-log" : "damaged";
       this.#empty();
-      // Before the log grows: then the old manifest might seem to fit it again.
+      // Delete the old manifest now, before the log grows. Otherwise it might seem to match the log again at a later
+      // start.
       return yield* this.#files.save();
     }
     this.#removedBytes = this.#memtable.changedBytes + this.diskBytes * removalsShareOf(this.#files.runs);
     return undefined;
   }
 
-  /** Call this when the log takes writes. */
+  /** Makes the sorted index accept changes. Call this when the log begins to accept writes. */
   *begin(): Task<void> {
     const { logEnd } = this.#options;
     if (this.#files.watermark === undefined) {
@@ -120,7 +146,7 @@ export class Order {
     return bytesOf(this.#files.runs);
   }
 
-  /** The most that the next run takes. */
+  /** An upper bound for the size of the file to which the current memtables will be written. */
   get unwrittenBytes(): number {
     return this.#frozen.reduce((sum, { changedBytes }) => sum + changedBytes, this.#memtable.changedBytes);
   }
@@ -130,8 +156,9 @@ export class Order {
   }
 
   /**
-   * For a full disk. A removal enlarges the order until it meets its entry in a merge. So if entries of more than this size
-   * were removed, this merges everything, and then calls `done`. Returns whether it does.
+   * Frees space on a full disk. Removing an entry makes the sorted index larger, until a merge brings the entry and its
+   * removal marker together. So if more than `removedBytesMax` were removed, this merges all files, and then calls
+   * `done`. Returns whether it has started doing so.
    */
   shrink(removedBytesMax: number, done: () => void): boolean {
     if (!this.#isOpen || this.#isShrinking || this.#removedBytes <= removedBytesMax) return false;
@@ -151,12 +178,15 @@ export class Order {
     while (this.#merges > 0) yield* this.#nextEnd();
   }
 
-  /** The number of the last batch that the runs contain. The log forgets it if a merge deletes that batch. */
+  /**
+   * The sequence number of the last batch whose changes are in the index's files. New batches must be numbered above
+   * it, which the log alone cannot ensure, because compaction may have deleted that batch.
+   */
   get sequence(): number {
     return this.#files.watermark?.sequence ?? 0;
   }
 
-  /** Returns the function that undoes the changes. */
+  /** Applies a batch's changes to the sorted index, and returns the function that undoes them. */
   apply(changes: EntryChanges): () => void {
     if (!this.#hasBegun) return () => {};
     const undo = this.#memtable.apply(changes);
@@ -181,31 +211,44 @@ export class Order {
     });
   }
 
-  /** Call this after each group. A checkpoint in each segment bounds what a start must replay. */
+  /**
+   * Starts a checkpoint, which writes the memtable to a file, if the memtable is full or the log has begun a new
+   * segment. One checkpoint for each segment bounds how much a restart must replay. Call this after each commit group.
+   */
   look(): void {
     if (!this.#isOpen || this.#checkpointsDue > 0) return;
     if (this.#isFull || this.#options.logEnd().segment !== this.#checkpointSegment) this.#checkpoint(() => this.look());
   }
 
-  /** Lets a group wait while both memtables are full. */
+  /**
+   * Calls `go` when the sorted index can take more changes. It makes a commit group wait while one memtable is being
+   * written and the other is already full.
+   */
   whenRoom(go: () => void): void {
     if (this.#isWritingMemtable && this.#isFull) this.#waiting.push(() => this.whenRoom(go));
     else go();
   }
 
-  /** Must succeed before these segments are deleted: a start would else miss their changes. */
+  /**
+   * Makes sure that the sorted index no longer depends on these log segments, by writing their changes to its own
+   * files. It must succeed before the segments are deleted, or a restart would miss their changes.
+   */
   *pass(segments: readonly Segment[]): Task<DiskError | undefined> {
     const files = this.#files;
     const isPassed = (): boolean => segments.every(({ id }) => id < (files.savedWatermark?.segment ?? 0));
     if (isPassed()) return undefined;
     yield* wait<void>((done) => this.#checkpoint(done));
     if (isPassed()) return undefined;
-    // The disk has no room for a run, and only deleting segments makes some. A crash before the next checkpoint costs a build.
+    // The checkpoint has failed: the disk has no space for it, and only deleting segments frees some. So delete the
+    // index's manifest instead. A crash before the next checkpoint then means that the index is rebuilt.
     files.watermark = undefined;
     return yield* files.save();
   }
 
-  /** Gives up running merges, and leaves the next start nothing to replay. */
+  /**
+   * Closes the sorted index. It abandons running merges, and writes the memtable to a file, so that the next start has
+   * nothing to replay.
+   */
   *close(): Task<void> {
     this.#isOpen = false;
     if (this.#hasBegun) yield* wait<void>((done) => this.#checkpoint(done));
@@ -228,7 +271,10 @@ export class Order {
     return this.#memtable.memoryBytes > this.#memtableBytes;
   }
 
-  /** `losses`: as it was when the damaged run was chosen. Others may have found the damage since. */
+  /**
+   * Empties the sorted index after damage was found in one of its files. `losses` is the value of that counter when the
+   * caller began to read. If it has changed, the index was already emptied since, and nothing is done.
+   */
   #lose(losses: number): void {
     if (losses !== this.losses) return;
     this.losses++;
@@ -258,7 +304,10 @@ export class Order {
     );
   }
 
-  /** After a failure the memtables stay frozen, and the next checkpoint takes them along. */
+  /**
+   * Performs a checkpoint: writes the current memtable, and any that are still waiting, to a new file. After a failure
+   * they stay in `#frozen`, and the next checkpoint includes them.
+   */
   *#writeMemtables(): Task<void> {
     const { logEnd, barrier } = this.#options;
     const files = this.#files;
@@ -284,7 +333,10 @@ export class Order {
     yield* files.save();
   }
 
-  /** Several merges may run at once, so that small runs do not pile up behind a long one. */
+  /**
+   * Starts a merge of the index's files if one is worthwhile. Several merges may run at once, so that small files do
+   * not pile up during a long merge.
+   */
   #mergeIfDue(): void {
     const inputs = this.#isOpen ? planRunMerge(this.#files.runs) : [];
     if (inputs.length > 0) this.#startMerge(inputs);

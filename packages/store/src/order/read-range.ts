@@ -1,10 +1,17 @@
-/** Takes the first entries from a cursor. It jumps over spans that are known to be empty, and notes those that it finds (I559). */
+/**
+ * Reads up to a limit of entries from a cursor over the sorted index. It skips ranges that are known to contain only
+ * removal markers, and remembers the ones that it finds (I559).
+ */
 import { restOf, wait, type Span, type Task } from "@kvorum/core";
 import { entryAt } from "./block-search.js";
 import { isRemoval, type Cursor } from "./cursor.js";
 import type { EmptySpans } from "./empty-spans.js";
 
-/** After how many removals in a row a read looks for a known span, remembers its own, and lets other work run. */
+/**
+ * Thresholds on the number of consecutive removal markers in a read. After every `look` markers, the read checks for a
+ * known empty range to skip. From `remember` on, it records the range as empty. After every `pause`, it lets other work
+ * run.
+ */
 const REMOVALS = { look: 8, remember: 32, pause: 8_192 };
 
 export function* readRange(
@@ -17,7 +24,8 @@ export function* readRange(
   const witness = empties.begin(span);
   const entries: Uint8Array[] = [];
   const found: Span[] = [];
-  // The removals since the last entry.
+  // The number of consecutive removal markers since the last live entry. `first` and `last` are the first and the last
+  // of them.
   let removals = 0;
   let first = span.from;
   let last = span.from;

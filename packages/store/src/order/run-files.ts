@@ -1,6 +1,7 @@
 /**
- * The runs of the order and their manifest. A run is flushed before the manifest names it, and deleted after the manifest
- * has ceased to, so a power cut at any step leaves runs that are complete up to their watermark (I556).
+ * Manages the *runs* (immutable sorted files) of the sorted index, and their manifest. A run is fsynced before the
+ * manifest lists it, and deleted only after the manifest no longer does. So a power cut at any step leaves runs that
+ * are complete up to the log position in their manifest (I556).
  */
 import { wait, type Task } from "@kvorum/core";
 import type { Disk, DiskError, DiskFile } from "../disk.js";
@@ -20,13 +21,16 @@ import { RunWriter, type NoRun, type RunJob } from "./run-writer.js";
 import { Run } from "./run.js";
 
 export class RunFiles {
-  /** The newest first. */
+  /** The index's current files, the newest first. */
   runs: readonly Run[] = [];
-  /** Up to where the runs contain the log's changes. Undefined while they are not known to contain any. */
+  /**
+   * The log position up to which the index's files contain all changes. Undefined while they are not known to be
+   * complete up to any position.
+   */
   watermark: Watermark | undefined;
-  /** That of the manifest on disk. */
+  /** The watermark (the log position up to which the files are complete) in the manifest that is on disk. */
   savedWatermark: Watermark | undefined;
-  /** Runs that the manifest on disk may still name. */
+  /** Files that a merge has replaced. They cannot be deleted yet, because the manifest on disk may still list them. */
   #replaced: Run[] = [];
   #nextId = 1;
   readonly #saves = new TaskQueue();
@@ -36,7 +40,7 @@ export class RunFiles {
     readonly hash64: Hash64,
   ) {}
 
-  /** Opens what the manifest names, and reads no block. Changes nothing on disk. */
+  /** Opens the files that the manifest lists, without reading any of their blocks. It changes nothing on disk. */
   *load(): Task<"whole" | "absent" | "damaged"> {
     const { disk, hash64 } = this;
     const bytes = yield* readWhole(disk, ORDER_MANIFEST);
@@ -53,7 +57,10 @@ export class RunFiles {
     return "whole";
   }
 
-  /** Deletes the runs that a process has left which ended between two steps. Call this before any is written. Gives whether there were some. */
+  /**
+   * Deletes index files that the manifest does not list, which a crash has left behind. Call this before any file is
+   * written. Returns whether there were any.
+   */
   *clean(): Task<boolean> {
     const names = (yield* wait<readonly string[] | undefined>((done) => this.disk.list(done))) ?? [];
     const known = this.runs.map(({ info }) => info.id);
@@ -64,7 +71,7 @@ export class RunFiles {
     return stray.length > 0;
   }
 
-  /** Writes and flushes a run. It is part of the order only after {@link replace}. */
+  /** Writes and fsyncs a new file. It becomes part of the sorted index only with {@link replace}. */
   *write(job: RunJob, blockBytes: number): Task<Run | NoRun> {
     const { disk, hash64 } = this;
     const id = this.#nextId++;
@@ -78,14 +85,17 @@ export class RunFiles {
     return typeof written === "string" && job.isWanted() ? written : "unwanted";
   }
 
-  /** Puts a run in the place of some neighbours, or without any in front. Readers see that at once. */
+  /**
+   * Replaces the adjacent files `inputs` with `output`. Without inputs, `output` is added as the newest file. Readers
+   * see the change at once.
+   */
   replace(inputs: readonly Run[], output: Run | "empty"): void {
     const at = inputs[0] === undefined ? 0 : this.runs.indexOf(inputs[0]);
     this.runs = this.runs.toSpliced(at, inputs.length, ...(output === "empty" ? [] : [output]));
     this.#replaced.push(...inputs);
   }
 
-  /** Writes the manifest, or without a watermark deletes it. Then it deletes the replaced runs. */
+  /** Writes the manifest, or deletes it if there is no `watermark`. Then it deletes the files that were replaced. */
   save(): Task<DiskError | undefined> {
     return wait((done) => this.#saves.run(() => this.#save(), done));
   }

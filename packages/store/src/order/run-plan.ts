@@ -1,4 +1,7 @@
-/** Chooses the runs to merge. Only neighbours can be merged, because the newer of two runs hides the older. Pure. */
+/**
+ * Chooses which runs (files of the sorted index) to merge, as pure functions. Only runs that are adjacent in age can be
+ * merged, because a newer run overrides an older one.
+ */
 import type { RunInfo } from "../format/order-manifest.js";
 
 export interface PlannedRun {
@@ -6,14 +9,23 @@ export interface PlannedRun {
   readonly isMerging: boolean;
 }
 
-/** Fewer would copy each entry more often, and more would give each read more runs to search. */
+/**
+ * The minimum number of files in a merge. With fewer, each entry would be copied more often. With more, each read would
+ * have more files to search.
+ */
 const INPUTS_MIN = 4;
-/** A run joins a merge if it is at most so much larger than the newer inputs together. */
+/** A file joins a merge only if it has at most this many times the entries of all newer inputs together. */
 const SIZE_RATIO = 1.25;
-/** Each removal hides one entry, so from this share on half of what the runs hold is dead. */
+/**
+ * All files are merged when more than this fraction of their entries are removal markers. Each marker hides one entry,
+ * so half of all entries are then dead.
+ */
 const REMOVALS_SHARE = 1 / 4;
 
-/** `runs`: the newest first. The result is empty if no merge is worthwhile. */
+/**
+ * Returns the files to merge next, or an empty list if no merge is worthwhile. `runs` must be ordered with the newest
+ * first.
+ */
 export function planRunMerge<Run extends PlannedRun>(runs: readonly Run[]): readonly Run[] {
   if (removalsShareOf(runs) > REMOVALS_SHARE && !runs.some(({ isMerging }) => isMerging)) return runs;
   for (let first = 0; first + INPUTS_MIN <= runs.length; first++) {

@@ -1,4 +1,7 @@
-/** Writes what a cursor passes into the file of a new run, in slices between which the node serves requests. */
+/**
+ * Writes the entries from a cursor into a new file (run) of the sorted index. It works in slices, between which the
+ * node serves requests.
+ */
 import { noText, wait, Writer, type Task } from "@kvorum/core";
 import type { DiskError, DiskFile } from "../disk.js";
 import type { Hash64 } from "../format/hash.js";
@@ -8,17 +11,25 @@ import { isRemoval, type Cursor } from "./cursor.js";
 
 export interface RunJob {
   readonly cursor: Cursor;
-  /** False if no older run exists in which a removal could hide anything. */
+  /**
+   * Whether removal markers are written to the new file. False if there is no older file in which they could hide an
+   * entry.
+   */
   readonly keepsRemovals: boolean;
   readonly isWanted: () => boolean;
 }
 
-/** `empty`: no entry was left. */
+/**
+ * Why no file was written. `empty` means that there was no entry to write, and `unwanted` that the job was cancelled.
+ */
 export type NoRun = "empty" | "unwanted" | "damaged" | DiskError;
 
-/** A slice takes a few milliseconds. */
+/**
+ * The writer appends to the file and lets other work run after this many entries or bytes, which takes a few
+ * milliseconds.
+ */
 const SLICE = { entries: 8_192, bytes: 256 * 1024 };
-/** A flush of much more would delay those of the log. */
+/** The file is fsynced after this many bytes. A single fsync of much more would delay the fsyncs of the log. */
 const UNFLUSHED_BYTES_MAX = 8 * 1024 * 1024;
 
 export class RunWriter {
@@ -37,7 +48,7 @@ export class RunWriter {
     readonly blockBytes: number,
   ) {}
 
-  /** The caller must flush the file. */
+  /** Writes all of the cursor's entries to the file. The caller must fsync it afterwards. */
   *write({ cursor, keepsRemovals, isWanted }: RunJob): Task<RunInfo | NoRun> {
     yield* cursor.seek();
     for (let passed = 0; cursor.current !== undefined;) {
@@ -49,7 +60,8 @@ export class RunWriter {
       if (error !== undefined || !isWanted()) return error ?? "unwanted";
     }
     if (cursor.isDamaged) return "damaged";
-    // The top level ends with one entry, which names the root.
+    // Write the unfinished block of each level. The exception is the top level, which is left with one entry that
+    // points to the root block.
     for (const { level, count } of this.#levels)
       if (count > (level > 0 && level === this.#levels.length - 1 ? 1 : 0)) this.#finish(level);
     const root = this.#lastBlock;
@@ -57,7 +69,10 @@ export class RunWriter {
     return (yield* this.#append()) ?? { id: this.id, root, entries: this.#entries, removals: this.#removals };
   }
 
-  /** Copies entries until the cursor must load a block. Returns how many it has passed. */
+  /**
+   * Copies entries until the cursor must load a block. Returns how many entries it has read, including the removal
+   * markers that it dropped.
+   */
   #copyLoaded(cursor: Cursor, keepsRemovals: boolean): number {
     const leaves = this.#level(0);
     let passed = 0;

@@ -1,4 +1,4 @@
-/** Reads a run: a file of sorted entries that never changes. */
+/** Reads a *run*: an immutable file of sorted entries, which is a part of the sorted index. */
 import { wait, type Span, type Task } from "@kvorum/core";
 import type { DiskFile } from "../disk.js";
 import type { Hash64 } from "../format/hash.js";
@@ -10,7 +10,7 @@ import type { BlockCache } from "./block-cache.js";
 import { countBefore, entryAt } from "./block-search.js";
 import type { Source } from "./cursor.js";
 
-/** Gives undefined if the block is damaged. `depth`: 0 for the root. */
+/** Loads a block of a file's tree, or returns undefined if it is damaged. `depth` is 0 for the root. */
 type Load = (place: BlockPlace, depth: number) => Task<Block | undefined>;
 
 const READ_AHEAD_BYTES = 128 * 1024;
@@ -30,12 +30,15 @@ export class Run extends SharedFile {
     return this.info.root.offset + this.info.root.length;
   }
 
-  /** For a range. */
+  /** A cursor source for range queries, which reads this file's blocks through the cache. */
   cachedSource(cache: BlockCache): Source {
     return sourceOf(this.info.root, (place) => this.#cached(cache, place));
   }
 
-  /** For one pass over the whole run, which must not displace what ranges need from the cache. */
+  /**
+   * A cursor source for one pass over the whole file, as in a merge. It bypasses the cache, so that it does not evict
+   * the blocks that range queries need.
+   */
   streamedSource(): Source {
     const window = new Window(this, this.bytes, new Uint8Array(Math.min(this.bytes, READ_AHEAD_BYTES)));
     const tree = { leafDepth: Infinity };
@@ -51,7 +54,10 @@ export class Run extends SharedFile {
     return block;
   }
 
-  /** A parent lies far behind its first child, so only leaves are read through the window. */
+  /**
+   * Loads a block during a pass over the whole file. Only leaves are read through the read-ahead buffer `window`. An
+   * inner block is stored far after its first child, so it is read separately.
+   */
   *#streamed(window: Window, tree: { leafDepth: number }, place: BlockPlace, depth: number): Task<Block | undefined> {
     if (depth === tree.leafDepth)
       return decodeBlock(this.hash64, this.info.id, place, yield* window.at(place.offset, place.length));
@@ -66,7 +72,10 @@ export class Run extends SharedFile {
   }
 }
 
-/** Descends from the root for each leaf. It keeps the blocks of its last descent, so that it loads each block once. */
+/**
+ * Creates a cursor source that finds each leaf by descending from the root block. It keeps the blocks of its last
+ * descent, so that a scan loads each block only once.
+ */
 function sourceOf(root: BlockPlace, load: Load): Source {
   const path: { readonly place: BlockPlace; readonly block: Block }[] = [];
   return function* leafOf({ from, to, reverse }: Span): ReturnType<Source> {

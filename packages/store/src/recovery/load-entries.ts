@@ -5,7 +5,10 @@ import { FLAG_DAMAGED, SIZE_MAX } from "../index/entry-table.js";
 import { nameAt, type KeyIndex } from "../index/key-index.js";
 import type { Segment } from "../segment.js";
 
-/** Tells the index what is about to be loaded, so that it makes its tables large enough at once. */
+/**
+ * Counts the entries of an index file before they are loaded, so that the in-memory index can allocate its tables at
+ * their final size.
+ */
 export function expectEntries({ expected }: KeyIndex, { words, length }: EntryList): void {
   for (let at = 0; at < length * LISTED_WORDS; at += LISTED_WORDS) {
     const partitionAndKind = words[at + listed.partitionAndKind] as number;
@@ -17,7 +20,10 @@ export function expectEntries({ expected }: KeyIndex, { words, length }: EntryLi
   }
 }
 
-/** Returns true if the node had acknowledged all losses up to this segment. Writes the segment's current slot into the words of `entries`. */
+/**
+ * Applies a segment's entries to the index. Returns true if the segment has a `heard` record, which says that the node
+ * has already acted on all data losses up to there. It also writes the segment's current `slot` into `entries`.
+ */
 export function loadEntries(index: KeyIndex, segment: Segment, entries: EntryList): boolean {
   const { words } = entries;
   let isHeard = false;

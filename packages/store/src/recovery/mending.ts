@@ -1,9 +1,11 @@
 /**
- * The writes that complete a recovery. Batches behind the last confirmed flush may exist only in the kernel's memory, or not even there after a failed
- * flush, so they are written again to a new segment. Then each scanned segment gets an index file and its torn end is cut off. If the process ends in
- * between, the next start finds the same data.
+ * The writes that complete a recovery. Batches after the last confirmed fsync may exist only in the kernel's page
+ * cache, which may even drop them after a failed fsync. So they are written again to a new segment. Then each scanned
+ * segment gets an index file, and its torn end is truncated. If the process ends in between, the next start finds the
+ * same data.
  *
- * Reads need none of this. So on a full disk the store opens without it, refuses all writes, and goes on when there is space (I944).
+ * Reads need none of this. So on a full disk the store opens without these writes, refuses all other writes, and
+ * continues when there is space (I944).
  */
 import { isEmptyBatch, run, wait, type Batch, type EntryChanges, type Primitives, type Task } from "@kvorum/core";
 import type { DiskError } from "../disk.js";
@@ -19,7 +21,7 @@ export interface MendingOptions {
   readonly state: Recovered;
   readonly files: SegmentFiles;
   readonly writer: LogWriter;
-  /** Lets the store take writes. */
+  /** Makes the store accept writes. It is called once recovery's own writes are done. */
   readonly begin: () => Task<void>;
 }
 
@@ -40,13 +42,20 @@ export class Mending {
     this.#left = [...options.state.read];
   }
 
-  /** False if an earlier start has written only the first of the last batches again. Until {@link write} repeats all, these hide the later ones. */
+  /**
+   * Whether reads are correct before recovery's writes are done. They are not if an earlier, interrupted start has
+   * rewritten only some of the last batches. Those copies of older batches would hide the later batches until
+   * {@link write} has rewritten all of them.
+   */
   get isReadable(): boolean {
     const lasts = this.#left.flatMap(({ unproven }) => lastSequenceOf(unproven) ?? []);
     return this.#isRewritten || lasts.every((sequence) => sequence <= (lasts.at(-1) as number));
   }
 
-  /** After an error, the next call goes on with the step that has failed. */
+  /**
+   * Performs the writes that complete the recovery. After an error, the next call resumes with the step that has
+   * failed.
+   */
   *write(): Task<DiskError | undefined> {
     const { state, files, writer } = this.#options;
     if (!this.#hasSegment) {
@@ -70,7 +79,10 @@ export class Mending {
     this.isDone = true;
   }
 
-  /** The answer to a batch before the store takes writes. An empty one succeeds, since no earlier batch is pending. */
+  /**
+   * The error for a batch that arrives before recovery's writes are done. It also retries those writes. An empty batch,
+   * which only waits for earlier ones, succeeds, since none is pending.
+   */
   refusalOf(batch: Batch): DiskError | undefined {
     if (isEmptyBatch(batch)) return undefined;
     this.retry();
@@ -100,14 +112,16 @@ export class Mending {
 
   *#rewrite(): Task<DiskError | undefined> {
     const { files, writer } = this.#options;
-    // Keyed by batch number, because an earlier start that was interrupted here may have written some of them twice.
+    // Collect the batches by sequence number, because an earlier start that was interrupted here may have left some of
+    // them in two segments.
     const all = new Map<number, Batch>();
     for (const segment of this.#left) {
       const batches = yield* unprovenBatches(files.primitives, files.salt, segment);
       if (batches === undefined) return "failed";
       for (const [sequence, batch] of batches) all.set(sequence, batch);
     }
-    // All in one group, together with the record that names the end of their old segment: either both are on disk or neither.
+    // Write them all in one commit group, together with the record that gives their old segment's final length. So
+    // either both are on disk, or neither is.
     for (const sequence of [...all.keys()].toSorted((a, b) => a - b))
       writer.replay(all.get(sequence) as Batch, sequence);
     return yield* wait<DiskError | undefined>((done) => writer.apply({}, done));
@@ -141,7 +155,10 @@ function provenOnly(entries: EntryList, proven: number): EntryList {
   return list;
 }
 
-/** Reads the complete batches behind the flushed part of a segment, by batch number. */
+/**
+ * Reads the complete batches after the part of a segment that is known to be fsynced. Returns them by sequence number,
+ * or undefined if the read fails.
+ */
 function* unprovenBatches(
   primitives: Primitives,
   salt: bigint,
@@ -159,7 +176,7 @@ function* unprovenBatches(
     const at = offset - proven;
     const head = decodeHead(hash64, bytes, view, at, { segment: segment.id, offset });
     const value = head === undefined ? undefined : valueOf(hash64, bytes, view, at, head);
-    // The scan has just read it intact, so the disk fails now.
+    // The scan has just read this record intact, so a failure now means that the disk is failing.
     if (head === undefined || value === undefined) return undefined;
     addTo(parts, primitives, head, keyOf(bytes, at, head), value);
     if (!head.isLast) continue;

@@ -1,6 +1,7 @@
 /**
- * Rebuilds the index from the files of a folder: closed segments from their index files, the others by reading them. It changes nothing on disk.
- * open-log.ts writes the repairs, so that a start can be interrupted at any point and repeated.
+ * Rebuilds the index from the files of a directory: closed segments from their index files, and the others by reading
+ * their records. It changes nothing on disk. The repairs are written afterwards (open-log.ts), so that a start can be
+ * interrupted at any point and repeated.
  */
 import { wait, type Primitives, type Task } from "@kvorum/core";
 import type { Disk, DiskFile } from "../disk.js";
@@ -27,17 +28,17 @@ import { judgeSegment, type SegmentVerdict } from "./segment-verdict.js";
 
 export interface RecoveryReport {
   readonly segments: number;
-  /** Segments without a usable index file, which were read in full. */
+  /** The number of segments that had no usable index file, and were read in full. */
   scanned: number;
-  /** Index files that exist but are damaged. */
+  /** The number of index files that exist but are damaged. */
   damagedIndexes: number;
-  /** Segments that the manifest names, and whose file is gone. */
+  /** The number of segments that the manifest lists, but whose file is missing. */
   missingSegments: number;
-  /** Bytes behind the last complete batch. */
+  /** The number of bytes after the last complete batch, left by a write that was interrupted. */
   tornBytes: number;
-  /** Damaged records whose key is known by its hash. */
+  /** The number of records whose value is damaged, but whose key is still known. */
   damagedRecords: number;
-  /** Stretches in which records were lost whose keys are unknown. */
+  /** The number of unreadable ranges in which records were lost whose keys are unknown. */
   gaps: number;
   /** The manifest was damaged or missing, so all segments found were used. */
   isAdopted: boolean;
@@ -51,9 +52,9 @@ export interface Recovered {
   readonly sequence: number;
   readonly facts: number;
   readonly losses: { readonly records: boolean; readonly facts: boolean };
-  /** Segments that were read in full, and what must be repaired. */
+  /** The segments that were read in full because they had no usable index file, each with what must be repaired. */
   readonly read: readonly ReadSegment[];
-  /** The last segment, if nothing was written to it: the log continues there. */
+  /** The last segment, if nothing was written to it. The log then continues in it, instead of in a new segment. */
   readonly empty: Segment | undefined;
   readonly report: RecoveryReport;
 }
@@ -61,9 +62,15 @@ export interface Recovered {
 export interface ReadSegment {
   readonly segment: Segment;
   readonly verdict: SegmentVerdict;
-  /** The content of its new index file, which may only list records in the flushed part. */
+  /**
+   * The content for the segment's new index file. Before it is written, it must be limited to the records in the
+   * fsynced part.
+   */
   readonly file: IndexFile;
-  /** Intact records behind the flushed part. They may exist only in the kernel's memory, so they are written again. */
+  /**
+   * The intact records after the part that is known to be fsynced. They may exist only in the kernel's page cache, so
+   * they are written again.
+   */
   readonly unproven: readonly ScannedRecord[];
 }
 
@@ -84,7 +91,10 @@ const NOTHING_THERE: SegmentScan = { records: [], gaps: [], end: 0 };
 export interface RecoverOptions {
   readonly disk: Disk;
   readonly primitives: Primitives;
-  /** All index files are read before the first is loaded. Beyond this memory, their lists are dropped and read again. */
+  /**
+   * Recovery reads all index files before it loads the first one into the index. It keeps at most this many bytes of
+   * their entries in memory, and reads the other files a second time.
+   */
   readonly listsBytesMax?: number | undefined;
 }
 
@@ -110,8 +120,9 @@ function* readManifest(
 }
 
 /**
- * Without a manifest, uses every segment of which there is a file. So one that has left only its index file counts as missing, as it would with a
- * manifest. If none has a record, the store is new.
+ * Builds a manifest from the directory listing, if the real one is missing or damaged. It includes every segment that
+ * has either of its two files. So a segment with only an index file counts as missing, as it would with a manifest. If
+ * no segment has a record, the store is new.
  */
 function* adopt(disk: Disk, primitives: Primitives, names: readonly string[]): Task<Manifest | "new" | "failed"> {
   const found = [...new Set(names.flatMap((name) => parseName(name)?.segment ?? []))].sort((a, b) => a - b);
@@ -200,7 +211,8 @@ function* recoverFrom(
     if (file.factsWritten > 0) counts.facts = file.factsWritten;
   }
   index.fit();
-  // Without the manifest, a segment may be gone without a trace. So the node compares all its records with the other replicas (I1162).
+  // Without the manifest, a segment may be missing without a trace. So report a loss, which makes the node compare all
+  // its records with the other replicas (I1162).
   losses.records ||= isAdopted;
   return { salt, index, segments, losses, read, empty, report, ...counts, nextSegment: manifest.nextSegment };
 }
@@ -229,8 +241,9 @@ function* openSegment(
 }
 
 /**
- * Finds the final length of segments that have no index file. The first record of the next segment names it, but counts only if its whole group is
- * known to be flushed: the length may include batches that were written again in that group.
+ * Finds the final lengths of the segments that have no index file, by segment id. The first record of the next segment
+ * gives that length. But it counts only if its whole commit group is known to be fsynced, because the length cuts off
+ * batches that were written again in that group.
  */
 function* readOpenings(opened: readonly Opened[], hash64: Hash64): Task<Map<number, number>> {
   const ends = new Map<number, number>();
@@ -245,14 +258,16 @@ function* readOpenings(opened: readonly Opened[], hash64: Hash64): Task<Map<numb
 }
 
 /**
- * A segment is flushed completely before anything is flushed to a later one. So if a later one has flushed data, this one's records are all on disk,
- * and writing them again would put old values behind newer ones.
+ * Returns the end of a scanned segment's last record if a later segment has fsynced data, and otherwise undefined. A
+ * segment is fsynced completely before anything in a later one is. So this segment's records are then all on disk, and
+ * writing them again would put old values after newer ones.
  */
 function endOfFollowed({ id, scan }: Opened, opened: readonly Opened[]): number | undefined {
   const isWritten = (other: Opened): boolean =>
     (other.index?.length ?? 0) > SEGMENT_HEADER_BYTES ||
     other.scan?.records.some(({ head }) => !head.isMoved && head.proven > SEGMENT_HEADER_BYTES) === true;
-  // Not so for an unfinished merge: the log continues behind the copies while they are written.
+  // That reasoning does not hold for the output of an unfinished compaction, because the log continues in a later
+  // segment while the copies are still being written.
   const isMerged = scan?.records.some(({ head }) => head.isMoved) === true;
   if (isMerged || !opened.some((other) => other.id > id && isWritten(other))) return undefined;
   const last = scan?.records.at(-1);
@@ -295,7 +310,7 @@ function judge(
   const name = (bytes: Uint8Array): string => primitives.text.decode(bytes, 0, bytes.length);
   const isProven = ({ offset }: ScannedRecord): boolean => offset < verdict.proven;
   const entries = listScan(segment, verdict.records, fingerprintOf(primitives, salt), name);
-  // The opening record has the number of the batch behind it, which may be torn.
+  // Ignore the segment's opening record here. It carries the sequence number of the batch after it, which may be torn.
   const last = verdict.records.findLast(({ head }) => head.kind !== kinds.opened)?.head;
   const own = verdict.records.filter(({ head }) => !head.isMoved).at(-1)?.head;
   const file: IndexFile = {

@@ -1,4 +1,7 @@
-/** Reads every record of a segment that has no index file, and notes the stretches it cannot read. segment-verdict.ts decides what those mean. */
+/**
+ * Reads every record of a segment that has no index file, and notes the byte ranges that it cannot read.
+ * segment-verdict.ts decides what those mean.
+ */
 import type { Task } from "@kvorum/core";
 import type { Hash64 } from "../format/hash.js";
 import { decodeHead, HEAD_BYTES, keyOf, recordBytes, UNIT_BYTES, valueOf, type Head } from "../format/record.js";
@@ -11,11 +14,14 @@ export interface ScannedRecord {
   readonly offset: number;
   readonly length: number;
   readonly key: Uint8Array;
-  /** Undefined when damaged. Only kept for records that `keepsValue` selects, such as facts; empty for others. */
+  /**
+   * The record's value, or undefined if that is damaged. It is kept only for records that `keepsValue` selects, such as
+   * facts, and is empty for the others.
+   */
   readonly value: Uint8Array | undefined;
 }
 
-/** A stretch in which no record was found. */
+/** A byte range of a segment in which no valid record was found. */
 export interface Gap {
   readonly from: number;
   readonly to: number;
@@ -59,7 +65,10 @@ export function* scanSegment(
   return { records, gaps, end };
 }
 
-/** Finds the next position that may hold a record: records begin at multiples of 16 bytes and name their own position. */
+/**
+ * Finds the next offset at which a record may begin, after an unreadable one. Records begin at multiples of 16 bytes,
+ * and contain their own segment number and offset.
+ */
 function* nextCandidate(window: Window, segment: number, from: number): Task<number> {
   for (let at = from; at < window.end;) {
     const bytes = yield* window.at(at, GAP_BYTES_READ);

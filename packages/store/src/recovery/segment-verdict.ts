@@ -1,32 +1,37 @@
 /**
- * Decides what a scanned segment's unreadable stretches mean: damage, or a torn end. Pure.
+ * Decides whether the unreadable ranges of a scanned segment are damage, or a write that a crash has torn. These are
+ * pure functions.
  *
- * Each record says how much of its segment was flushed when it was written. Bytes that are unreadable within the largest such length were once intact:
- * that is damage. What is unreadable behind it was never acknowledged, nor was anything after it: there the end is torn, and the segment is cut at
- * the start of that batch.
+ * Each record says how much of its segment was fsynced when it was written. Unreadable bytes within the largest such
+ * length were once intact, so they are damage. Unreadable bytes after it were never acknowledged, nor was anything that
+ * follows them. That is a torn end, and the segment is truncated at the start of that batch.
  *
- * The output of an unfinished merge ends with its flushed part; the originals of the rest still exist.
+ * The output of an unfinished compaction is truncated to its fsynced part. The originals of the remaining copies still
+ * exist.
  */
 import { SEGMENT_HEADER_BYTES } from "../format/segment-header.js";
 import { kinds } from "../format/record.js";
 import type { ScannedRecord, SegmentScan } from "./scan-segment.js";
 
 export interface SegmentVerdict {
-  /** The records that count, in order, including those with a damaged value. */
+  /** The segment's records without its torn end, in order, including those with a damaged value. */
   readonly records: readonly ScannedRecord[];
-  /** Bytes that are known to be flushed. What follows may exist only in the kernel's memory. */
+  /** The length of the part that is known to be fsynced. What follows may exist only in the kernel's page cache. */
   readonly proven: number;
-  /** Where the segment ends. */
+  /** The segment's length without its torn end. */
   readonly end: number;
-  /** Bytes to cut off behind that end. */
+  /** The number of bytes after `end`, which must be truncated. */
   readonly tornBytes: number;
-  /** Stretches in which records were lost whose keys are unknown. */
+  /** The number of unreadable ranges in which records were lost whose keys are unknown. */
   readonly gaps: number;
-  /** Whether facts were lost with them, or may have been. */
+  /** Whether facts (the node's metadata) may be among the lost records. */
   readonly lostFacts: boolean;
 }
 
-/** `closedEnd`: the segment's final length, if later segments name or prove it. `factsBefore`: the store's count of facts at the segment's start. */
+/**
+ * Decides where a scanned segment ends, and what it has lost. `closedEnd` is the segment's final length, if a later
+ * segment states or implies it. `factsBefore` is the store's count of written facts at the segment's start.
+ */
 export function judgeSegment(scan: SegmentScan, closedEnd: number | undefined, factsBefore: number): SegmentVerdict {
   const { records, gaps } = scan;
   const proven = closedEnd ?? records.reduce((most, record) => Math.max(most, provenBy(record)), SEGMENT_HEADER_BYTES);
@@ -60,7 +65,10 @@ function endsInGap({ gaps, records }: SegmentScan, end: number): boolean {
   return last !== undefined && last.from < end && !records.some(({ offset }) => offset >= last.to && offset < end);
 }
 
-/** Finds the first incomplete batch behind the flushed part. It and everything after it were never acknowledged. */
+/**
+ * Returns the offset at which to truncate a segment: the start of the first incomplete batch after the fsynced length
+ * `proven`. That batch and everything after it were never acknowledged.
+ */
 function cutAt({ records, gaps, end }: SegmentScan, proven: number): number {
   const torn = gaps.find(({ to }) => to > proven)?.from ?? end;
   let batchAt: number | undefined;
@@ -74,9 +82,13 @@ function cutAt({ records, gaps, end }: SegmentScan, proven: number): number {
   return Math.max(proven, batchAt ?? Math.min(torn, end));
 }
 
-/** Each record holds the store's count of facts. If the count rises by more than the record itself explains, facts were lost in between. */
+/**
+ * Whether facts may be among a segment's lost records. Each record holds the store's count of written facts. If the
+ * count rises by more than the record itself explains, facts were lost in between.
+ */
 function mayHaveLostFacts(records: readonly ScannedRecord[], factsBefore: number, isEndLost: boolean): boolean {
-  // Copied records carry the count at the time of the merge, which says nothing about the gap.
+  // Assume the worst if no record follows the loss, or if a compaction wrote this segment. Copied records carry the
+  // count at the time of the compaction, which says nothing about the lost ones.
   if (isEndLost || records.some(({ head }) => head.isMoved)) return true;
   let facts = factsBefore;
   for (const { head } of records) {
