@@ -5,21 +5,27 @@
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 
 /**
- * The time during which one owner proposes for a partition. An owner promises each term to one candidate only, so at
- * most one wins it, and a term needs no name of a member.
+ * A period during which one replica is the proposer for a partition, like a term in Raft. A replica promises each term
+ * to only one candidate, so at most one can win it. That is why a term need not include a node's name.
  */
 export interface Term {
-  /** The epoch of the partition's assignment. A new assignment ends all terms. */
+  /** The version number of the partition's list of replicas. When that list changes, all earlier terms end. */
   readonly epoch: number;
   readonly round: number;
 }
 
-/** Names one proposal, or one operation in it. `n` counts them in the whole partition, from 1 in each term. */
+/**
+ * Identifies one operation on a register. A proposal has the ballot of its last operation. `n` counts the operations in
+ * the whole partition, and starts at 1 in each term.
+ */
 export interface Ballot extends Term {
   readonly n: number;
 }
 
-/** Below every term and ballot: the promise of an owner that has made none, and the version of a key that was never written. */
+/**
+ * Lower than every real term and ballot. It stands for the promise of a replica that has made none, and for the version
+ * of a key that was never written.
+ */
 export const NO_BALLOT: Ballot = { epoch: 0, round: 0, n: 0 };
 
 export function compareTerms(a: Term, b: Term): number {
@@ -30,7 +36,7 @@ export function compareBallots(a: Ballot, b: Ballot): number {
   return a.epoch - b.epoch || a.round - b.round || a.n - b.n;
 }
 
-/** The lowest term of `epoch` above `highest`, which must not be of a later epoch. */
+/** The next term after `highest` in the given `epoch`. `highest` must not be from a later epoch. */
 export function termAfter(highest: Term, epoch: number): Term {
   return { epoch, round: highest.epoch === epoch ? highest.round + 1 : 1 };
 }
@@ -55,7 +61,7 @@ export function readBallot(reader: Reader): Ballot {
   return { epoch: readBelow(reader, 2 ** 32), round: readBelow(reader, 2 ** 32), n: readBelow(reader, 2 ** 48) };
 }
 
-/** Checks the ballot without making an object of it. @throws MalformedError */
+/** Validates an encoded ballot and moves past it, without allocating an object. @throws MalformedError */
 export function skipBallot(reader: Reader): void {
   readBelow(reader, 2 ** 32);
   readBelow(reader, 2 ** 32);
@@ -71,12 +77,16 @@ function readBelow(reader: Reader, end: number): number {
 const VERSION = /^([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{8})-([0-9a-f]{12})$/;
 
 /**
- * Versions as text, for ETags and fencing tokens: cluster, epoch, round and n, in hex digits of fixed width. So the
- * later of two versions of a key is the greater string. A version of another cluster matches none of this one.
+ * Formats ballots as the version strings that clients use as ETags and fencing tokens. A string has the cluster's ID,
+ * the epoch, the round and `n`, in hex digits of fixed width. So the later of two versions of a key is the greater
+ * string, and a version from another cluster never matches.
  */
 export class VersionTexts {
   readonly #cluster: string;
-  /** The codes of the last text. Joining padded parts would make a string for each of them, in every write. */
+  /**
+   * A reusable buffer with the character codes of a version string. Every write formats a version, and joining padded
+   * parts would allocate a string for each part.
+   */
   readonly #codes: number[];
 
   constructor(clusterId: bigint) {
@@ -91,7 +101,7 @@ export class VersionTexts {
     return String.fromCharCode(...this.#codes);
   }
 
-  /** Undefined for a text that is no version of this cluster. */
+  /** Parses a version string into a ballot. Undefined if the text is malformed, or is from another cluster. */
   parse(text: string): Ballot | undefined {
     const [, cluster, epoch = "", round = "", n = ""] = VERSION.exec(text) ?? [];
     if (cluster !== this.#cluster) return undefined;

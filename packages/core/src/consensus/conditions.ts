@@ -1,17 +1,17 @@
-/** What a write may demand of a register's version (RFC 9110 §13.1). */
+/** The conditions of a conditional write to a register, like HTTP's `If-Match` and `If-None-Match` (RFC 9110 §13.1). */
 import { MalformedError, type Reader, type Writer } from "../base/bytes.js";
 import { fail, type Failure } from "../base/failure.js";
 import { limits } from "../base/limits.js";
 import { compareBallots, readBallot, writeBallot, type Ballot } from "./ballot.js";
 import type { Content } from "./register.js";
 
-/** `any`: every version that has a value. */
+/** The versions that a condition names. `any` matches every version, as long as the key has a value. */
 export type Versions = "any" | readonly Ballot[];
 
 export interface Condition {
-  /** The key must have a value of one of these versions. */
+  /** If set, the key must have a value, with one of these versions. */
   readonly match: Versions | undefined;
-  /** It must not. */
+  /** If set, the key must not have a value with one of these versions. */
   readonly noneMatch: Versions | undefined;
 }
 
@@ -20,7 +20,9 @@ const ABSENT = fail("condition-failed", "the key has no value, so it has not the
 const CHANGED = fail("condition-failed", "the key has another version than the write names; read it again").failure;
 const EXCLUDED = fail("condition-failed", "the key has a version that the write excludes").failure;
 
-/** Undefined if the condition holds. */
+/**
+ * Checks a write's condition against the register's content. Returns the error, or undefined if the condition holds.
+ */
 export function conditionFailure({ match, noneMatch }: Condition, content: Content): Failure | undefined {
   if (match !== undefined && !isAmong(match, content)) return content.value === undefined ? ABSENT : CHANGED;
   if (noneMatch !== undefined && isAmong(noneMatch, content)) return noneMatch === "any" ? EXISTS : EXCLUDED;
@@ -31,12 +33,15 @@ function isAmong(versions: Versions, { value, version }: Content): boolean {
   return value !== undefined && (versions === "any" || versions.some((each) => compareBallots(each, version) === 0));
 }
 
-/** The version, if the condition holds for only one. */
+/** The version that a compare-and-set expects. Undefined unless the condition requires exactly one version. */
 export function onlyVersion({ match }: Condition): Ballot | undefined {
   return typeof match === "object" && match.length === 1 ? match[0] : undefined;
 }
 
-/** Versions only rise. So such a condition fails whatever becomes of an intent, and its write need not wait for that. */
+/**
+ * Whether the condition expects a version that is older than the present one. Versions only increase, so it will fail
+ * however a pending transaction on the key ends, and the write need not wait for that transaction.
+ */
 export function isOutdated(condition: Condition, { version }: Content): boolean {
   const named = onlyVersion(condition);
   return named !== undefined && compareBallots(named, version) < 0;
@@ -52,7 +57,10 @@ export function readCondition(reader: Reader): Condition {
   return { match: readVersions(reader), noneMatch: readVersions(reader) };
 }
 
-/** 0: no condition; 1: any; else 2 more than the number of versions that follow. */
+/**
+ * Encodes the versions of a condition. The first byte is 0 for no condition, 1 for `any`, and otherwise 2 plus the
+ * number of versions that follow.
+ */
 function writeVersions(writer: Writer, versions: Versions | undefined): void {
   if (typeof versions !== "object") return writer.u8(versions === undefined ? 0 : 1);
   writer.u8(2 + versions.length);

@@ -18,7 +18,10 @@ import { readValue, writeValue, type Content, type Value } from "./register.js";
 
 const EXPIRY_BYTES = 6;
 
-/** Has the highest state chosen, and returns it. */
+/**
+ * A read that goes through the proposer. It changes nothing, and returns the key's latest state once a majority has
+ * accepted that.
+ */
 export const READ: RegisterFunction<undefined> = {
   name: "read",
   apply: () => ({ kind: "shown" }),
@@ -28,7 +31,7 @@ export const READ: RegisterFunction<undefined> = {
 
 export interface Write {
   readonly condition: Condition;
-  /** Undefined deletes the key. */
+  /** The value to write. If it is undefined, the write deletes the key. */
   readonly value: Value | undefined;
 }
 
@@ -45,7 +48,7 @@ export const WRITE: RegisterFunction<Write> = {
   read: readWrite,
 };
 
-/** Gives the key's value the expiry of the one in the argument, and a new version. */
+/** Changes only the expiry of the key's value, to that of `value` in the argument. The value gets a new version. */
 export const TOUCH: RegisterFunction<Write> = {
   ...WRITE,
   name: "touch",
@@ -59,10 +62,13 @@ export const TOUCH: RegisterFunction<Write> = {
 };
 
 export interface Patching extends Write {
-  /** The patch as its client has sent it, with the expiry and the writer of the result. */
+  /**
+   * `bytes` and `contentType` are the patch as the client has sent it. `expiresAtMs` and `writer` are for the patched
+   * value.
+   */
   readonly value: Value;
   readonly patch: SentPatch;
-  /** Whether a value that exists keeps its expiry. */
+  /** Whether an existing value keeps its own expiry, instead of getting the one in `value`. */
   readonly keepsExpiry: boolean;
   readonly valueBytesMax: number;
 }
@@ -97,7 +103,10 @@ export const PATCH: RegisterFunction<Patching> = {
 
 export const clientFunctions: readonly RegisterFunction<unknown>[] = [READ, WRITE, TOUCH, PATCH];
 
-/** A retry with a TTL asks for a later expiry than its first attempt has set. So the receipt has the true one. */
+/**
+ * Encodes the value's expiry as the write's result, which is kept in its receipt. A retry with a TTL computes a later
+ * expiry than its first attempt did, and must be told the one that was really stored.
+ */
 function expiryAsResult(value: Value | undefined): Uint8Array | undefined {
   if (value?.expiresAtMs === undefined || value.expiresAtMs >= 2 ** 48) return undefined;
   const writer = new Writer(noText, EXPIRY_BYTES);
@@ -105,7 +114,7 @@ function expiryAsResult(value: Value | undefined): Uint8Array | undefined {
   return writer.view();
 }
 
-/** Reads the result of {@link WRITE} or {@link TOUCH}. */
+/** Decodes the result of {@link WRITE} or {@link TOUCH}: the expiry that the write has set, if any. */
 export function expiryInResult(result: Uint8Array): number | undefined {
   return result.length === EXPIRY_BYTES ? new Reader(noText, result).u48() : undefined;
 }
@@ -117,8 +126,9 @@ function obstacleTo(content: Content, condition: Condition): RegisterStep | unde
 }
 
 /**
- * The new value is the result, so that a retry is told the value that its first attempt has made. A large one is not:
- * patches that share a round would each send a copy to all owners.
+ * Applies a patch to the register's value. The new value is also the operation's result, so that a retry is told the
+ * value that its first attempt has made. A large value is left out, because each patch in a round would send its own
+ * copy to all replicas.
  */
 function patched(
   { value: old }: Content,

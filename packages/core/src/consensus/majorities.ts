@@ -1,14 +1,20 @@
-/** Who decides about a partition's registers, and when enough of them have agreed. */
+/** Which replicas vote on a partition's registers, and when enough of them have agreed. */
 
 /**
- * The owners that an assignment names, also those that were removed from the cluster: without them a majority would be
- * smaller, and need not overlap with an earlier one.
+ * The replicas that vote on a partition's registers: all that its assignment names. That includes nodes which were
+ * since removed from the cluster. Without them a majority would be smaller, and might not overlap with an earlier
+ * majority.
  */
 export interface Electorate {
   readonly epoch: number;
-  /** A promise and a read round need a majority of these. */
+  /**
+   * A proposer needs a majority of these replicas to win a term, and to read a key's state before its first proposal.
+   */
   readonly readers: readonly string[];
-  /** A state is chosen when a majority of each set has voted for it. There are two while the partition changes owners. */
+  /**
+   * A proposed state is chosen (committed) when a majority of each of these sets has voted for it. There are two sets,
+   * the old and the new replicas, while the partition is being moved.
+   */
   readonly writers: readonly (readonly string[])[];
 }
 
@@ -22,7 +28,10 @@ export function isMajority(sets: readonly (readonly string[])[], members: readon
   return true;
 }
 
-/** The owners that are gone for good, if they are a majority: they alone may have voted for a write (I363, I485). */
+/**
+ * Returns the replicas that are permanently lost, if they are a majority, and otherwise undefined. A lost majority may
+ * have been the only ones to store an acknowledged write (I363, I485).
+ */
 export function lostMajority(owners: readonly string[], isGone: (owner: string) => boolean): string[] | undefined {
   const lost = owners.filter(isGone);
   return lost.length >= majorityOf(owners) ? lost : undefined;
@@ -35,13 +44,17 @@ function countIn(set: readonly string[], members: readonly string[]): number {
 }
 
 /**
- * - `open`: the answers that are missing can still decide either way.
- * - `won`: a majority of each set has agreed.
- * - `lost`: in some set, too few are left to agree.
+ * The state of a vote among replicas:
+ * - `open`: the missing responses can still decide it either way.
+ * - `won`: a majority of each set of replicas has agreed.
+ * - `lost`: in some set, too few replicas are left for a majority to agree.
  */
 export type PollState = "open" | "won" | "lost";
 
-/** Counts the answers to one prepare, read round or accept. Only a member's first answer counts. */
+/**
+ * Counts the replicas' responses to one consensus request: a prepare, a read of a key's state, or an accept. Only a
+ * replica's first response counts.
+ */
 export class Poll {
   readonly agreed: string[] = [];
   readonly refused: string[] = [];
@@ -60,7 +73,10 @@ export class Poll {
     return "open";
   }
 
-  /** The numbers of the set that is furthest from its majority. */
+  /**
+   * How many agreeing responses are needed and were received, in the set of replicas that is furthest from its
+   * majority.
+   */
   get count(): { readonly needed: number; readonly received: number } {
     return this.sets
       .map((set) => ({ needed: majorityOf(set), received: countIn(set, this.agreed) }))

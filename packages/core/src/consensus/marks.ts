@@ -1,13 +1,18 @@
 /**
- * A write to one of the cluster's own registers whose writer has more to do. It leaves a mark in the place of an intent,
- * so the upkeep of registers finds it even if the writer dies (I446). The value counts at once.
+ * Writes to the cluster's internal registers, such as a DynamoDB table's definition, after which the writer has more
+ * work to do. Such a write sets a *mark* in the register's `intent` field, which the writer removes when it has
+ * finished. If the writer dies, the background search for intents finds the mark, so that the work is completed (I446).
+ * Unlike with a transaction's intent, the new value takes effect at once.
  */
 import { compareBallots, readBallot, writeBallot, type Ballot } from "./ballot.js";
 import { WRITE, type Write } from "./functions.js";
 import type { RegisterFunction } from "./operation.js";
 
 const MARK = Uint8Array.of(1);
-/** An API takes an empty result as one that is forgotten. */
+/**
+ * The result of these operations. It must not be empty, because an API takes an empty result to mean that the real one
+ * is no longer known.
+ */
 const RESULT = Uint8Array.of(0);
 
 export const WRITE_MARKED: RegisterFunction<Write> = {
@@ -20,9 +25,12 @@ export const WRITE_MARKED: RegisterFunction<Write> = {
 };
 
 export interface Unmark {
-  /** The mark of a later version stays. */
+  /**
+   * The version whose mark ("the writer has more to do") is to be removed. If the register has a later version, its
+   * mark stays.
+   */
   readonly version: Ballot;
-  /** For how long the value is kept from now on; 0 for ever. */
+  /** For how long the value is kept from now on, in milliseconds. 0 means that it never expires. */
   readonly lifeMs: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * An operation on a register: a pure function and its argument. It travels to the proposer by the function's name, and
- * runs there in the key's queue, so nothing can come between its read and its write.
+ * An operation on a register is a pure function and its argument. It is sent to the proposer as the function's name,
+ * and runs there in the key's queue, so nothing can come between its read and its write.
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import type { Failure, Outcome } from "../base/failure.js";
@@ -11,16 +11,22 @@ import type { OperationName } from "./receipts.js";
 import type { Content, Register } from "./register.js";
 import type { Published } from "./streams/outbox.js";
 
-/** What a function may know beside the content and its argument. */
+/**
+ * The environment in which a register's function runs: all that it may use besides the key's content and its own
+ * argument.
+ */
 export interface Occasion {
-  /** The operation's own ballot: the version of a value that it writes. */
+  /** The ballot of this operation. If it writes a value, this becomes the value's version. */
   readonly ballot: Ballot;
   /** The proposer's time, in milliseconds since the epoch. */
   readonly nowMs: number;
-  /** The timestamp of the versions that the round makes. */
+  /** The hybrid timestamp for a value that this operation writes. */
   readonly stamp: Stamp;
   readonly primitives: Primitives;
-  /** The outcome of the function's `workOn` for this content, if it was computed ahead. */
+  /**
+   * The result of the function's expensive part (`workOn`) for this content, if the proposer has computed that
+   * beforehand.
+   */
   readonly computed?: Outcome<unknown> | undefined;
 }
 
@@ -30,38 +36,58 @@ export interface Work {
 }
 
 /**
- * What a function decides. The caller hears of it only when a majority has voted for the state that it was decided on.
- * - `done`: with `next` it changes the register. `result` is for the caller, who with `shows` gets the content too.
+ * What a register's function returns. The caller gets it only once a majority has accepted the state on which it is
+ * based.
+ * - `done`: the operation has succeeded. `next` is the new content, if it changes. `result` is for the caller, who with
+ *   `shows` gets the content too.
  * - `refused`: it changes nothing, for example because its condition has failed.
- * - `blocked`: it changes nothing, and must run again when the key's intent is resolved.
+ * - `blocked`: it changes nothing, and must run again when the transaction's intent on the key is resolved.
  * - `shown`: it changes nothing, and the caller gets the content.
  */
 export type RegisterStep =
   | {
       readonly kind: "done";
       readonly next?: Content | undefined;
-      /** If `next` has a version that an earlier round has made, its stamp. */
+      /**
+       * If `next` has a version from an earlier round, as when a transaction's intent is applied: the timestamp of that
+       * round.
+       */
       readonly stamp?: Stamp | undefined;
       readonly result?: Uint8Array | undefined;
       readonly shows?: true;
-      /** These changes leave the outbox. */
+      /** Removes these changes from the register's outbox, because they are in the stream now. */
       readonly published?: Published;
-      /** For the key's stream: `next` deletes a value because it has expired. */
+      /** Set if `next` deletes the value because it has expired. The record in the key's stream then says so. */
       readonly isExpiry?: boolean | undefined;
     }
   | { readonly kind: "refused"; readonly failure: Failure }
   | { readonly kind: "blocked" | "shown" };
 
 export interface RegisterFunction<Argument> {
-  /** Members know the function by this name, so its meaning and its bytes never change. */
+  /**
+   * Nodes call the function by this name, also across releases. So its meaning and the encoding of its argument must
+   * never change.
+   */
   readonly name: string;
-  /** It also runs while it is in doubt whether the value has expired. */
+  /**
+   * Whether the function may run even if it is unclear whether the value has expired, because a clock may be wrong.
+   * Other functions are rejected with `clock-skew` then.
+   */
   readonly runsInDoubt?: boolean;
-  /** A value that has expired is deleted before. */
+  /**
+   * Computes the operation's effect on the key's content. An expired value has already been deleted when this is
+   * called.
+   */
   apply(content: Content, argument: Argument, occasion: Occasion): RegisterStep;
-  /** The part of `apply` that may take long. The proposer may have it computed elsewhere, while the key waits. */
+  /**
+   * Describes the expensive part of `apply`, if there is one. The proposer may run it in a worker process first, while
+   * the key's other operations wait.
+   */
   workOn?(content: Content, argument: Argument): Work | undefined;
-  /** The one version that the operation can replace, if there is such. It settles retries whose receipt may be gone. */
+  /**
+   * For a compare-and-set: the only version that the operation can replace. This can prove that no earlier attempt has
+   * run, even if receipts were lost.
+   */
   replaces?(argument: Argument): Ballot | undefined;
   write(writer: Writer, argument: Argument): void;
   /** @throws MalformedError */
@@ -71,17 +97,20 @@ export interface RegisterFunction<Argument> {
 export interface Operation<Argument = unknown> {
   readonly function: RegisterFunction<Argument>;
   readonly argument: Argument;
-  /** With a name it leaves a receipt, and takes effect at most once. Without, it must be harmless to repeat. */
+  /**
+   * The operation's idempotency key. With one, it leaves a receipt, and takes effect at most once. Without one, it must
+   * be harmless to repeat.
+   */
   readonly name?: OperationName | undefined;
 }
 
-/** A register as a reader gets it. */
+/** The parts of a register that a read returns: its content and its timestamp. */
 export type Seen = Pick<Register, "content" | "stamp">;
 
 /**
- * How an operation has ended.
- * - `done`: `ballot` is the operation's own. A retry gets that of its first attempt, with the result if that was small,
- *   and with what the register has now.
+ * The proposer's response to an operation. The kinds are those of {@link RegisterStep}. For `done`, `ballot` is the
+ * operation's own. A retry gets the ballot of the attempt that took effect, that attempt's result if it was small, and
+ * the register's present content.
  */
 export type Answer =
   | { readonly kind: "done"; readonly ballot: Ballot; readonly result: Uint8Array; readonly seen: Seen | undefined }

@@ -1,6 +1,6 @@
 /**
- * What a register's state knows of its earlier operations: the newest receipts, and where in its history the others
- * were made that have gone to the owners' journals (decision 81).
+ * What a register's state knows of its earlier operations, for recognizing retries. It has the newest receipts itself.
+ * For older ones, which have moved to the replicas' journals, it has only the ranges of their ballots (decision 81).
  */
 import type { Reader, Writer } from "../base/bytes.js";
 import { compareBallots, compareTerms, readBallot, writeBallot, type Ballot } from "./ballot.js";
@@ -16,29 +16,40 @@ import {
 } from "./receipts.js";
 
 /**
- * The operations of one term, from `firstN` up to the ballot. A term's proposals for a key form one line, because a
- * failed round ends the term (I345). So all of the key's operations in between are in the state's past. One before
- * `firstN` need not be: it may have gone with the key's bucket.
+ * A range of ballots in one term, from `firstN` up to `ballot`. Every operation on the key in that range is part of the
+ * state's history, so a receipt from the journal with such a ballot has taken effect.
+ *
+ * That holds because a term's proposals for a key each build on the one before: a failed round ends the term (I345). It
+ * need not hold for an operation before `firstN`, which may have been deleted with the key's bucket.
  */
 export interface Span extends Place {
   readonly firstN: number;
 }
 
 export interface Past {
-  /** Of the last operations that took effect. */
+  /** The encoded receipts of the most recent operations that took effect, the oldest first. */
   readonly receipts: Uint8Array;
-  /** Receipts of attempts that were refused. They are a list of their own, so that they push no write's receipt out. */
+  /**
+   * The encoded receipts of recent operations that were rejected. They have their own list, so that a burst of
+   * rejections cannot push out the receipt of a successful write.
+   */
   readonly refusals: Uint8Array;
-  /** The vector of terms: it covers the receipts and refusals that are in the journals. The oldest term comes first. */
+  /**
+   * The ranges of ballots whose receipts have moved to the replicas' journals, one for each term, the oldest first.
+   * Like a version vector, they show which operations this state includes.
+   */
   readonly spans: readonly Span[];
-  /** The newest receipt that was given up without a span, usually for its age. */
+  /**
+   * The ballot and time of the newest receipt that this state has forgotten entirely, usually because of its age. An
+   * operation from then or earlier can no longer be recognized.
+   */
   readonly dropped: Place | undefined;
 }
 
-/** Which receipts a proposal keeps. */
+/** Limits the receipts that a proposed state keeps. Those from before `sinceSeconds` are dropped. */
 export interface Keeping {
   readonly sinceSeconds: number;
-  /** Those beyond this count go to the journals. */
+  /** The most receipts to keep in the state. Older ones move to the replicas' journals. */
   readonly countMax: number;
 }
 
@@ -46,8 +57,9 @@ export const NO_SPANS: readonly Span[] = [];
 const SPANS_MAX = 256;
 
 /**
- * While a state has all its receipts, a retry needs no search, and no journal's loss can leave it unsettled. Once it
- * depends on the journals, more receipts would only make each write larger.
+ * How many receipts this register should keep in its own state. As long as it holds all of them, a retry needs no
+ * search of the journals, and is not affected if one is lost, so it keeps many. Once some have moved to the journals,
+ * that benefit is gone, and more receipts would only make each write larger.
  */
 export function receiptsMaxOf({ spans }: Past, receiptsMax: number): number {
   return spans.length === 0 ? receiptsMax : Math.ceil(receiptsMax / 8);
@@ -58,18 +70,23 @@ export function covers(spans: readonly Span[], ballot: Ballot): boolean {
   return span !== undefined && span.firstN <= ballot.n && ballot.n <= span.ballot.n;
 }
 
-/** A place that is behind both, by ballot and by time. */
+/**
+ * An upper bound of two positions in a register's history: the higher of their ballots, and the later of their times.
+ */
 export function latest(a: Place | undefined, b: Place): Place {
   const ballot = a === undefined || compareBallots(a.ballot, b.ballot) < 0 ? b.ballot : a.ballot;
   return { ballot, atSeconds: Math.max(a?.atSeconds ?? 0, b.atSeconds) };
 }
 
-/** The past after a round with these new receipts and refusals. */
+/**
+ * Adds the receipts of a round's successful (`done`) and rejected (`refused`) operations to a register's history.
+ * Receipts beyond the limits in `keeping` are removed, and noted in `spans` or `dropped`.
+ */
 export function extended(past: Past, done: readonly Receipt[], refused: readonly Receipt[], keeping: Keeping): Past {
   const { sinceSeconds, countMax } = keeping;
   let { spans, dropped } = past;
   const listWith = (list: Uint8Array, added: readonly Receipt[], areDone: boolean): Uint8Array => {
-    // A full list is halved, so that many receipts share one record of the journal.
+    // When the list is full, move half of it out at once, so that many receipts share one write to the journal.
     const isHalved = countOf(list) + added.length > countMax;
     return withReceipts(list, added, isHalved ? Math.ceil(countMax / 2) : countMax, sinceSeconds, (place) => {
       if (place.atSeconds >= sinceSeconds) spans = spanning(spans, place);
@@ -86,8 +103,9 @@ export function extended(past: Past, done: readonly Receipt[], refused: readonly
 }
 
 /**
- * What an owner must add to its journal when it keeps `higher` and gives up `lower` (I595). A receipt that `higher` neither
- * has nor covers is too old, or its proposal was not chosen: every state above a chosen one is built on that.
+ * The receipts that a replica must move to its journal when it replaces the state `lower` by `higher` (I595): those
+ * that `higher` no longer holds, but whose ballots it lists in its `spans`. Any other receipt of `lower` is too old, or
+ * belongs to a proposal that was never chosen, because every state after a chosen one builds on it.
  */
 export function receiptsLeaving(lower: Past, higher: Past): Uint8Array[] {
   const isCovered = ({ ballot }: Place): boolean => covers(higher.spans, ballot);
@@ -97,7 +115,10 @@ export function receiptsLeaving(lower: Past, higher: Past): Uint8Array[] {
   ];
 }
 
-/** Of a state that goes with its bucket: the receipts from `sinceSeconds` on whose clients can repeat the write. */
+/**
+ * The receipts to save in the journal when a register is deleted with its bucket: those from `sinceSeconds` on. A
+ * receipt is left out if a node has generated its idempotency key, because no client can retry that write.
+ */
 export function receiptsSince({ receipts, refusals }: Past, sinceSeconds: number): Uint8Array[] {
   const isWanted = ({ atSeconds }: Place): boolean => atSeconds >= sinceSeconds;
   return [

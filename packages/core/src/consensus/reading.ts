@@ -1,36 +1,45 @@
-/** Decides from the owners' reports whether a read can be answered without the proposer. */
+/**
+ * Decides from the replicas' reports whether a read of a register can return a result directly, without going through
+ * the proposer.
+ */
 import { compareBallots, type Ballot } from "./ballot.js";
 import { isMajority, type Electorate } from "./majorities.js";
 
 /**
- * What one owner has of a key.
- * - `vote`: it has accepted the state under its promise, and that is on its disk.
- * - `copy`: it got the state by repair, or has not flushed its vote yet. A copy proves nothing: a later term may have
- *   passed the state over already (figure 8 of the Raft paper).
- * - `nothing`: it has no record, and has lost none.
- * - `silent`: it cannot tell, or did not answer.
+ * What one replica reports about a key, for a read.
+ * - `vote`: it has accepted the state with this ballot from a proposer, and has written it to disk.
+ * - `copy`: it got the state by repair, or has not fsynced its vote yet. A copy does not count toward a majority,
+ *   because a later term may already have discarded that state (figure 8 of the Raft paper).
+ * - `nothing`: it has no record of the key, and has lost none.
+ * - `silent`: it cannot tell, or did not respond.
  */
 export type Report =
   | { readonly kind: "vote" | "copy"; readonly ballot: Ballot }
   | { readonly kind: "nothing" | "silent" };
 
 /**
- * - `chosen`: this state is chosen, and no later one was when the read began.
- * - `absent`: no state was chosen when the read began.
- * - `open`: further reports may decide.
- * - `unclear`: they cannot. The proposer must have the highest state chosen, and answer with that.
+ * What the replicas' reports so far say about a read:
+ * - `chosen`: a majority has accepted the state with this ballot, and had accepted no later one when the read began.
+ * - `absent`: no state had been accepted by a majority when the read began.
+ * - `open`: the outstanding reports may still decide.
+ * - `unclear`: the reports cannot decide. The read must go to the proposer, which gets the highest state accepted and
+ *   returns it.
  */
 export type ReadVerdict =
   | { readonly kind: "chosen"; readonly ballot: Ballot }
   | { readonly kind: "absent" | "open" | "unclear" };
 
-/** `reports` are by member, and were all made in the electorate's epoch. */
+/**
+ * Decides whether the replicas' reports so far are enough to respond to a read. `reports` is keyed by node name, and
+ * all must have been made in the electorate's `epoch`.
+ */
 export function judgeRead({ epoch, readers, writers }: Electorate, reports: ReadonlyMap<string, Report>): ReadVerdict {
   const missing: string[] = [];
   for (const set of writers) for (const member of set) if (!reports.has(member)) missing.push(member);
   let isOpen = isMajority(writers, missing);
   for (const report of reports.values()) {
-    // Votes of an earlier epoch were counted among other owners.
+    // Ignore votes from an earlier epoch. The partition had different replicas then, so a majority of the present ones
+    // proves nothing.
     if (report.kind !== "vote" || report.ballot.epoch !== epoch) continue;
     const { ballot } = report;
     const voters = membersWith(reports, (each) => each.kind === "vote" && compareBallots(each.ballot, ballot) === 0);

@@ -1,6 +1,7 @@
 /**
- * A register's receipts: what its last operations were answered, so that a retry gets the same answer. They are chosen
- * together with the value. Every write copies them, so they stay encoded (docs/formats/register.md), the oldest first.
+ * A register's receipts store the results of its most recent operations, so that a retry gets the same response. They
+ * are part of the state, and so are committed together with the value. Every write copies them, so they stay encoded
+ * (docs/formats/register.md), the oldest first.
  */
 import { CopyPool, high32, low32, MalformedError, Reader, u32At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
@@ -8,35 +9,44 @@ import { compareBallots, readBallot, skipBallot, writeBallot, type Ballot } from
 
 /** Identifies an operation across its attempts. */
 export interface OperationName {
-  /** A hash of the operation's id. */
+  /** A hash of the operation's idempotency key. */
   readonly id: bigint;
-  /** 32 bits of a hash of what it does. The same id with another check is a mistake of the client. */
+  /**
+   * A 32-bit hash of what the operation does. If a request has a known `id` and a different check, its client has
+   * reused an idempotency key by mistake.
+   */
   readonly check: number;
-  /** Of the first attempt of an SDK's call: its id if another call has used `id`. It stays at the node that took the request. */
+  /**
+   * Set for a request that is marked as the first attempt of a DynamoDB SDK's call: a random ID to use instead, if
+   * another call turns out to have used `id`. Only the node that received the request knows it.
+   */
   readonly spareId?: bigint;
 }
 
-/** The check of a name that a node has drawn for a client's write. Only that node repeats the write, and never after an answer. */
+/**
+ * The `check` for an idempotency key that a node has generated, because the client sent none. Only that node can retry
+ * the write, and it never does so after it has a response.
+ */
 export const DRAWN_BY_NODE = 1;
 
-/** Where an operation stands in a register's history. */
+/** The position of an operation in a register's history: its ballot and its time. */
 export interface Place {
   readonly ballot: Ballot;
-  /** By its proposer's clock, in seconds since the epoch. */
+  /** When the operation ran, by its proposer's clock, in seconds since the epoch. */
   readonly atSeconds: number;
 }
 
 export interface Receipt extends OperationName, Place {
-  /** At most {@link RESULT_BYTES_MAX}. */
+  /** The operation's result, which a retry gets too. It has at most {@link RESULT_BYTES_MAX} bytes. */
   readonly result: Uint8Array;
-  /** Then the result is the number of the failure's code. */
+  /** Whether the operation was rejected. `result` is then one byte, the number of the error's code. */
   readonly isRefusal: boolean;
 }
 
 export const RESULT_BYTES_MAX = 64;
 export const NO_RECEIPTS = new Uint8Array();
 
-/** Behind the byte that gives a receipt's size. */
+/** The offsets of the fields in an encoded receipt. Its first byte is its size. */
 const ID_AT = 1;
 const SECONDS_AT = ID_AT + 12;
 const BALLOT_AT = SECONDS_AT + 4;
@@ -66,7 +76,10 @@ export function idBytes(id: bigint): Uint8Array {
   return copies.copy(writer.view());
 }
 
-/** In the journal and in a search's reply, a receipt has no size, and a last byte says whether it is a refusal. */
+/**
+ * Encodes a receipt in the form that is used in the journal, and in the response to a search for receipts. Unlike in a
+ * register's state, it has no size prefix, and a last byte says whether the operation was rejected.
+ */
 export function journalFormOf(receipt: Receipt): Uint8Array {
   writer.reset();
   writeReceipt(receipt);
@@ -74,7 +87,10 @@ export function journalFormOf(receipt: Receipt): Uint8Array {
   return copies.copy(writer.view(ID_AT));
 }
 
-/** That form of the wanted receipts that are older than all of `later`. */
+/**
+ * Selects from the encoded list `receipts` those that are older than every receipt in `later`, and that `isWanted`
+ * accepts. Returns each in the journal's encoding (see {@link journalFormOf}).
+ */
 export function journalFormsOf(
   receipts: Uint8Array,
   later: Uint8Array,
@@ -109,8 +125,8 @@ export function isJournalForm(form: Uint8Array): boolean {
 }
 
 /**
- * Appends receipts, and drops the oldest ones: those from before `sinceSeconds`, and those beyond `countMax`. Added
- * ones are never dropped.
+ * Appends `added` to an encoded list of receipts, and drops the oldest ones: those from before `sinceSeconds`, and
+ * those beyond `countMax`. The added receipts are never dropped. `onDropped` is called for each that is.
  */
 export function withReceipts(
   receipts: Uint8Array,
@@ -150,7 +166,7 @@ export function checkReceipts(receipts: Uint8Array): void {
   }
 }
 
-/** The offset of the next receipt. */
+/** The offset of the receipt that follows the one at `at`, in an encoded list. */
 export function after(receipts: Uint8Array, at: number): number {
   return at + 1 + (receipts[at] as number);
 }

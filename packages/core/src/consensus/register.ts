@@ -14,31 +14,40 @@ export interface Value {
   readonly contentType: string;
   /** Milliseconds since the epoch; undefined if it never expires. */
   readonly expiresAtMs: number | undefined;
-  /** The name that its client gave. */
+  /** The name of the client that wrote the value, if it gave one. */
   readonly writer: string | undefined;
 }
 
 /** What operations see of a register, and may change. */
 export interface Content {
-  /** The ballot of the operation that has set or deleted the value. Writing the state again does not change it. */
+  /**
+   * The ballot of the operation that last set or deleted the value. Proposing the same state again, as a new proposer
+   * does, leaves it unchanged.
+   */
   readonly version: Ballot;
   readonly value: Value | undefined;
-  /** A transaction's claim on the key. Only transactions read it. */
+  /**
+   * A transaction's pending write, which locks the key. It is kept encoded, because only the code for transactions
+   * interprets it.
+   */
   readonly intent: Uint8Array | undefined;
 }
 
 export interface Register extends Past {
-  /** Of the proposal. Of two states, the one with the higher ballot is kept. */
+  /** The ballot under which this state was proposed. Of two states of a key, the one with the higher ballot is kept. */
   readonly ballot: Ballot;
   readonly content: Content;
-  /** When the version was made. It orders no writes, but tells those from before the deletion of their bucket. */
+  /**
+   * When the present version was written. It is not used to order writes, only to recognize a value from before the
+   * deletion of its bucket.
+   */
   readonly stamp: Stamp;
   readonly outbox: Outbox;
 }
 
 export const NO_CONTENT: Content = { version: NO_BALLOT, value: undefined, intent: undefined };
 
-/** Stands for a key without a record. */
+/** The state of a key that has no record. */
 export const NO_REGISTER: Register = {
   ballot: NO_BALLOT,
   content: NO_CONTENT,
@@ -50,16 +59,25 @@ export const NO_REGISTER: Register = {
   outbox: NO_CHANGES,
 };
 
-/** The first byte. Formats 1 to 3 are the states of available buckets, whose header this one shares. */
+/**
+ * The first byte of an encoded register. The formats 1 to 3 are for the states of eventually consistent keys, which
+ * begin with the same header.
+ */
 export const REGISTER_FORMAT = 4;
 
 const WITH_INTENT = 1;
 const WITH_DROPPED = 2;
 const WITH_OUTBOX = 4;
-/** Members of 0.2 refuse this flag. */
+/**
+ * The flag for a state with `spans`, which means that some of its receipts have moved to the journal. Nodes of release
+ * 0.2 reject such a state.
+ */
 const WITH_SPANS = 8;
 
-/** Whether the value is due to be deleted. While a transaction claims the key, it stays. */
+/**
+ * Whether the value's expiry has passed, so that it must be deleted. A value does not expire while a transaction has an
+ * intent on its key.
+ */
 export function hasExpired({ value, intent }: Content, nowMs: number): boolean {
   return value?.expiresAtMs !== undefined && value.expiresAtMs <= nowMs && intent === undefined;
 }
@@ -106,7 +124,10 @@ export function encodeRegister(writer: Writer, register: Register): void {
   if (spans.length > 0) writeSpans(writer, spans);
 }
 
-/** Value, intent and receipts are slices of `body`. @throws MalformedError */
+/**
+ * Decodes a register. The value, the intent and the receipts in the result share their memory with `body`. @throws
+ * MalformedError
+ */
 export function decodeRegister(text: TextCodec, body: Uint8Array): Register {
   const reader = new Reader(text, body);
   const expiresAtMs = readHeader(reader);
@@ -136,19 +157,25 @@ export function receiveRegister(text: TextCodec, body: Uint8Array): Register {
   return register;
 }
 
-/** Reads no more than the ballot. @throws MalformedError */
+/** The ballot of an encoded register, without decoding the rest. @throws MalformedError */
 export function ballotIn(body: Uint8Array): Ballot {
   const reader = new Reader(noText, body);
   readHeader(reader);
   return readBallot(reader);
 }
 
-/** When the value expires, if it does. @throws MalformedError */
+/**
+ * When the value of an encoded register expires, in milliseconds since the epoch. Undefined if it never does. @throws
+ * MalformedError
+ */
 export function expiryIn(body: Uint8Array): number | undefined {
   return readHeader(new Reader(noText, body));
 }
 
-/** The bytes of the value, as a slice of `body`. It decodes no text, and nothing behind them. @throws MalformedError */
+/**
+ * The value in an encoded register, as a slice of `body`, or undefined if it has none. The other fields are skipped,
+ * and not decoded. @throws MalformedError
+ */
 export function valueIn(body: Uint8Array): Uint8Array | undefined {
   const reader = new Reader(noText, body);
   readHeader(reader);
@@ -157,38 +184,46 @@ export function valueIn(body: Uint8Array): Uint8Array | undefined {
   reader.u8();
   skipBallot(reader);
   readStamp(reader);
-  // The content type and the writer.
+  // Skip the content type and the writer's name.
   reader.skipBlob();
   reader.skipBlob();
   return reader.blob();
 }
 
-/** Whether it has a value that never expires. */
+/** Whether an encoded register has a value that never expires. */
 export function hasLastingValue(body: Uint8Array): boolean {
   return body[1] === 1 && body[2] === 0;
 }
 
-/** Reads no more than the flags. @throws MalformedError */
+/**
+ * Whether an encoded register has a transaction's intent. It decodes only as far as the flags. @throws MalformedError
+ */
 export function hasIntent(body: Uint8Array): boolean {
   return (flagsIn(body) & WITH_INTENT) !== 0;
 }
 
-/** Whether receipts have gone from it to the journals. @throws MalformedError */
+/** Whether some of an encoded register's receipts have been moved to the replicas' journals. @throws MalformedError */
 export function hasSpans(body: Uint8Array): boolean {
   return (flagsIn(body) & WITH_SPANS) !== 0;
 }
 
-/** Whether it has an intent or an outbox, which must not stay. @throws MalformedError */
+/**
+ * Whether an encoded register has work pending: a transaction's intent to resolve, or changes to publish to a stream.
+ * @throws MalformedError
+ */
 export function isUnfinished(body: Uint8Array): boolean {
   return (flagsIn(body) & (WITH_INTENT | WITH_OUTBOX)) !== 0;
 }
 
-/** Whether it is a register with neither a value nor an intent. @throws MalformedError */
+/** Whether the encoded state is a register with neither a value nor a transaction's intent. @throws MalformedError */
 export function isTombstone(body: Uint8Array): boolean {
   return isRegisterBody(body) && body[1] === 0 && !hasIntent(body);
 }
 
-/** Reads no more than the version. @throws MalformedError */
+/**
+ * The version of an encoded register, which is the ballot of its last write. The rest is not decoded. @throws
+ * MalformedError
+ */
 export function versionIn(body: Uint8Array): Ballot {
   const reader = new Reader(noText, body);
   readHeader(reader);
@@ -197,7 +232,10 @@ export function versionIn(body: Uint8Array): Ballot {
   return readBallot(reader);
 }
 
-/** Whether both are tombstones of one delete. Their ballots, receipts and outboxes may differ. */
+/**
+ * Whether two encoded registers are tombstones from the same delete. Their ballots, receipts and outboxes may still
+ * differ.
+ */
 export function isSameDelete(a: Uint8Array, b: Uint8Array): boolean {
   return isTombstone(a) && isTombstone(b) && compareBallots(versionIn(a), versionIn(b)) === 0;
 }
@@ -210,14 +248,15 @@ function flagsIn(body: Uint8Array): number {
 }
 
 /**
- * The join of two encoded states: the one with the higher ballot, and `a` if they are equal. A ballot has one state,
- * unless promises were lost on several disks. Then the bytes decide, so that the replicas still converge.
+ * Merges two encoded states of a register, by returning the one with the higher ballot. States with the same ballot are
+ * identical, unless several disks have lost their promises. In that case the greater bytes win, so that the replicas
+ * still converge.
  */
 export function laterOf(a: Uint8Array, b: Uint8Array): Uint8Array {
   return (compareBallots(ballotIn(a), ballotIn(b)) || compareBytes(a, b)) >= 0 ? a : b;
 }
 
-/** Returns when the value expires. */
+/** Reads the header of an encoded register, and returns when its value expires, if it does. */
 function readHeader(reader: Reader): number | undefined {
   const format = reader.u8();
   const values = reader.u8();
@@ -228,7 +267,7 @@ function readHeader(reader: Reader): number | undefined {
   return expiresAtMs;
 }
 
-/** Without the expiry, which a state has in its header. */
+/** Encodes a value without its expiry, which the caller stores separately, such as in the header of a register. */
 export function writeValue(writer: Writer, value: Value): void {
   writer.string(value.contentType);
   writer.string(value.writer ?? "");

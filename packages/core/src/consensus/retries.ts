@@ -1,4 +1,7 @@
-/** Tells an operation without a receipt that has never run from one whose receipt may have been dropped. */
+/**
+ * If no receipt is found for an operation, either it has never run, or its receipt was dropped or lost. These functions
+ * tell when the second case can be ruled out, so that the operation may run.
+ */
 import { limits } from "../base/limits.js";
 import { compareBallots } from "./ballot.js";
 import type { Operation } from "./operation.js";
@@ -14,48 +17,61 @@ export interface Attempt {
   readonly beganAtMs: number;
 }
 
-/** The proposer's clocks. */
+/** The present time on the proposer's wall clock and on its monotonic clock. */
 export interface Now {
   readonly wallMs: number;
   readonly monotonicMs: number;
 }
 
-/** How long an attempt may have travelled without anybody counting that into its age. */
+/**
+ * An allowance for the time that a request may have spent in transit, which is missing from the age that it reports.
+ */
 export const UNCOUNTED_MS = 1_000;
 
-/** The newest receipt that may be lost. */
+/** The ballot and the time of the newest receipt that may have been lost. All later receipts are known to exist. */
 export interface Horizon extends Place {
-  /** On this node's monotonic clock: a moment at which it had been made. */
+  /** A time by which that receipt had been made, on this node's monotonic clock. */
   readonly madeByMs: number;
 }
 
-/** What the owners have of an attempt's receipts, beside the state that its round builds on. */
+/**
+ * The result of searching the replicas for the receipts of an operation's earlier attempts, apart from those in the
+ * proposer's own state of the key.
+ */
 export interface Searched {
   readonly receipts: readonly Receipt[];
-  /** False if they may have lost one. */
+  /** Whether the search can be relied on. False if the replicas may have lost a receipt of this operation. */
   readonly isComplete: boolean;
 }
 
-/** A first attempt that has waited long may have been overtaken by its own retry. */
+/**
+ * Whether this is a first attempt that has only just begun, so that no other attempt can have run yet. A first attempt
+ * that was delayed for long may have been overtaken by its own retry.
+ */
 export function isFresh({ isRetry, beganAtMs }: Attempt, now: Now): boolean {
   return !isRetry && now.monotonicMs - beganAtMs < UNCOUNTED_MS;
 }
 
-/** Whether every receipt that is lost is of another operation. Then this one may run. */
+/**
+ * Whether none of the receipts that may be lost (those up to `horizon`) can belong to this operation. If no receipt was
+ * found either, the operation has never run, and may run now.
+ */
 export function isBeyond(horizon: Horizon | undefined, attempt: Attempt, content: Content, now: Now): boolean {
   return horizon === undefined || isFresh(attempt, now) || isLaterThan(horizon, attempt, content, now);
 }
 
-/** Whether all attempts of the operation come after the horizon. */
+/** Whether every attempt of this operation must be later than `horizon`, the newest receipt that may have been lost. */
 export function isLaterThan(horizon: Horizon, { operation, beganAtMs }: Attempt, content: Content, now: Now): boolean {
   const ageMs = now.monotonicMs - beganAtMs;
-  // A compare-and-set can only have run directly after the version that it names. This needs no clock.
+  // A compare-and-set can only have run directly after the version that it expects. So it is safe if that version is
+  // still the present one, or is not older than the horizon. This test needs no clock.
   const replaced = operation.function.replaces?.(operation.argument);
   if (replaced !== undefined) {
     if (compareBallots(replaced, content.version) === 0 || compareBallots(replaced, horizon.ballot) >= 0) return true;
   }
   if (horizon.madeByMs < beganAtMs - UNCOUNTED_MS) return true;
-  // The receipt's time is by another proposer's clock.
+  // Finally compare wall clocks. The receipt's time may come from another proposer's clock, so allow for the largest
+  // skew.
   const madeByMs = (horizon.atSeconds + 1) * 1000 + limits.clockSkewMaxMs;
   return madeByMs <= now.wallMs - Math.min(ageMs + UNCOUNTED_MS, limits.operationMemoryMs);
 }

@@ -1,6 +1,7 @@
 /**
- * Computes one proposal: applies the operations that wait for a key to its state, in order, each with a ballot of its
- * own. Only the last state is proposed, and no answer is given before it is chosen.
+ * Computes one proposal for a register: it applies the operations that are queued for the key to its state, in order,
+ * and gives each a ballot of its own. Only the final state is proposed. No operation gets its response before a
+ * majority has accepted that state.
  */
 import { ANY_ATTEMPT, isFirstAttempt } from "../base/call-check.js";
 import { failureOfThrown } from "../base/computation.js";
@@ -17,30 +18,48 @@ import { hasExpired, type Content, type Register } from "./register.js";
 import { isBeyond, type Attempt, type Now, type Searched } from "./retries.js";
 import { isFull, withFloors, without, type Outbox } from "./streams/outbox.js";
 
-/** Records the changes of a key's value for a stream. */
+/** Turns the changes of a key's value into records for its bucket's change stream. */
 export interface Recorder {
   readonly shard: string;
-  /** A pure function. Undefined stands for no value; as the result, it says that nothing has changed. */
+  /**
+   * Makes the stream record for a change from `before` to `after`, where undefined stands for no value. Returns
+   * undefined if nothing has changed. It must be a pure function.
+   */
   recordOf(before: Uint8Array | undefined, after: Uint8Array | undefined, isExpiry: boolean): Uint8Array | undefined;
 }
 
 export interface RoundSetting extends Now {
-  /** Between these lies the true time. They differ from `wallMs` only while a clock is in doubt. */
+  /**
+   * The true time is between `earliestMs` and `latestMs`. Both equal `wallMs`, unless the node suspects that a clock is
+   * wrong.
+   */
   readonly earliestMs: number;
   readonly latestMs: number;
-  /** Whether a new receipt may look old, because its proposer's time was far behind. Then receipts are dropped only for room. */
+  /**
+   * Whether a recent receipt may look old, because it was made by a proposer whose clock was far behind. Receipts are
+   * then never dropped for their age, only for lack of space.
+   */
   readonly isAgeInDoubt: boolean;
   readonly nextBallot: () => Ballot;
-  /** Of the versions that the round makes. */
+  /** The timestamp for the versions that this round writes. */
   readonly stamp: Stamp;
-  /** Whether the base was chosen in the proposer's own term. Only then a majority is known to have its receipts (I596). */
+  /**
+   * Whether the state on which the round builds was accepted by a majority in the proposer's own term. Only then is a
+   * majority known to have its receipts, so only then may the round move some of them out of the state (I596).
+   */
   readonly isBaseChosen: boolean;
-  /** Asked if the base has spans. Undefined until the owners have answered. */
+  /**
+   * Returns what the replicas have found in their journals for this attempt, or undefined if they have not responded
+   * yet. It is called only if some of the key's receipts have moved to the journals.
+   */
   readonly searched: (round: Round, attempt: Attempt) => Searched | undefined;
   readonly receiptsMax: number;
-  /** If the key's bucket has a stream. */
+  /** Set if the key's bucket has a change stream. It makes the stream's record for each change. */
   readonly recorder?: Recorder | undefined;
-  /** A length that the shard has had a moment ago. */
+  /**
+   * Returns a recent length of a stream's shard, in pages, if one is known. A change that is published from now on can
+   * only be in later pages, so the search for duplicates can start there.
+   */
   readonly floorOf?: (shard: string) => number | undefined;
   readonly primitives: Primitives;
 }
@@ -51,7 +70,11 @@ const NO_RESULT = new Uint8Array();
 const NEW: EarlierAttempt<Receipt> = { kind: "new" };
 const NOTHING_LEFT: Searched = { receipts: [], isComplete: true };
 const UNSEARCHED: Searched = { receipts: [], isComplete: false };
-/** A state that has this many receipts is proposed unchanged at the start of a term, so that the next round can drop some. */
+/**
+ * A new proposer may not drop receipts until a majority has accepted a state in its own term. So if a key already has
+ * this many, its first round adds none, and writes with an idempotency key wait for the next round, which can drop
+ * some.
+ */
 const CROWDED_RECEIPTS = 512;
 
 const UNSETTLED = refused(
@@ -80,7 +103,10 @@ const RECEIPTS_FULL: Failure = {
   detail: "the key's replicas keep taking over from each other as the proposer",
 };
 
-/** Such a refusal is no answer for a client: the operation is to be tried again. */
+/**
+ * Whether an operation was rejected only because the key's stream outbox or its list of receipts is full. That is
+ * temporary, so the operation should be tried again, instead of failing at the client.
+ */
 export function isForLackOfRoom(failure: Failure): boolean {
   return failure === OUTBOX_FULL || failure === RECEIPTS_FULL;
 }
@@ -90,18 +116,24 @@ export class Round {
   #content: Content;
   #stamp: Stamp;
   #outbox: Outbox;
-  /** Whether an operation has added to the outbox. */
+  /** Whether an operation in this round has added a change to the outbox, to be published to the key's stream. */
   hasRecorded = false;
   readonly #receipts: Receipt[] = [];
   readonly #refusals: Receipt[] = [];
   readonly #mayDrop: boolean;
   readonly #isCrowded: boolean;
-  /** How many attempts were answered from a receipt. */
+  /** How many operations in this round were recognized as retries from their receipts, and were not applied again. */
   repeats = 0;
-  /** The results that are too long for their receipts. */
+  /**
+   * The results that are too long to be stored in their operations' receipts. They go to the replicas' journals
+   * instead.
+   */
   readonly longResults: { readonly ballot: Ballot; readonly result: Uint8Array }[] = [];
 
-  /** `base`: the state with the highest ballot among a majority that has promised the proposer's term. */
+  /**
+   * `base` is the state to which the operations are applied. It must be the one with the highest ballot among a
+   * majority of replicas that have promised the proposer's term.
+   */
   constructor(
     readonly base: Register,
     readonly setting: RoundSetting,
@@ -113,7 +145,7 @@ export class Round {
     this.#isCrowded = !this.#mayDrop && countOf(base.receipts) + countOf(base.refusals) >= CROWDED_RECEIPTS;
   }
 
-  /** Whether an operation has changed the content. */
+  /** Whether an operation in this round has changed the register's value, version or intent. */
   get hasChanged(): boolean {
     return this.#content !== this.base.content;
   }
@@ -122,22 +154,31 @@ export class Round {
     return this.#outbox;
   }
 
-  /** Whether there is nothing to store: no change, and no receipt. */
+  /** Whether the round has nothing to store: its operations have changed nothing, and have left no receipt. */
   get isIdle(): boolean {
     return !this.hasChanged && this.#outbox === this.base.outbox && this.#receipts.length + this.#refusals.length === 0;
   }
 
-  /** Whether the attempt would be told that its outcome is unknown. */
+  /**
+   * Whether it is impossible to tell if an earlier attempt of this operation has taken effect, because its receipt may
+   * be lost. The client would get `outcome-unknown`.
+   */
   isUnsettled(attempt: Attempt, searched?: Searched): boolean {
     return this.#earlier(attempt, searched).kind === "unknown";
   }
 
-  /** Whether the owners must be asked for the attempt's receipts before it is applied. */
+  /**
+   * Whether the replicas' journals must be searched for the receipt of an earlier attempt, before this one can be
+   * applied.
+   */
   needsSearch(attempt: Attempt): boolean {
     return attempt.operation.name !== undefined && this.#searched(attempt) === UNSEARCHED && this.isUnsettled(attempt);
   }
 
-  /** What the attempt would compute if it were applied next. */
+  /**
+   * The expensive part of this operation, such as applying a large patch, if it were applied next. The proposer can run
+   * that in a worker process beforehand. Undefined if there is none.
+   */
   workOf(attempt: Attempt): Work | undefined {
     const { operation } = attempt;
     if (operation.function.workOn === undefined) return undefined;
@@ -150,7 +191,11 @@ export class Round {
     );
   }
 
-  /** `computed`: the outcome of {@link workOf}. */
+  /**
+   * Applies one operation to the round's state, unless an earlier attempt of it has run. Returns its response, which
+   * may be sent only once a majority has accepted the round's proposal. `computed` is the result of {@link workOf}, if
+   * that was run beforehand.
+   */
   apply(attempt: Attempt, computed?: Outcome<unknown>): Answer {
     const { operation } = attempt;
     const { name } = operation;
@@ -216,7 +261,10 @@ export class Round {
     }
   }
 
-  /** A change whose record for the stream cannot be made is refused. */
+  /**
+   * Makes `next` the register's content. If it has a new version, the change is also added to the outbox for the key's
+   * stream. If making that stream record throws, nothing is changed, and the rejection is returned.
+   */
   #change(next: Content, isExpiry: boolean, earlierStamp?: Stamp): Refused | undefined {
     const before = this.#content;
     if (next.version === before.version) return void (this.#content = next);
@@ -236,7 +284,10 @@ export class Round {
     return undefined;
   }
 
-  /** An intent can always be resolved: its transaction was let in while there was room, and may have committed. */
+  /**
+   * Whether the stream's outbox has room for this change. Resolving a transaction's intent is always allowed: the
+   * intent was accepted while there was room, and the transaction may have committed since.
+   */
   #hasRoomFor(next: Content): boolean {
     const resolves = this.#content.intent !== undefined && next.intent === undefined;
     return this.setting.recorder === undefined || resolves || !isFull(this.#outbox);
@@ -255,10 +306,12 @@ export class Round {
     const done = this.#receipts.find(hasId) ?? findReceipt(base.receipts, id);
     const own = done ?? this.#refusals.find(hasId) ?? findReceipt(base.refusals, id, true);
     const searched = own === undefined ? (given ?? this.#searched(attempt)) : { receipts: [own], isComplete: true };
-    // Another owner's state may be a proposal that was never chosen.
+    // A receipt from another replica may belong to a proposal that no majority accepted. It counts only if this state's
+    // history includes its ballot.
     const isCovered = (receipt: Receipt): boolean => receipt === own || covers(base.spans, receipt.ballot);
     return earlierAttempt(searched.receipts.filter(hasId), {
-      // The refusal of a call's retry also holds for its first attempt.
+      // If a retry of an SDK's call was rejected, that rejection also holds for its first attempt, although the two
+      // have different checks.
       isSame: (receipt) =>
         receipt.check === check ||
         check === ANY_ATTEMPT ||
@@ -278,17 +331,21 @@ export class Round {
     return isBeyond(horizon, attempt, this.#content, this.setting);
   }
 
-  /** The answer that an earlier attempt has got. */
+  /** Rebuilds, from its receipt, the response that an earlier attempt of this operation got. */
   #repeated({ ballot, result, isRefusal }: Receipt, operation: Operation, occasion: Occasion): Answer {
     if (!isRefusal) return { kind: "done", ballot, result, seen: this.#seen };
-    // A receipt has only the code of its refusal. If the function still refuses like that, its words say more.
+    // A receipt stores only the error's code. If running the function now gives the same code, use that error, which
+    // has a more helpful message.
     const code = failureCodes[result[0] ?? 0] ?? "condition-failed";
     const again = this.#stepOf(operation, occasion);
     if (again.kind === "refused" && again.failure.code === code) return again;
     return refused(refusedBefore(code));
   }
 
-  /** Also a delete that finds nothing needs a receipt: repeated, it would delete a later value. */
+  /**
+   * Adds the receipt for an operation with an idempotency key. Even one that changed nothing needs a receipt: if a
+   * delete has found no value, its retry would otherwise delete a later one.
+   */
   #note({ id, check }: OperationName, attempt: Attempt, ballot: Ballot, step: RegisterStep): void {
     const atSeconds = Math.min(Math.floor(this.setting.wallMs / 1000), 2 ** 32 - 1);
     if (step.kind === "done") {
@@ -304,8 +361,9 @@ export class Round {
 }
 
 /**
- * A refused retry needs one, because the first attempt may still arrive. So does a first attempt that may be repeated after
- * the key has changed. The losers of a compare-and-set cost no write: the version that they name never returns.
+ * Whether a rejected operation needs a receipt, so that its other attempts are rejected too. A rejected retry always
+ * does, because the first attempt may still arrive. So does a first attempt whose retry could succeed after the key has
+ * changed. A failed compare-and-set needs none, and so costs no write: the version that it expects can never return.
  */
 function needsReceipt({ isRetry, operation }: Attempt, { code }: Failure): boolean {
   if (isRetry) return true;

@@ -1,4 +1,7 @@
-/** A register in the form of an available key's state, for clients and for all that only shows, counts or lists keys. */
+/**
+ * Presents a register as if it were the state of an eventually consistent key. Clients, and code that only displays,
+ * counts or lists keys, can then handle both kinds alike.
+ */
 import type { KeyState } from "../versions/key-state.js";
 import type { Sibling } from "../versions/sibling.js";
 import { VersionVector } from "../versions/version-vector.js";
@@ -6,7 +9,10 @@ import type { Register } from "./register.js";
 
 const NO_VALUE = new Uint8Array();
 
-/** One sibling, a tombstone if there is no value, whose dot is made of the version. Never merge or store the result. */
+/**
+ * Converts a register into a state with one sibling, which is a tombstone if there is no value. Its dot is made up from
+ * the register's version, so the result must never be merged or stored.
+ */
 export function asKeyState({ content, stamp }: Pick<Register, "content" | "stamp">): KeyState {
   const { version, value } = content;
   const dot = { actor: { instance: 0, boot: version.epoch, birth: version.round, chain: 0 }, n: version.n || 1 };

@@ -1,36 +1,48 @@
 /**
- * What an owner answers to a candidate or a proposer. It has one promise for the whole partition: the highest term that
- * it has seen. An owner that agrees raises its promise to the term, and answers when that is on its disk.
+ * How a replica responds to a candidate that wants to become the proposer, and to a proposer. A replica keeps one
+ * *promise* for the whole partition: the highest term that it has seen. If it agrees to a request, it raises its
+ * promise to that term, and responds once the promise is on disk.
  */
 import { compareBallots, compareTerms, type Ballot, type Term } from "./ballot.js";
 
 /**
- * - `agreed`
- * - `fenced`: the term belongs to another assignment than the owner's, so the two may not mean the same majorities.
- * - `outranked`: the owner has promised a higher term, or holds a higher ballot.
+ * A replica's response to a consensus request:
+ * - `agreed`: it accepts the request.
+ * - `fenced`: the request's term is from another epoch than the replica's own, so the two may disagree about who the
+ *   replicas are.
+ * - `outranked`: the replica has promised a higher term, or has a state with a higher ballot.
  */
 export type Verdict = "agreed" | "fenced" | "outranked";
 
-/** What an owner knows of a partition. */
+/** A replica's consensus state for one partition. `promise` is the highest term that it has agreed to. */
 export interface Standing {
-  /** Of its assignment. */
+  /** The version number of the partition's list of replicas, as this replica knows it. */
   readonly epoch: number;
   readonly promise: Term;
 }
 
-/** A candidate asks for a term. An equal one is refused, because it was promised to another candidate. */
+/**
+ * Decides a candidate's request to become the proposer for `term` (Paxos's prepare). A term equal to the replica's
+ * promise is rejected, because it was promised to another candidate.
+ */
 export function judgePrepare({ epoch, promise }: Standing, term: Term): Verdict {
   if (term.epoch !== epoch) return "fenced";
   return compareTerms(term, promise) > 0 ? "agreed" : "outranked";
 }
 
-/** The winner of a term asks for the state of a key, before its first proposal for it. */
+/**
+ * Decides a proposer's request to read a key's state, which it sends before its first proposal for that key in its
+ * term.
+ */
 export function judgeReadRound({ epoch, promise }: Standing, term: Term): Verdict {
   if (term.epoch !== epoch) return "fenced";
   return compareTerms(term, promise) >= 0 ? "agreed" : "outranked";
 }
 
-/** The winner of a term proposes a state. `held`: the ballot of the state that the owner has of the key. */
+/**
+ * Decides a proposer's request to store a new state with the ballot `proposed` (Paxos's accept). `held` is the ballot
+ * of the state that this replica has for the key.
+ */
 export function judgeAccept(standing: Standing, held: Ballot, proposed: Ballot): Verdict {
   const verdict = judgeReadRound(standing, proposed);
   return verdict === "agreed" && compareBallots(proposed, held) < 0 ? "outranked" : verdict;

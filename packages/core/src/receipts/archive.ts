@@ -1,7 +1,10 @@
 /**
- * The pages of one kind of receipts for which the index in memory has no room (I951). They stay on disk, and the archive knows
- * only the range of each page's fingerprints. A search reads all pages of the key's partition whose range has its fingerprint.
- * To keep these few, four pages of one range and of a similar size are written again: as one page, or as pages of narrower ranges.
+ * Keeps the older pages of a journal, for which the index in memory has no room (I951). A page is a record on disk with
+ * many receipts, and a fingerprint is a hash of a receipt's key and idempotency key.
+ *
+ * For an archived page, only the range of its fingerprints is kept in memory. A lookup must read each page of the key's
+ * partition whose range includes the fingerprint. To keep those few, pages are compacted as in an LSM tree: four pages
+ * with the same range and a similar size are rewritten as one page, or as several with narrower ranges.
  */
 import { Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
@@ -15,26 +18,35 @@ export interface ArchiveOptions {
   readonly kind: ReceiptKind;
   readonly records: JournalRecords;
   readonly read: (page: Page, done: (entries: Uint8Array) => void) => void;
-  /** Gets the pages whose receipts are durable in others now. */
+  /**
+   * Is called with the old pages after a compaction, once their receipts are durable in new pages. The old ones can
+   * then be deleted.
+   */
   readonly onMoved: (pages: readonly Page[]) => void;
 }
 
-/** Pages that will be merged. */
+/**
+ * Archived pages with the same partition and range of fingerprints, and a similar size. They are compacted together
+ * once there are enough of them.
+ */
 interface Group {
   readonly pages: Page[];
-  /** The time of their oldest receipts, on the monotonic clock. */
+  /** When the oldest receipts in these pages were made, on the monotonic clock. */
   readonly sinceMs: number;
 }
 
 const MERGED_PAGES = 4;
 const MERGED_BYTES_MAX = 32 * 1024;
-/** A receipt of this size gets a page of its own, and is not copied again. */
+/** A receipt of this size or more gets a page of its own, so that later compactions need not copy it again. */
 const LARGE_BYTES = MERGED_BYTES_MAX / MERGED_PAGES;
-/** A page stays as long as its newest receipt, so a merge may prolong the life of the others by this much. */
+/**
+ * Pages are compacted together only if their ages differ by at most this much. A page is kept until its newest receipt
+ * expires, so a compaction keeps the older receipts for longer.
+ */
 const SPAN_MS_MAX = 2 * 60_000;
-/** So many merges share a flush. */
+/** How many compactions of pages may run at once, so that their writes share one fsync. */
 const MERGES_AT_ONCE = 16;
-/** The key's hash, and the receipt's size. */
+/** The bytes that a page needs for each receipt besides the receipt itself: the key's hash, and the receipt's size. */
 const ENTRY_HEAD_BYTES = 9;
 const NONE: readonly Page[] = [];
 
@@ -65,7 +77,10 @@ export class Archive {
     return this.#byPartition.get(partition) ?? NONE;
   }
 
-  /** The pages that may have a receipt with this fingerprint which was made at `sinceMs` or later. */
+  /**
+   * The archived pages of a partition that may contain a receipt with this fingerprint (a hash of its key and
+   * idempotency key), made at `sinceMs` or later.
+   */
   with(partition: number, fingerprint: number, sinceMs: number): readonly Page[] {
     if (this.#count === 0 || this.#newestMs < sinceMs) return NONE;
     const found: Page[] = [];
@@ -74,7 +89,7 @@ export class Archive {
     return found;
   }
 
-  /** Takes a page that stays as it is. */
+  /** Adds a page to the archive, without scheduling it for compaction. */
   keep(page: Page): void {
     const pages = this.#byPartition.get(page.partition) ?? new Set();
     this.#byPartition.set(page.partition, pages.add(page));
@@ -83,7 +98,10 @@ export class Archive {
     this.#newestMs = Math.max(this.#newestMs, page.madeByMs);
   }
 
-  /** Takes a page that is merged with later ones. */
+  /**
+   * Adds a page to the archive, and schedules it for compaction with similar pages. `sinceMs` is the time of its oldest
+   * receipts.
+   */
   add(page: Page, sinceMs = page.madeByMs): void {
     this.keep(page);
     if (page.high - page.low < MERGED_PAGES) return;
@@ -99,7 +117,7 @@ export class Archive {
     this.#mergeDue();
   }
 
-  /** Takes the pages out. Their records stay. */
+  /** Removes the pages from the archive's bookkeeping. This does not delete them from the disk. */
   remove(pages: readonly Page[]): void {
     for (const page of pages) {
       if (this.#byPartition.get(page.partition)?.delete(page) !== true) continue;
@@ -108,7 +126,7 @@ export class Archive {
     }
   }
 
-  /** Forgets the groups that have lost a page. */
+  /** Discards the groups of pages that were waiting for compaction, if one of their pages has been removed since. */
   tidy(): void {
     for (const [name, group] of this.#groups) if (!this.#isWhole(group)) this.#groups.delete(name);
   }
@@ -117,7 +135,10 @@ export class Archive {
     return pages.every((page) => this.#byPartition.get(page.partition)?.has(page) === true);
   }
 
-  /** A merge that a full disk refuses is not repeated: its pages only take longer to search. */
+  /**
+   * Starts the compactions that are due. One that cannot be written because the disk is full is not retried: its pages
+   * stay valid, and only take longer to search.
+   */
   #mergeDue(): void {
     while (this.#merging < MERGES_AT_ONCE && this.#due.length > 0) {
       const group = this.#due.shift() as Group;
@@ -136,7 +157,10 @@ export class Archive {
     return !this.isStopped && this.#options.records.hasRoom;
   }
 
-  /** The old pages go only when the new ones are durable. A crash in between leaves their receipts twice, which does no harm. */
+  /**
+   * Rewrites a group of pages as new ones. The old pages are deleted only when the new ones are durable. A crash in
+   * between leaves their receipts on disk twice, which does no harm.
+   */
   #merge({ pages: old, sinceMs }: Group, contents: readonly Uint8Array[], done: () => void): void {
     if (!this.#mayWrite) return done();
     const { kind, records, onMoved } = this.#options;
@@ -148,7 +172,7 @@ export class Archive {
       const number = records.newNumber();
       const entries = part.writer.view();
       pages.push(new Page(number, partition, entries.length, { atMs, madeByMs }, part.low, part.high));
-      // A copy must leave the reserve of a full disk to deletes.
+      // This write only copies receipts, so it must not use the space that a full disk reserves for deletes.
       return { ...records.write({ number, form: "archived", kind, partition, atMs, entries }), reserve: undefined };
     });
     records.storage.apply({ records: writes }, (error) => {
@@ -168,7 +192,10 @@ interface Part {
   readonly writer: Writer;
 }
 
-/** Divides the entries among equal parts of the range, so that each part fits into a page. */
+/**
+ * Distributes the receipts of several pages over new pages. It splits the range of fingerprints from `low` to `high`
+ * into equal parts that are narrow enough for each to fit into a page. A large receipt gets a page of its own.
+ */
 function divided(kind: ReceiptKind, contents: readonly Uint8Array[], low: number, high: number): Part[] {
   const entries = contents.flatMap((each) => entriesIn(kind, each));
   const bytes = entries.reduce(

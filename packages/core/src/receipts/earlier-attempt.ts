@@ -1,6 +1,9 @@
 /**
- * Answers "was it done?" for every named write (decision 81). A receipt says that an operation ran at a place: a dot, or
- * a ballot. That stays true whether or not the write survives, so it is the key's state that decides.
+ * Decides whether an earlier attempt of a write with an idempotency key has already taken effect (decision 81).
+ *
+ * A receipt says that the write ran, and names its position in the key's history: a dot, or for a register a ballot.
+ * But a write that ran may not have survived, for example if it never reached a majority. So it counts as done only if
+ * the key's present state includes that position.
  */
 import { isFirstAttempt } from "../base/call-check.js";
 import { fail, reasonTexts, type FailureCode } from "../base/failure.js";
@@ -11,32 +14,50 @@ export const MISMATCH = fail(
 );
 const OTHER_CALL = fail("idempotency-mismatch", reasonTexts["other-call"], "none", { reason: "other-call" });
 
-/** These say what the key held when the write came. Other refusals invite another attempt, or would meet each one. */
+/**
+ * The rejections that depend on what the key held when the write arrived, and that a retry must therefore repeat. Any
+ * other rejection is either temporary, or would happen to every attempt anyway.
+ */
 const FINAL_REFUSALS: readonly FailureCode[] = ["exists", "condition-failed", "not-found", "unpatchable", "siblings"];
 
-/** Whether a refusal needs a receipt, because the key may change so that another attempt would take effect (I954). */
+/**
+ * Whether a rejection with this code must be recorded in a receipt. That is so if it depends on the key's contents:
+ * they may change, and a retry of the rejected write would then take effect (I954).
+ */
 export function isFinalRefusal(code: FailureCode): boolean {
   return FINAL_REFUSALS.includes(code);
 }
 
-/** A receipt has only the code of its refusal. */
+/**
+ * The error for a retry whose earlier attempt was rejected. The message is generic, because a receipt stores only the
+ * error's code.
+ */
 export function refusedBefore(code: FailureCode): ReturnType<typeof fail> {
   return fail(code, "another attempt of this request was refused, so this one is too");
 }
 
-/** What the rule must know about the receipts that were found under an operation's id. */
+/** What {@link earlierAttempt} needs to know about the receipts that were found under a write's idempotency key. */
 export interface Evidence<Receipt> {
-  /** Whether the receipt has the operation's check. Otherwise the id was used for another write. */
+  /**
+   * Whether the receipt is for the same request, judging by its *check*, a hash of what the write does. If not, the
+   * idempotency key was reused for a different write.
+   */
   isSame(receipt: Receipt): boolean;
-  /** Whether the operation is the first attempt of an SDK's call. */
+  /**
+   * Whether the write is marked as the first attempt of a call by a DynamoDB SDK (base/call-check.ts). It then cannot
+   * be a retry of any other request.
+   */
   readonly isFirstOfCall: boolean;
-  /** The lower 32 bits. */
+  /** The lower 32 bits of the receipt's check, which is normally a hash of what its write does. */
   checkOf(receipt: Receipt): number;
-  /** Whether the receipt's place lies in the past of the key's state. */
+  /** Whether the key's present state includes the receipt's write, that is, covers its dot or its ballot. */
   isCovered(receipt: Receipt): boolean;
-  /** Whether its write may still be retried. After that, the id is free for another one. */
+  /**
+   * Whether the receipt is recent enough that its write may still be retried. After that, its idempotency key may be
+   * used for another write.
+   */
   isRecent(receipt: Receipt): boolean;
-  /** Whether no receipt of an earlier attempt can have been missed. */
+  /** Whether the search for receipts was complete, so that it cannot have missed an earlier attempt. */
   isComplete(): boolean;
 }
 
@@ -46,7 +67,13 @@ export type EarlierAttempt<Receipt> =
   | { readonly kind: "new" }
   | { readonly kind: "unknown" };
 
-/** Of several attempts that have taken effect, it names the first in `receipts`. */
+/**
+ * Judges the `receipts` that were found under a write's idempotency key. The result is one of these:
+ * - `done`: an earlier attempt has taken effect. If several have, `receipt` is the first in `receipts`.
+ * - `mismatch`: the idempotency key was used for a different write.
+ * - `new`: no attempt has taken effect.
+ * - `unknown`: none was found, but its receipt may have been lost.
+ */
 export function earlierAttempt<Receipt>(
   receipts: readonly Receipt[],
   evidence: Evidence<Receipt>,
@@ -58,7 +85,8 @@ export function earlierAttempt<Receipt>(
     (each) => !evidence.isSame(each) && (evidence.isRecent(each) || (isFirstOfCall && evidence.isCovered(each))),
   );
   if (others.length > 0) {
-    // A retry's receipt may be of this very call, whose first attempt was delayed.
+    // The receipts are certainly of another call only if they all come from first attempts. A receipt from a retry may
+    // belong to this very call, whose first attempt was delayed.
     const isOtherCall = isFirstOfCall && others.every((each) => isFirstAttempt(evidence.checkOf(each)));
     return { kind: "mismatch", refusal: isOtherCall ? OTHER_CALL : MISMATCH };
   }

@@ -1,4 +1,7 @@
-/** The entries of the journal: a key's hash and a receipt, whose bytes begin with its id (docs/formats/journal.md). */
+/**
+ * Encodes and searches the entries of the journal. Each is a key's hash and a receipt, whose first bytes are the ID of
+ * its write (docs/formats/journal.md).
+ */
 import { low32, MalformedError, Reader, u32At, u64At, uvarintBytes, type Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
 import type { ReceiptKind } from "../wire/receipt-messages.js";
@@ -29,10 +32,16 @@ export function entriesIn(kind: ReceiptKind, bytes: Uint8Array): JournalEntry[] 
   return entries;
 }
 
-/** All fingerprints are below this. */
+/**
+ * The number of possible fingerprints. A fingerprint is a 30-bit hash of a key and the ID of a write, by which the
+ * journal indexes receipts.
+ */
 export const FINGERPRINTS = 2 ** 30;
 
-/** 30 bits of key and id, so that V8 keeps it as a small integer. `id` may be a whole receipt. */
+/**
+ * The hash by which the journal indexes a receipt, made of the key's hash and the write's ID. It has 30 bits, so that
+ * V8 stores it as a small integer. `id` may also be a whole receipt, which begins with that ID.
+ */
 export function fingerprintOf(kind: ReceiptKind, keyHash: bigint, id: Uint8Array): number {
   return mixed(low32(keyHash), id, 0, ID_BYTES[kind]);
 }
@@ -44,7 +53,10 @@ export function fingerprintsIn(kind: ReceiptKind, bytes: Uint8Array): number[] {
   return fingerprints;
 }
 
-/** Copies of the key's receipts with this id. */
+/**
+ * Searches the encoded journal entries `bytes` for the receipts of this key and this write's `id`, and returns copies
+ * of them.
+ */
 export function receiptsIn(kind: ReceiptKind, bytes: Uint8Array, keyHash: bigint, id: Uint8Array): Uint8Array[] {
   const found: Uint8Array[] = [];
   walk(kind, bytes, (at, from, end) => {
@@ -54,7 +66,10 @@ export function receiptsIn(kind: ReceiptKind, bytes: Uint8Array, keyHash: bigint
   return found;
 }
 
-/** `visit` gets the offsets of an entry, and of its receipt's beginning and end. */
+/**
+ * Calls `visit` for each encoded journal entry, with three offsets: of the entry, of the start of its receipt, and of
+ * the receipt's end.
+ */
 function walk(kind: ReceiptKind, bytes: Uint8Array, visit: (at: number, from: number, end: number) => unknown): void {
   const reader = new Reader(noText, bytes);
   for (let at = 0; at < bytes.length;) {

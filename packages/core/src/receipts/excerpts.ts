@@ -1,4 +1,4 @@
-/** Takes a partition's receipts out of one member's journal, and puts them into another's. */
+/** Copies a partition's receipts from one node's journal to another's, in batches called *excerpts*. */
 import { equalBytes } from "../base/bytes.js";
 import { inSeries, together } from "../base/repeat.js";
 import type { Aged, Excerpt, ExcerptPage } from "../wire/receipt-messages.js";
@@ -10,7 +10,10 @@ import { ONLY_INDEXED } from "./volume.js";
 const EXCERPT_BYTES = 256 * 1024;
 const EXCERPT_PAGES = 1_024;
 
-/** Members' monotonic clocks have nothing in common, so a moment travels as its age. */
+/**
+ * Converts the time of some receipts for sending to another node. The monotonic clocks of two nodes are not comparable,
+ * so that time is sent as an age.
+ */
 export function aged({ clock }: Journal, { atMs, madeByMs }: MadeBy): Aged {
   return { atMs: Math.floor(atMs), ageMs: Math.floor(clock.monotonicMs() - madeByMs) };
 }
@@ -19,7 +22,10 @@ export function madeBy({ clock }: Journal, { atMs, ageMs }: Aged): MadeBy {
   return { atMs, madeByMs: clock.monotonicMs() - ageMs };
 }
 
-/** The pages with numbers above `after`. The last excerpt also has the receipts that are in no page yet. */
+/**
+ * Reads the next batch of a partition's receipts, for sending to another node. It has the journal's pages with numbers
+ * above `after`, up to a size limit. The last batch also has the newest receipts, which do not fill a page yet.
+ */
 export function readExcerpt(
   journal: Journal,
   partition: number,
@@ -62,7 +68,11 @@ export function readExcerpt(
   );
 }
 
-/** Adds the receipts that the journal's index lacks. When they are durable, `done` gets those of dots; undefined if the disk refuses. */
+/**
+ * Adds a batch of another node's receipts to this journal, except for those that its index has already. Once they are
+ * durable, `done` gets the added receipts of eventually consistent keys. It gets undefined if a write to the disk has
+ * failed.
+ */
 export function addExcerpt(
   journal: Journal,
   partition: number,
@@ -89,7 +99,7 @@ export function addExcerpt(
       if (news.length === 0) return nextPage();
       if (page.of === "dot") for (const entry of news) dots.push(entry);
       const added = volume.add(partition, news, madeBy(journal, page));
-      // A copy must leave the reserve of a full disk to deletes.
+      // This write only copies receipts, so it must not use the space that a full disk reserves for deletes.
       storage.apply({ records: [{ ...added.write, reserve: undefined }] }, (error) => {
         hasFailed ||= error !== undefined;
         added.settle(error);

@@ -1,9 +1,13 @@
 /**
- * The journal's index: a queue of fingerprints that can be searched. Entries are numbered as they come, and leave in that
- * order. So a hash chain simply ends at the first entry that has left, and nothing is ever unlinked.
+ * The journal's index in memory: a FIFO queue of fingerprints (hashes of receipts) that is also a hash table. Entries
+ * get consecutive numbers as they are added, and are removed in that order. So a hash chain simply ends at the first
+ * entry that has been removed, and nothing is ever unlinked.
  */
 
-/** The fingerprint, the link, and a quarter of a chain's head. */
+/**
+ * The index's memory for each entry: 4 bytes for its fingerprint, 4 for its link in a hash chain, and a quarter of the
+ * 8 bytes for that chain's head.
+ */
 export const BYTES_PER_FINGERPRINT = 10;
 const CHAIN_LENGTH = 4;
 const CAPACITY_MIN = 64;
@@ -11,13 +15,18 @@ const NONE: readonly number[] = [];
 
 export class FingerprintQueue {
   #fingerprints = new Uint32Array(CAPACITY_MIN);
-  /** How far back the next entry of the chain is; 0 at its end. */
+  /**
+   * The hash chains: for each entry, how many entries back the next one in its chain is. It is 0 at the end of a chain.
+   */
   #links = new Uint32Array(CAPACITY_MIN);
   #heads = new Float64Array(CAPACITY_MIN / CHAIN_LENGTH);
   #first = 1;
   #end = 1;
 
-  /** The queue leaves little room to spare beyond `usualMax` entries. */
+  /**
+   * `usualMax` is the number of entries that the memory budget allows. The arrays double when they grow, but beyond
+   * that size they grow by only 5%.
+   */
   constructor(readonly usualMax: number) {}
 
   get size(): number {
@@ -28,7 +37,7 @@ export class FingerprintQueue {
     return this.#links.length * BYTES_PER_FINGERPRINT;
   }
 
-  /** Returns the number behind the last of them. */
+  /** Appends the fingerprints, which get consecutive numbers. Returns the number that the next entry will get. */
   push(fingerprints: ArrayLike<number>): number {
     const needed = this.size + fingerprints.length;
     if (needed > this.#links.length) this.#resize(Math.max(needed * 1.05, Math.min(needed * 2, this.usualMax)));
@@ -41,7 +50,7 @@ export class FingerprintQueue {
     if (this.#links.length > CAPACITY_MIN && this.size < this.#links.length / 4) this.#resize(this.size * 2);
   }
 
-  /** The numbers of the entries with this fingerprint. */
+  /** The sequence numbers of all entries in the queue that have this fingerprint. */
   find(fingerprint: number): readonly number[] {
     let found: number[] | undefined;
     for (let number = this.#heads[fingerprint % this.#heads.length] as number; number >= this.#first;) {

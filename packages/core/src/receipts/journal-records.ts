@@ -1,4 +1,7 @@
-/** The journal's records in the store, in a partition that the ring doesn't have (docs/formats/journal.md). */
+/**
+ * Reads and writes the journal's records. They are ordinary records of the storage engine, in an extra partition that
+ * is not part of the ring (docs/formats/journal.md).
+ */
 import { CopyPool, joined, low32, MalformedError, Reader, u32At, Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
 import type { Primitives } from "../base/primitives.js";
@@ -7,10 +10,19 @@ import { readOneOf, writeOneOf } from "../wire/codec-parts.js";
 import { receiptKinds, type ReceiptKind } from "../wire/receipt-messages.js";
 import { writeEntry, type JournalEntry } from "./entries.js";
 
-/** A `slot` has the receipts of one batch until a `page` takes them over. A `horizon` has only a time. An `archived` page is the result of a merge. */
+/**
+ * The types of records in the journal:
+ * - `slot`: a small record with the receipts of one batch of writes, until enough of them are combined into a page.
+ * - `page`: many receipts of one partition. A page never changes.
+ * - `horizon`: only a time, up to which receipts may have been lost.
+ * - `archived`: a page that a compaction has made from older pages.
+ */
 const forms = ["slot", "page", "horizon", "archived"] as const;
 
-/** `isFull`: the disk had no space for the last value. */
+/**
+ * The storage engine, as the journal uses it. `isFull` says that the disk had no space for the last value that was
+ * written.
+ */
 export type JournalStorage = Storage & { readonly isFull?: boolean };
 
 export interface JournalRecord<Entries = Uint8Array> {
@@ -18,7 +30,7 @@ export interface JournalRecord<Entries = Uint8Array> {
   readonly form: (typeof forms)[number];
   readonly kind: ReceiptKind;
   readonly partition: number;
-  /** Its receipts were made by then, in milliseconds since the epoch. */
+  /** A time by which all receipts in this record had been made, in milliseconds since the epoch. */
   readonly atMs: number;
   readonly entries: Entries;
 }
@@ -26,13 +38,19 @@ export interface JournalRecord<Entries = Uint8Array> {
 const VERSION = 1;
 const CHECKED_FROM = 5;
 const PAGE_BYTES_USUAL = 32 * 1024;
-/** All records have this key, so that a damaged one can be removed by its hash. */
+/**
+ * The key of every journal record. The records are told apart by their hashes alone, so one can be deleted even if it
+ * is too damaged to read its key.
+ */
 const KEY = Uint8Array.of(0);
 
 export class JournalRecords {
   readonly #writer = new Writer(noText);
   readonly #copies = new CopyPool();
-  /** The first numbers are those of the horizons. */
+  /**
+   * The number for the next new record. The lowest numbers are reserved for the `horizon` records, one for each kind of
+   * receipt.
+   */
   #next: number = receiptKinds.length;
 
   constructor(
@@ -41,17 +59,20 @@ export class JournalRecords {
     readonly partition: number,
   ) {}
 
-  /** Whether the disk would take a page without using its reserve. */
+  /** Whether the disk has space for another page of receipts, without using the space that is reserved for deletes. */
   get hasRoom(): boolean {
     return this.storage.hasRoom?.(PAGE_BYTES_USUAL) ?? this.storage.isFull !== true;
   }
 
-  /** Higher than that of every record. */
+  /** Allocates the number for a new record. It is higher than that of every existing record. */
   newNumber(): number {
     return this.#next++;
   }
 
-  /** Deletes leave receipts too, so these may use the reserve of a full disk. */
+  /**
+   * Encodes a journal record as a write for the storage engine. The write may use the space that a full disk reserves
+   * for deletes, because a delete leaves a receipt too.
+   */
   write({
     number,
     form,
@@ -82,7 +103,7 @@ export class JournalRecords {
     return this.#removalAt(hashOf(number));
   }
 
-  /** Undefined if it is damaged or gone. */
+  /** Reads the journal record with this number. `done` gets undefined if the record is damaged or deleted. */
   read(number: number, done: (record: JournalRecord | undefined) => void): void {
     const hash = hashOf(number);
     this.storage.get({ partition: this.partition, hash, key: KEY }, (outcome) =>
@@ -90,7 +111,10 @@ export class JournalRecords {
     );
   }
 
-  /** Visits all records, in no order; their bytes are valid during the call. If some are damaged, `done` gets their removals. */
+  /**
+   * Calls `visit` for all records of the journal, in no particular order. A record's bytes are valid only during that
+   * call. If some records are damaged, `done` gets the writes that delete them, and otherwise undefined.
+   */
   load(visit: (record: JournalRecord) => void, done: (damaged: readonly RecordWrite[] | undefined) => void): void {
     const unreadable: bigint[] = [];
     const take = ({ hash, value }: StoredRecord): boolean => {
@@ -100,7 +124,8 @@ export class JournalRecords {
       this.#next = Math.max(this.#next, (record?.number ?? 0) + 1);
       return true;
     };
-    // Damage raises the horizons, which overwrites their records. A removal would take the new one.
+    // Do not delete a damaged `horizon` record. The caller overwrites those records after any damage, to note that
+    // receipts were lost, and a later delete would remove the new one.
     const isSpare = (hash: bigint): boolean => receiptKinds.every((_, number) => hashOf(number) !== hash);
     this.storage.scan(this.partition, 0n, HASH_MAX, take, ({ damaged, hashes = [] }) =>
       done(
@@ -135,7 +160,10 @@ export class JournalRecords {
   }
 }
 
-/** The store's index needs hashes that are spread evenly. No two numbers get the same. */
+/**
+ * The hash under which the record with this number is stored. The storage engine's index needs evenly spread hashes.
+ * Different numbers always get different hashes.
+ */
 function hashOf(number: number): bigint {
   return joined(
     Math.imul(number, 0x9e3779b1) >>> 0,

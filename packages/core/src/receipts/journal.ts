@@ -1,7 +1,11 @@
 /**
- * The journal: the receipts that have left the states of this node's keys (decision 81). It is on disk and in backups, but
- * in no hash tree, because receipts need no agreement. Each kind has a volume with its own horizon. They share the budget
- * on disk, and the largest one gives way, so that a flood of one kind does not push the others out.
+ * The journal stores this node's older receipts, once they have been moved out of their keys' states (decision 81). It
+ * is on disk and in backups. It is in no Merkle tree, because replicas need not agree on their receipts.
+ *
+ * There is one `Volume` for each kind of receipt: `dot` for eventually consistent keys, `ballot` for registers, and
+ * `answer` for the long results of operations on registers. Each volume has its own *horizon*, the time up to which it
+ * may have lost receipts. The volumes share one budget on disk. If that is exceeded, the largest shrinks, so that a
+ * flood of one kind does not push the others out.
  */
 import { limits } from "../base/limits.js";
 import type { Primitives } from "../base/primitives.js";
@@ -23,8 +27,10 @@ export interface JournalOptions {
 }
 
 /**
- * Shares of the budget of memory. Receipts of dots outlast their retries, because an owner that was away for
- * hours may bring a second dot. The others contain users' values, and go.
+ * For each kind of receipt: the fractions of the journal's memory budget for its index and its cache, and whether it is
+ * kept after retries have ended. Receipts of eventually consistent keys (`dot`) are kept, because a replica that was
+ * down for hours may bring a duplicate of the write under another dot. The other kinds contain users' values, and so
+ * are deleted.
  */
 const SHARES = {
   dot: { isLasting: true, index: 0.44, cache: 0.05 },
@@ -32,7 +38,7 @@ const SHARES = {
   answer: { isLasting: false, index: 0.1, cache: 0.05 },
 } as const;
 const LASTING_BYTES_MAX = 32 * 1024 * 1024;
-/** The share of its budget to which the journal shrinks on a full disk. */
+/** The fraction of its disk budget to which the journal shrinks when the disk is full. */
 const SHARE_WHEN_FULL = 1 / 16;
 const PAGE_BYTES = 4_096;
 const TIDY_EVERY_MS = 60_000;
@@ -44,25 +50,29 @@ export class Journal {
   readonly answer: Volume;
   readonly volumes: readonly Volume[];
   readonly records: JournalRecords;
-  /** The machine's, until the node has the cluster's. */
+  /**
+   * The journal's clock. It is the machine's own at first, and is replaced by the cluster's clock once the node has
+   * that.
+   */
   clock: JournalOptions["clock"];
   /** Whether {@link load} has found damaged records. */
   wasDamaged = false;
   readonly #options: JournalOptions;
   readonly #diskBytesMax: number;
   readonly #refused = new Signal();
-  /** Set while it runs. */
+  /** The node's logger. It is set only while {@link run} is running, so it also shows whether the journal is active. */
   #log: Log | undefined;
   #isFitting = false;
   #hasWarned = false;
-  /** When it last gave up receipts for lack of space, on the monotonic clock. */
+  /** When the journal last dropped receipts for lack of space, on the monotonic clock. */
   #overflowedAtMs = -Infinity;
 
   constructor(options: JournalOptions) {
     const { primitives, storage, partitions, settings } = options;
     this.#options = options;
     this.clock = options.clock;
-    // Partitions have 16 bits in the store, so the largest possible ring leaves no number for the journal.
+    // The journal needs a partition number of its own, and those have 16 bits in the storage engine. The largest
+    // possible ring leaves none free, so the journal is then kept in memory.
     const isOnDisk = partitions < limits.partitionsMax;
     const records = new JournalRecords(
       primitives,
@@ -79,7 +89,8 @@ export class Journal {
         indexBytes: memory * share.index,
         cacheBytes: memory * share.cache,
       };
-      // Each partition has an open page, and together these must stay small beside the budget.
+      // Each partition collects receipts until they fill a page. With many partitions, pages must be smaller, so that
+      // all these unfinished pages together take only a small part of the budget.
       const pageBytes = Math.min(PAGE_BYTES, Math.min(disk / 24, budget.cacheBytes) / partitions);
       return new Volume({ kind, records, clock, budget, pageBytes, onChange: () => this.#fit() });
     };
@@ -102,29 +113,42 @@ export class Journal {
     return this.volumes.reduce((sum, { diskBytes }) => sum + diskBytes, 0);
   }
 
-  /** Of all receipts, also those that fill no page yet. With many partitions, these may be megabytes. */
+  /**
+   * The size of all receipts in the journal. Unlike `diskBytes`, it includes those that do not fill a page yet, which
+   * can be megabytes if there are many partitions.
+   */
   get receiptBytes(): number {
     return this.volumes.reduce((sum, { openBytes }) => sum + openBytes, this.diskBytes);
   }
 
-  /** For how long back it has every receipt; at most the ten minutes that retries may take. */
+  /**
+   * For how far back in time the journal is known to have every receipt. The result is at most the ten minutes during
+   * which a write may be retried.
+   */
   get keptMs(): number {
     const { clock } = this;
     let keptMs: number = limits.operationMemoryMs;
     for (const { horizon } of this.volumes) {
-      // After a start, only the wall clock knows the horizon's age.
+      // The horizon is the time up to which receipts may be lost. After a restart, only the wall clock tells how long
+      // ago that was.
       if (horizon)
         keptMs = Math.min(keptMs, Math.max(clock.monotonicMs() - horizon.madeByMs, clock.wallMs() - horizon.atMs));
     }
     return keptMs;
   }
 
-  /** Whether it has lately given up receipts for lack of space. Other losses come from damage, and do not go on. */
+  /**
+   * Whether the journal has dropped receipts for lack of space in the last ten minutes. Unlike a loss through damage,
+   * that is likely to continue.
+   */
   get isOutOfSpace(): boolean {
     return this.clock.monotonicMs() - this.#overflowedAtMs < limits.operationMemoryMs;
   }
 
-  /** Reads all records, and builds the index. `hasLosses`: the store has lost records, and does not know which. */
+  /**
+   * Reads all the journal's records at startup, and builds the index. `hasLosses` says that the storage engine has lost
+   * records and does not know which, so any receipt may be missing.
+   */
   load(past: { readonly hasLosses: boolean; readonly isFirstStart: boolean }, done: () => void): void {
     const take = (record: JournalRecord): void => this[record.kind].load(record);
     this.records.load(take, (damaged) => {
@@ -138,7 +162,10 @@ export class Journal {
     });
   }
 
-  /** A state is damaged, and with it receipts that have not reached the journal. `kind`: theirs, if it is known. */
+  /**
+   * Notes that receipts may have been lost outside the journal, because a key's state was damaged or is out of date. A
+   * state holds its newest receipts itself. `kind` is the kind of those receipts, if it is known.
+   */
   loseStates(kind?: ReceiptKind): void {
     for (const volume of kind === undefined ? [this.dot, this.ballot] : [this[kind]]) volume.lose();
   }
@@ -153,7 +180,9 @@ export class Journal {
     }
   }
 
-  /** The disk has refused a write, so the journal frees what it can spare (I952). */
+  /**
+   * Tells the journal that a write has failed because the disk is full. The journal then shrinks, to free space (I952).
+   */
   giveWay(): void {
     this.#refused.wake();
   }
@@ -169,14 +198,19 @@ export class Journal {
   *#shrinkWhenFull(): Task {
     for (;;) {
       yield* this.#refused.wait(undefined);
-      // A full disk refuses thousands of writes each second, and the store is still inside the call that reports this one.
+      // Wait before freeing space. A full disk rejects thousands of writes each second, and the storage engine is still
+      // inside the call that has reported this one.
       yield* sleep(this.clock, GIVE_WAY_AFTER_MS, "the moment to free space");
       for (const volume of this.volumes) volume.dropOld(true);
       this.#fit(this.#diskBytesMax * SHARE_WHEN_FULL);
     }
   }
 
-  /** Receipts were not written, because the disk is full. Their keys are gone, so one horizon each second is exact enough. */
+  /**
+   * Notes that receipts were dropped instead of being written, because the disk is full. This advances the volume's
+   * horizon, the time up to which receipts may be lost. It does so at most once a second, which is exact enough because
+   * the keys of those receipts are being deleted.
+   */
   loseForSpace(volume: Volume): void {
     const { clock } = this;
     this.#overflowedAtMs = clock.monotonicMs();
@@ -196,7 +230,10 @@ export class Journal {
     this.#warn(this.#log);
   }
 
-  /** One line when it begins, and one when it ends. */
+  /**
+   * Logs a warning when the journal begins to cover less than the ten minutes that retries need, and another message
+   * when it covers them again.
+   */
   #warn(log: Log): void {
     const { keptMs, isOutOfSpace } = this;
     const isShort = keptMs < limits.operationMemoryMs;

@@ -1,18 +1,22 @@
-/** The newest receipts of a partition, which lie in slots until they fill a page. */
+/**
+ * The newest receipts of a partition, which do not fill a page yet. Until they do, each batch of them is stored in a
+ * small record of its own, called a *slot*.
+ */
 import { Writer } from "../base/bytes.js";
 import { noText } from "../base/no-text.js";
 import type { RecordWrite, Storage, StorageError } from "../ports/storage.js";
 import type { MadeBy } from "./pages.js";
 
-/** Entries that are written as one record. */
+/** Encoded receipts that are written to disk as one record, with the fingerprint (hash) of each. */
 export interface Chunk extends MadeBy {
   readonly entries: Uint8Array;
   readonly fingerprints: readonly number[];
 }
 
 /**
- * A chunk on its way to the disk. `write` is for the caller's batch, which must be applied at once, and {@link settle} must get that
- * batch's outcome. Every put makes one on each replica, so it is one object, without closures.
+ * Receipts that are being written to the journal. The caller must put `write` into a storage batch, apply that batch at
+ * once, and pass its outcome to {@link settle}. Every put creates an `Addition` on each replica, so it is a single
+ * object without closures.
  */
 export class Addition implements Chunk {
   readonly entries: Uint8Array;
@@ -20,7 +24,10 @@ export class Addition implements Chunk {
   readonly atMs: number;
   readonly madeByMs: number;
 
-  /** `slots`: for a page, those that have the chunk until it is durable. Undefined for a slot. */
+  /**
+   * `slots` is undefined if the receipts are written as a slot, the small record for one batch. If they are written as
+   * a full page, it has the numbers of the slots that hold them until the page is durable.
+   */
   constructor(
     readonly open: OpenPage,
     readonly number: number,
@@ -44,16 +51,19 @@ export class Addition implements Chunk {
     this.onSettled(this, error === undefined);
   }
 
-  /** Writes it in a batch of its own. */
+  /** Writes these receipts to disk in a storage batch of their own. */
   apply(storage: Storage): void {
     storage.apply({ records: [this.write] }, (error) => this.settle(error));
   }
 }
 
 export class OpenPage {
-  /** On their way to the disk. A full disk may still refuse them. */
+  /** The receipts whose write to disk has not completed yet. It may still fail if the disk is full. */
   readonly unflushed: Chunk[] = [];
-  /** Rises with each chunk. */
+  /**
+   * Counts the batches of receipts that this partition has received, so that a caller can tell whether there are new
+   * ones.
+   */
   changes = 0;
   readonly #entries = new Writer(noText);
   #fingerprints: number[] = [];
@@ -63,12 +73,15 @@ export class OpenPage {
 
   constructor(readonly partition: number) {}
 
-  /** Of the entries in slots. */
+  /** The size of the partition's receipts that are on disk, but not in a page yet. */
   get bytes(): number {
     return this.#entries.length;
   }
 
-  /** Valid until the next change. */
+  /**
+   * All the partition's receipts that are not in a page yet, including those that are still being written. The bytes
+   * are valid only until this object next changes.
+   */
   get chunks(): readonly Chunk[] {
     return this.bytes === 0 ? this.unflushed : [this.#asChunk(this.#entries.view()), ...this.unflushed];
   }
@@ -79,7 +92,7 @@ export class OpenPage {
     return false;
   }
 
-  /** The chunk is on disk, in these slots. */
+  /** Adds receipts that have become durable. `slots` has the numbers of the small records that hold them. */
   add({ entries, fingerprints, atMs, madeByMs }: Chunk, slots: readonly number[]): void {
     this.#entries.raw(entries);
     for (const fingerprint of fingerprints) this.#fingerprints.push(fingerprint);
@@ -88,7 +101,10 @@ export class OpenPage {
     this.#madeByMs = Math.max(this.#madeByMs, madeByMs);
   }
 
-  /** Takes out all that lies in slots. */
+  /**
+   * Removes and returns all durable receipts, so that they can be written as one page. `slots` has the numbers of the
+   * small records that hold them until then.
+   */
   take(): { readonly chunk: Chunk; readonly slots: readonly number[] } {
     const taken = { chunk: this.#asChunk(this.#entries.take()), slots: this.#slots };
     this.#entries.reset();

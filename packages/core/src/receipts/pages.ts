@@ -1,8 +1,14 @@
-/** The newest full pages of one kind of receipts, in the order of their age, with their index and a cache. */
+/**
+ * The newest full pages of one kind of receipts, the oldest first. A page is a record on disk with many receipts of one
+ * partition. This file keeps an index of their receipts in memory, and caches some pages.
+ */
 import { FINGERPRINTS } from "./entries.js";
 import { BYTES_PER_FINGERPRINT, FingerprintQueue } from "./fingerprint-queue.js";
 
-/** A moment by which receipts were made, on both clocks of this node. After a start, the monotonic one says little. */
+/**
+ * A time by which some receipts had been made: `atMs` on the wall clock, and `madeByMs` on this node's monotonic clock.
+ * For receipts from before a restart, the monotonic time is only an estimate.
+ */
 export interface MadeBy {
   readonly atMs: number;
   readonly madeByMs: number;
@@ -11,12 +17,15 @@ export interface MadeBy {
 export class Page implements MadeBy {
   readonly atMs: number;
   readonly madeByMs: number;
-  /** The number behind its last entry in the index. */
+  /** The index numbers all receipts consecutively. This is the number that follows this page's last receipt. */
   end = 0;
-  /** A merge has copied its receipts to other pages, so its record may be gone without a loss. */
+  /**
+   * Set when a compaction has copied this page's receipts to other pages. If the page's record is missing after that,
+   * nothing is lost.
+   */
   isMoved = false;
 
-  /** Its fingerprints are at least `low`, and below `high`. */
+  /** The fingerprints (hashes) of all receipts in the page are at least `low`, and below `high`. */
   constructor(
     readonly number: number,
     readonly partition: number,
@@ -31,15 +40,23 @@ export class Page implements MadeBy {
 }
 
 export interface PageBudget {
-  /** Pages that no retry needs any more stay while all indexed pages together are no larger than this. */
+  /**
+   * Pages that are too old for any retry are still kept, as long as all indexed pages together take no more than this.
+   */
   readonly lastingBytes: number;
   readonly indexBytes: number;
   readonly cacheBytes: number;
 }
 
-/** What a page takes in memory beside its fingerprints, here and in the store's index; and again if it is cached. */
+/**
+ * The memory for one page apart from its receipts' index entries: its object here, and its entry in the storage
+ * engine's index. A cached page costs this much again.
+ */
 export const PAGE_OVERHEAD_BYTES = 160;
-/** A journal at a budget moves or gives up several pages at once. */
+/**
+ * When the journal exceeds a budget, it shrinks to this fraction of it. So it archives or deletes several pages at
+ * once, and not one after each write.
+ */
 export const SHARE_KEPT = 63 / 64;
 const NONE: readonly Page[] = [];
 
@@ -64,7 +81,10 @@ export class Pages {
     this.diskBytes += page.bytes;
   }
 
-  /** The pages that have an entry with this fingerprint. */
+  /**
+   * The indexed pages of this partition that have a receipt with this fingerprint (a hash of its key and idempotency
+   * key).
+   */
   with(partition: number, fingerprint: number): readonly Page[] {
     const entries = this.#index.find(fingerprint);
     if (entries.length === 0) return NONE;
@@ -85,7 +105,7 @@ export class Pages {
     this.#cachedBytes += PAGE_OVERHEAD_BYTES + entries.length;
   }
 
-  /** Takes out the oldest pages, for which the index has no room. */
+  /** If the index exceeds its memory budget, removes the oldest pages from it, and returns them. */
   shed(): readonly Page[] {
     const exceeds = (share: number, taken: number): boolean =>
       this.#index.size * BYTES_PER_FINGERPRINT + (this.all.length - taken) * PAGE_OVERHEAD_BYTES >
@@ -93,7 +113,10 @@ export class Pages {
     return exceeds(1, 0) ? this.takeWhile((_, taken) => exceeds(SHARE_KEPT, taken)) : NONE;
   }
 
-  /** Takes out the oldest pages. `goes` sees the sizes without those that were taken before. */
+  /**
+   * Removes the oldest pages from the index as long as `goes` returns true, and returns them. When `goes` is called,
+   * `diskBytes` and the index's size already exclude the `taken` pages before it.
+   */
   takeWhile(goes: (page: Page, taken: number) => boolean): readonly Page[] {
     let taken = 0;
     for (const page of this.all) {

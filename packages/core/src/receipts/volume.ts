@@ -1,7 +1,7 @@
 /**
- * The journal's receipts of one kind. A receipt is written to a small record, a slot, in the batch that takes it out of its
- * key's state. When a partition's slots fill a page, that is written, and the slots are used again. A crash in between
- * leaves some receipts twice, which does no harm.
+ * Stores the journal's receipts of one kind. A receipt is first written to a small record, a *slot*, in the same
+ * storage batch that removes it from its key's state. When a partition's slots add up to a *page*, they are rewritten
+ * as one record, and the slots are reused. A crash in between leaves some receipts on disk twice, which does no harm.
  */
 import type { KeyId } from "../base/key-id.js";
 import { limits } from "../base/limits.js";
@@ -20,13 +20,16 @@ export interface VolumeOptions {
   readonly clock: Pick<Clock, "wallMs" | "monotonicMs">;
   readonly budget: PageBudget;
   readonly pageBytes: number;
-  /** Called when it has a further page, and when its horizon has risen. */
+  /** Is called when the volume has written a new page, and when it may have lost receipts. */
   readonly onChange: () => void;
 }
 
 type Key = Pick<KeyId, "partition" | "hash">;
 
-/** As the time from which a search wants receipts: it leaves out the archive, and so seldom reads from the disk. */
+/**
+ * Pass this as `sinceMs` to search only the receipts that are indexed in memory. That skips the archive of older pages,
+ * and so seldom reads from the disk.
+ */
 export const ONLY_INDEXED = Infinity;
 
 const NONE: readonly never[] = [];
@@ -40,7 +43,7 @@ export class Volume {
   readonly #options: VolumeOptions;
   readonly #open = new Map<number, OpenPage>();
   readonly #freeSlots: number[] = [];
-  /** Records that are given up, and still on disk. */
+  /** The numbers of the records that are no longer needed, and are waiting to be deleted from the disk. */
   #surplus: number[] = [];
   #horizon: MadeBy | undefined;
   #isHorizonStored = true;
@@ -62,7 +65,9 @@ export class Volume {
     return this.pages.diskBytes + this.archive.diskBytes;
   }
 
-  /** Receipts that were made until then may be lost. Undefined if it has lost none that a retry may still need. */
+  /**
+   * The time up to which this volume may have lost receipts. Undefined if it has lost none that a retry may still need.
+   */
   get horizon(): MadeBy | undefined {
     return this.#horizon;
   }
@@ -71,15 +76,19 @@ export class Volume {
     return this.pages.memoryBytes + this.archive.memoryBytes + this.openBytes;
   }
 
-  /** Of the receipts that lie in slots. They are on disk too, outside the budget. */
+  /**
+   * The size of the receipts that do not fill a page yet. They are in memory and also on disk, where they do not count
+   * against the budget.
+   */
   get openBytes(): number {
     return [...this.#open.values()].reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Takes a record that the start has read. */
+  /** Adds one record that was read from the disk at startup. Call `endLoad` after the last one. */
   load({ number, form, partition, atMs, entries }: JournalRecord): void {
     const { clock, budget } = this.#options;
-    // The machine's clock may be wrong at a start. It is believed only where the newest pages stay in any case.
+    // The wall clock may be wrong at startup, and could make recent receipts look expired. So it is trusted only for a
+    // kind of receipt whose newest pages are kept regardless of their age. Others count as made just now.
     const madeByMs = clock.monotonicMs() - (budget.lastingBytes > 0 ? Math.max(0, clock.wallMs() - atMs) : 0);
     const fingerprints = fingerprintsIn(this.kind, entries);
     if (form !== "horizon") this.#openPage(partition).changes++;
@@ -102,7 +111,10 @@ export class Volume {
     this.#loaded = [];
   }
 
-  /** False is certain, except for the archive. It reads nothing, so every write can ask. */
+  /**
+   * Whether the volume may have a receipt for this key and this write's `id`. False is certain, except that archived
+   * pages are not considered. This reads nothing from the disk, so every write can afford it.
+   */
   mayHave({ partition, hash }: Key, id: Uint8Array): boolean {
     const fingerprint = fingerprintOf(this.kind, hash, id);
     return (
@@ -110,7 +122,10 @@ export class Volume {
     );
   }
 
-  /** The key's receipts with this id, as far as they are in memory. `onUnread` hears of indexed pages that may have more. */
+  /**
+   * The receipts for this key and this write's `id` that are available in memory. `onUnread` is called for each indexed
+   * page that may have more, but would have to be read from the disk.
+   */
   atHand(key: Key, id: Uint8Array, onUnread?: (page: Page) => void): readonly Uint8Array[] {
     if (!this.mayHave(key, id)) return NONE;
     const searched = this.chunksOf(key.partition).map(({ entries }) => entries);
@@ -122,12 +137,19 @@ export class Volume {
     return searched.flatMap((entries) => receiptsIn(this.kind, entries, key.hash, id));
   }
 
-  /** The archived pages that may have such a receipt from `sinceMs` or later, on the monotonic clock. */
+  /**
+   * The archived pages that may have a receipt for this key and this write's `id`, made at `sinceMs` or later on the
+   * monotonic clock.
+   */
   archived({ partition, hash }: Key, id: Uint8Array, sinceMs: number): readonly Page[] {
     return this.archive.with(partition, fingerprintOf(this.kind, hash, id), sinceMs);
   }
 
-  /** All of them, at least from `sinceMs` on. Look at the horizon afterwards: a page may turn out to be damaged. */
+  /**
+   * Finds the receipts for this key and this write's `id`, reading from the disk if necessary. Archived receipts from
+   * before `sinceMs` may be left out. Check {@link horizon} afterwards, and not before: the search may find that a page
+   * is damaged, and its receipts lost.
+   */
   find(key: Key, id: Uint8Array, done: (receipts: readonly Uint8Array[]) => void, sinceMs = -Infinity): void {
     const unread: Page[] = [];
     const found = [...this.atHand(key, id, (page) => unread.push(page))];
@@ -144,7 +166,10 @@ export class Volume {
     );
   }
 
-  /** Undefined if a merge has moved its receipts meanwhile. A page that cannot be read has no entries, and raises the horizon. */
+  /**
+   * Reads a page's receipts. `done` gets undefined if a compaction has moved them to other pages in the meantime. If
+   * the page is damaged, `done` gets no receipts, and the loss is noted in {@link horizon}.
+   */
   read(page: Page, done: (entries: Uint8Array | undefined) => void): void {
     const cached = this.pages.cached(page.number);
     if (cached !== undefined) return done(cached);
@@ -159,17 +184,26 @@ export class Volume {
     return [...this.archive.of(partition), ...this.pages.all.filter((page) => page.partition === partition)];
   }
 
-  /** The partition's receipts that are in no page yet; valid until the next change. */
+  /**
+   * The partition's newest receipts, which are not in a page yet. The bytes are valid only until the partition's
+   * receipts next change.
+   */
   chunksOf(partition: number): readonly Chunk[] {
     return this.#open.get(partition)?.chunks ?? NONE;
   }
 
-  /** Rises when the partition gets receipts; 0 if it has had none since the start. */
+  /**
+   * A counter that rises whenever the partition gets receipts. It is 0 if the partition had none at startup, and has
+   * got none since.
+   */
   changesIn(partition: number): number {
     return this.#open.get(partition)?.changes ?? 0;
   }
 
-  /** `made`: for receipts that another member has kept until now. */
+  /**
+   * Prepares a write of these receipts, which the caller must apply (see {@link Addition}). `made` is their time. It
+   * needs to be given only for receipts that are copied from another node.
+   */
   add(partition: number, added: readonly JournalEntry[], made: MadeBy = this.#now()): Addition {
     const { kind, records, pageBytes } = this.#options;
     const { atMs, madeByMs } = made;
@@ -177,7 +211,8 @@ export class Volume {
     const isPage = bytes >= pageBytes;
     const number = (isPage ? undefined : this.#freeSlots.pop()) ?? records.newNumber();
     const write = records.write({ number, form: isPage ? "page" : "slot", kind, partition, atMs, entries: added });
-    // A record ends with its entries. Those of a page go into the cache, where they must not keep a shared buffer alive.
+    // The encoded record ends with its receipts, so they are taken from there. Those of a page are copied, because they
+    // go into the cache, where they would keep a large shared buffer alive.
     const value = write.value as Uint8Array;
     const entries = isPage ? value.slice(-bytes) : value.subarray(value.length - bytes);
     const fingerprints = added.map(({ keyHash, receipt }) => fingerprintOf(kind, keyHash, receipt));
@@ -185,14 +220,20 @@ export class Volume {
     return new Addition(this.#openPage(partition), number, isPage ? NONE : undefined, write, chunk, this.#settled);
   }
 
-  /** Receipts may be lost that were made until then. Batches that are applied after this call are durable after the horizon. */
+  /**
+   * Records that receipts made up to the time `made` may have been lost, by advancing the horizon. It is written to
+   * disk at once, so any storage batch that is applied after this call becomes durable after it.
+   */
   lose(made: MadeBy = this.#now()): void {
     this.#raise(made);
     this.#store();
     this.#options.onChange();
   }
 
-  /** Gives up its oldest pages until the others have at most `bytes`. Returns whether a retry may have needed one. */
+  /**
+   * Deletes the oldest pages, until the volume takes at most `bytes` on disk. Returns whether one of them was recent
+   * enough that a retry may still need it.
+   */
   shrinkTo(bytes: number): boolean {
     const gone = [...this.pages.takeWhile((page) => this.#isOld(page) && this.diskBytes > bytes)];
     for (const page of this.archive.all.sort((a, b) => a.madeByMs - b.madeByMs)) {
@@ -205,7 +246,10 @@ export class Volume {
     return !all.every(this.#isOld);
   }
 
-  /** Gives up the pages that no retry needs any more. `isAll`: also those that would stay for late second dots. */
+  /**
+   * Deletes the pages that are too old for any retry. Some are normally kept anyway, to recognize a duplicate write
+   * that a replica brings after a long outage. With `isAll`, those are deleted too.
+   */
   dropOld(isAll: boolean): void {
     const lastingBytes = isAll ? 0 : this.#options.budget.lastingBytes;
     const archived = this.archive.all.filter(this.#isOld);
@@ -216,7 +260,10 @@ export class Volume {
     );
   }
 
-  /** Gives up what is too old, and the slots that are not in use: they still hold their last receipts. */
+  /**
+   * Periodic cleanup. It deletes the pages that are too old, and the slots (small records) that are free for reuse,
+   * which still have their last receipts on disk.
+   */
   tidy(): void {
     if (this.#options.budget.lastingBytes === 0)
       for (const open of this.#open.values()) if (open.bytes > 0) this.#close(open);
@@ -236,7 +283,7 @@ export class Volume {
     this.#discard(pages.filter(this.#isOld));
   }
 
-  /** Writes the entries of the slots as one page. */
+  /** Rewrites the receipts that a partition has collected in small records (slots) as one page. */
   #close(open: OpenPage): void {
     const { kind, records } = this.#options;
     const { chunk, slots } = open.take();
@@ -279,7 +326,11 @@ export class Volume {
     this.#isHorizonStored = false;
   }
 
-  /** The horizon is written with the removals that have raised it. What the disk refuses is tried again by {@link tidy}. */
+  /**
+   * Deletes the records that are no longer needed, and saves the horizon (the time up to which receipts may be lost).
+   * Both go into one batch, so receipts never disappear without the horizon showing it. If the batch fails,
+   * {@link tidy} tries again.
+   */
   #store(): void {
     const { kind, records } = this.#options;
     const removed = this.#surplus.splice(0, REMOVALS_AT_ONCE);
@@ -299,7 +350,10 @@ export class Volume {
     });
   }
 
-  /** By the monotonic clock, so that a wrong time ends no receipt. */
+  /**
+   * Whether receipts from this time are too old for any retry. This uses the monotonic clock, so that a jump of the
+   * wall clock cannot expire receipts early.
+   */
   readonly #isOld = ({ madeByMs }: MadeBy): boolean =>
     this.#options.clock.monotonicMs() - madeByMs > limits.receiptLifeMs;
 

@@ -1,10 +1,10 @@
 /**
- * Bounds the work of comparing versions, in the console and at a terminal. The time of a diff grows with the length of the texts times the number of
- * their differences, so all comparisons of one conflict share a budget. When it is used up, what lies between the first and the last difference counts as
- * one.
+ * Diffs conflicting versions for display in the console or at a terminal, within a budget of work. The time of a diff
+ * grows with the length of the texts times the number of their differences, so all comparisons of one conflict share
+ * one budget. Once it is used up, everything between the first and the last difference is shown as one changed piece.
  */
 
-/** As the `diff` package gives it. */
+/** One piece of a diff, in the form that the npm package `diff` returns. */
 export interface Change {
   readonly value: string;
   readonly added: boolean;
@@ -13,7 +13,10 @@ export interface Change {
 }
 export type Diff = (old: string, now: string, bounds: { maxEditLength: number }) => readonly Change[] | undefined;
 
-/** A piece of a text. One that differs is empty where only the other text has something. */
+/**
+ * A piece of a text, for highlighting its differences from another text. A piece with `differs` and an empty `text`
+ * marks a position where only the other text has something.
+ */
 export interface TextPart {
   readonly text: string;
   readonly differs: boolean;
@@ -21,7 +24,10 @@ export interface TextPart {
 
 const STEPS = 100_000_000;
 const EDITS_MAX = 1_000;
-/** What each pair of differences costs, and each piece that a text is split into, in steps. */
+/**
+ * The estimated cost of a diff, in the steps of the budget. `PAIR_STEPS` is for each pair of differences, because the
+ * algorithm is quadratic in their number. `SPLIT_STEPS` is for each word or line into which the texts are split.
+ */
 const PAIR_STEPS = 20;
 const SPLIT_STEPS = 20;
 
@@ -30,7 +36,10 @@ export class Comparer {
 
   constructor(readonly diffWords: Diff) {}
 
-  /** `text` in pieces, of which those differ that `beside` lacks. */
+  /**
+   * Splits `text` into pieces for highlighting. The pieces that the other text, `beside`, lacks are marked with
+   * `differs`.
+   */
   parts(text: string, beside: string): readonly TextPart[] {
     if (text === beside) return [{ text, differs: false }];
     const [head, tail] = equalEnds(text, beside);
@@ -46,9 +55,12 @@ export class Comparer {
     ];
   }
 
-  /** `pieces`: into how many `diff` splits both texts, at most. */
+  /**
+   * Runs `diff` on the two texts, with as much effort as the remaining budget allows. If that is not enough, it reports
+   * all of `old` as replaced by all of `now`. `pieces` is an upper bound on the number of words or lines in both texts.
+   */
   changes(diff: Diff, old: string, now: string, pieces: number): readonly Change[] {
-    // Half of what is left, so that later comparisons get their share.
+    // Spend at most half of the remaining budget, so that later comparisons get some too.
     const affordable = Math.floor((this.#steps / 2 - pieces * SPLIT_STEPS) / (pieces + EDITS_MAX * PAIR_STEPS));
     const bound = Math.min(EDITS_MAX, affordable);
     const found = bound > 0 ? diff(old, now, { maxEditLength: bound }) : undefined;
@@ -67,7 +79,10 @@ export class Comparer {
 const WORD_CHARS_MAX = 30;
 const OF_WORD = /[\p{L}\p{N}\p{M}]/u;
 
-/** How many characters are equal at the beginning and at the end, without a part of a word or half a surrogate pair. */
+/**
+ * The lengths of the common prefix and the common suffix of two texts. Both are shortened so that they do not split a
+ * word or a surrogate pair.
+ */
 function equalEnds(a: string, b: string): [head: number, tail: number] {
   const shorter = Math.min(a.length, b.length);
   let head = 0;

@@ -1,12 +1,12 @@
 /** Changes the white space of JSON, and nothing else. */
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s"[\]{},:]+/g;
-/** Deeper levels are not indented further, or the file would grow with the square of the depth. */
+/** Deeper levels are not indented further. Otherwise the size of the text would grow with the square of its depth. */
 const INDENTS_MAX = 40;
 
 /**
- * Well-formed JSON with other white space: on one line if `indent` is empty. Unlike parsing and printing, this keeps
- * digits, escapes and the order of fields.
+ * Reformats well-formed JSON with this indentation, or on one line if `indent` is empty. Unlike parsing and printing,
+ * this keeps the spelling of numbers and escapes, and the order of fields.
  */
 export function laidOut(json: string, indent: string): string {
   let depth = 0;
@@ -21,12 +21,15 @@ export function laidOut(json: string, indent: string): string {
   return (json.match(JSON_TOKEN) ?? []).map(spaced).join("");
 }
 
-/** Well-formed JSON with the indentation and the last line break of `like`. */
+/**
+ * Reformats well-formed JSON with the indentation of the JSON text `like`. The result ends with a line break if `like`
+ * does.
+ */
 export function layOutLike(json: string, like: string): string {
   return `${laidOut(json, indentOf(like) ?? "")}${/[\r\n]$/.test(like) ? "\n" : ""}`;
 }
 
-/** Undefined if the JSON is not indented. */
+/** The white space by which this JSON text indents one level. Undefined if it is not indented. */
 export function indentOf(json: string): string | undefined {
   return /^\s*[{[](?:\r\n|\r|\n)([ \t]+)/.exec(json)?.[1];
 }

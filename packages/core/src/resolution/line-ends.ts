@@ -1,4 +1,7 @@
-/** A text area or a JSON printer gives line feeds only. This gives a changed text the line ends of its original back. */
+/**
+ * A browser's text area and a JSON printer end all lines with LF. These functions restore the line endings of the
+ * original text after such an edit.
+ */
 
 const BYTE_ORDER_MARK = "\uFEFF";
 const LINE_END = /\r\n|\r|\n/g;
@@ -9,8 +12,9 @@ export function withPlainLineEnds(text: string): string {
 }
 
 /**
- * `changed` with the byte order mark and the line ends of `original`. Where those are mixed, an unchanged line keeps its
- * end, a changed one gets that of the line in whose place it stands, and a new one that of the line before it.
+ * Gives the edited text `changed` the byte order mark and the line endings of `original`. If the original mixes
+ * different endings, an unchanged line keeps its own, a changed line gets that of the line it replaces, and a new line
+ * gets that of the line before it.
  */
 export function withLineEndsOf(original: string, changed: string): string {
   const mark = original.startsWith(BYTE_ORDER_MARK) || changed.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : "";
@@ -19,7 +23,8 @@ export function withLineEndsOf(original: string, changed: string): string {
   const places = placesIn(withPlainLineEnds(original).split("\n"), lines);
   let end = ends[0] ?? "\n";
   const ended = lines.map((line, at) => {
-    // A carriage return and the line feed of an empty line after it would read as one line end.
+    // If a line ends with CR, and the next is empty and ends with LF, the two would be read as one CRLF. So the empty
+    // line gets a CRLF of its own.
     const own = ends[places[at] ?? -1] ?? end;
     end = end === "\r" && line === "" && own === "\n" ? "\r\n" : own;
     return at === lines.length - 1 ? line : line + end;
@@ -27,12 +32,21 @@ export function withLineEndsOf(original: string, changed: string): string {
   return mark + ended.join("");
 }
 
-/** How many lines must follow each other in both texts to show where these are in step again. */
+/**
+ * After a difference, how many consecutive lines must match to show that two texts are aligned again. A match of three
+ * lines is searched first, and then a match of one.
+ */
 const IN_STEP = [3, 1];
-/** How far that place is searched, so that the time grows only with the length of the texts. */
+/**
+ * How many lines ahead to search for the point at which two texts match again. This limit keeps the time linear in
+ * their length.
+ */
 const LOOK_AHEAD = 200;
 
-/** For each of `lines`, the line of `original` that it stems from; undefined for a new one. */
+/**
+ * For each of the edited `lines`, the index of the line in `original` that it equals or replaces. Undefined for a new
+ * line.
+ */
 function placesIn(original: readonly string[], lines: readonly string[]): (number | undefined)[] {
   const places = new Array<number | undefined>(lines.length);
   let oldEnd = original.length;
@@ -53,7 +67,11 @@ function placesIn(original: readonly string[], lines: readonly string[]): (numbe
   return places;
 }
 
-/** How many lines were removed (above 0) or added (below 0) here; 0 if the line was changed. */
+/**
+ * Classifies a difference between line `old` of the original text and line `at` of the edited one. A positive result is
+ * the number of lines that were removed here, a negative one the number that were added, and 0 means that the line was
+ * changed.
+ */
 function shiftAt(old: number, at: number, agree: (old: number, at: number, count: number) => boolean): number {
   for (const count of IN_STEP) {
     for (let by = 1; by <= LOOK_AHEAD; by++) {

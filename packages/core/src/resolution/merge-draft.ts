@@ -1,6 +1,7 @@
 /**
- * The text that a person edits, in the console or at a terminal: the result of a merge, in which each open question is marked as Git marks a conflict.
- * It has line feeds only; the result gets the line ends of a version back.
+ * The text that a person edits to resolve conflicts, in the console or at a terminal. It is the merged value, with
+ * Git's conflict markers around each unresolved part. Its lines end with LF, and the saved result gets the original
+ * line endings back.
  */
 import { indentOf, laidOut } from "./json-layout.js";
 import { jsonProblem, STRING_OR_NUMBER } from "../base/json-text.js";
@@ -15,7 +16,8 @@ interface Version {
 }
 
 export function draftOf(merge: MergeView, picks: Picks, versions: readonly Version[]): string {
-  // An order that is still open stays as it is, and the person can move the elements.
+  // A conflict about the order of a list gets no markers. The elements are shown in their present order, and the person
+  // can move them.
   const isOpen = (part: Part): boolean => valueOfPart(part, picks) === undefined && part.isOrder !== true;
   const open = rowsOf(merge.root).flatMap(({ part }) => (isOpen(part) ? [part] : []));
   const filled = (valueAt: (part: Part, at: number) => string): string => {
@@ -24,8 +26,8 @@ export function draftOf(merge: MergeView, picks: Picks, versions: readonly Versi
   };
   if (merge.kind === "text") return ended(filled((part) => marked(part, versions, (value) => ended(value ?? ""))));
 
-  // The JSON is laid out with a string in the place of each question. Then the line of that string becomes the marks.
-  // No value can contain that string, because JSON allows no control character in one.
+  // Format the JSON with a placeholder string at each conflict, and then replace the placeholder's line by the conflict
+  // markers. No real value can contain the placeholder, because JSON allows no raw control character in a string.
   const standIn = "\u0001";
   const indent = indentOf(versions[merge.like]?.value ?? "") ?? "  ";
   const text = `${laidOut(
@@ -42,7 +44,7 @@ export function draftOf(merge: MergeView, picks: Picks, versions: readonly Versi
 
 function marked(part: Part, versions: readonly Version[], linesOf: (value: PartValue) => string): string {
   const name = (at: number): string => `${letterOf(at)} ${versions[at]?.origin.writer ?? ""}`.trim();
-  // A version that left the part as it was is no candidate.
+  // If at least two versions are known to have changed the part, show only those.
   const places = [...part.values.keys()].filter((at) => part.changedBy.length < 2 || part.changedBy.includes(at));
   const [first = 0, ...others] = places;
   const last = others.at(-1) ?? first;
@@ -61,7 +63,8 @@ export function draftProblem(saved: string, { kind }: MergeView, versions: reado
   const text = withPlainLineEnds(saved);
   if (text.trim() === "") return "The result is empty";
   const marks = text.match(/^(<{7}|\|{7}|={7}|>{7})( .*)?$/gm) ?? [];
-  // A version may itself contain such a line, and a line of equal signs may be a new heading's.
+  // A line that looks like a conflict marker is harmless if a version has that line itself. So is a line of equal
+  // signs, which may underline a heading.
   const isMark = (mark: string): boolean =>
     mark !== "=======" && !versions.some(({ value }) => withPlainLineEnds(value).split("\n").includes(mark));
   if (marks.some(isMark)) return "The text still contains the conflict markers <<<<<<< and >>>>>>>";
@@ -86,7 +89,10 @@ export function resultOfDraft(saved: string, merge: MergeView, versions: readonl
   return { ok: true, choice: { kind: "edit", from, text: like.endsWith("\n") ? `${result}\n` : result } };
 }
 
-/** A person who keeps the side without the last field leaves a comma behind, in a line that was not marked. */
+/**
+ * Removes trailing commas from invalid JSON. If a person resolves a conflict by deleting an object's last field, the
+ * line before it still ends with a comma, although that line was outside the conflict markers.
+ */
 function withoutLastCommas(json: string): string {
   if (jsonProblem(json) === undefined) return json;
   const stringOrComma = new RegExp(`${STRING_OR_NUMBER.source}|,(?=\\s*[}\\]])`, "g");

@@ -1,64 +1,88 @@
 /**
- * A merge as a person sees it: the parts of a value, who changed each, and which of them are questions. The node makes
- * the view, and the console and the terminal turn a person's picks into the result here. All values are texts, so that
- * no number is rounded on the way.
+ * A merge as it is shown to a person: the parts of a value, who changed each, and which of them are in conflict. The
+ * node builds this view. The console and the command line use this file to turn a person's choices into the resolved
+ * value. All values are kept as text, so that no number is rounded on the way.
  */
 import { layOutLike } from "./json-layout.js";
 import { canonicalJson, isJsonList, parseJson } from "../merging/values/json.js";
 import type { Choice } from "./write-back.js";
 
 /**
+ * The outcome of a merge for one part of a value:
  * - `same`: all versions agree, and no version is known to have changed it.
- * - `merged`: changed without a conflict, and in the result.
- * - `ruled`: a conflict that the path's rule has decided.
- * - `conflict`: changed in different ways. A question.
- * - `unknown`: the versions differ, and do not say which of them changed it. A question.
+ * - `merged`: it was changed without a conflict, and the change is in the result.
+ * - `ruled`: it was in conflict, and the path's merge rule has chosen the result.
+ * - `conflict`: it was changed in different ways. A person must choose.
+ * - `unknown`: the versions differ, and do not say which of them changed it. A person must choose.
  */
 export const partStates = ["same", "merged", "ruled", "conflict", "unknown"] as const;
 export type PartState = (typeof partStates)[number];
 
-/** JSON on one line, or lines of a text with line feeds. Null: the field or the element is not there. */
+/**
+ * The value of one part in one version: JSON on one line, or some lines of a text, ending with LF. Null means that the
+ * field or the element is absent.
+ */
 export type PartValue = string | null;
 
 interface Placed {
-  /** Unique in the view. In JSON it is the path, so it stays the same when another version arrives. */
+  /**
+   * Identifies the part within the view. For a JSON value it is the part's path, so it stays the same when another
+   * version arrives.
+   */
   readonly id: string;
-  /** The name of a field; what identifies an element (`pen`, `id 7`); the lines of a text (`lines 3-5`); empty for the root. */
+  /**
+   * The name to display: a field's name, an element's ID (`pen`, `id 7`), or a range of lines (`lines 3-5`). It is
+   * empty for the whole value.
+   */
   readonly name: string;
   /** For an element of a list: the JSON that identifies it. */
   readonly identity?: string;
-  /** What people call an element: its title, name or text. Unique in its list. */
+  /**
+   * A friendlier name for a list element, taken from its `title`, `name` or `text` field. It is unique within the list.
+   */
   readonly label?: string;
 }
 
 /** A field, an element of a list, or some lines of a text. */
 export interface Part extends Placed {
   readonly state: PartState;
-  /** What stood there before the versions parted. Left out if that is not known, and for `same`. */
+  /** The part's value before the concurrent writes. It is left out if that is not known, and if the state is `same`. */
   readonly ancestor?: PartValue;
-  /** One for each version. Empty for `same`. */
+  /** The part's value in each version. The list is empty if the state is `same`. */
   readonly values: readonly PartValue[];
-  /** The places of the versions that are known to have changed it. */
+  /** The indexes of the versions that are known to have changed this part. */
   readonly changedBy: readonly number[];
-  /** Left out for a question. */
+  /** The part's merged value. It is left out if the part is in conflict, so that a person must choose. */
   readonly result?: PartValue;
-  /** The rule that decided a part which is `ruled`. */
+  /** If the state is `ruled`: the merge rule that chose the result. */
   readonly rule?: string;
-  /** For a question about lists whose elements have no identity: the elements of all, each once. */
+  /** For a conflict between lists without ids: their union, with each element once, to offer as a resolution. */
   readonly joined?: string | undefined;
-  /** It is the `order` of a group. */
+  /** Set if this part stands for the order of a list's elements (see `Group.order`). */
   readonly isOrder?: true;
-  /** For an order: the labels of the elements, by their identities. */
+  /** If this part is the order of a list: the display name of each element, by the element's ID as JSON. */
   readonly labels?: Readonly<Record<string, string>>;
-  /** For a question in JSON: the place of a version with the newest candidate, which a document shows. */
+  /**
+   * For a conflict in JSON: the index of a version with the newest conflicting value, which is the one that readers of
+   * the document get.
+   */
   readonly newest?: number;
-  /** For a question in JSON: when each version's value was set, in milliseconds since the epoch. Null if it is no candidate. */
+  /**
+   * For a conflict in JSON: when each version's value was set, in milliseconds since the epoch. Null for a version
+   * whose value is not among the conflicting ones.
+   */
   readonly setAt?: readonly (number | null)[];
-  /** For a question in JSON: the name of the client that set each of these values, or null. */
+  /** For a conflict in JSON: for each version, the name of the client that set its value, or null. */
   readonly writers?: readonly (string | null)[];
-  /** For a question in JSON, in a linked bucket: the site at which each of these values was set, or null. */
+  /**
+   * For a conflict in JSON, in a bucket with cross-cluster replication: for each version, the site at which its value
+   * was set, or null.
+   */
   readonly sites?: readonly (string | null)[];
-  /** For a question about a timestamp: the path at which the rule `newest` would decide it and its like. */
+  /**
+   * For a conflict about a timestamp field: the path to suggest for a merge rule `newest`, which would resolve this
+   * conflict and those of the same field in other elements.
+   */
   readonly rulePath?: string;
 }
 
@@ -66,29 +90,41 @@ export interface Part extends Placed {
 export interface Group extends Placed {
   readonly of: "object" | "list" | "text";
   readonly parts: readonly (Part | Group)[];
-  /** For a list whose versions disagree about the order. Its values are JSON lists of the elements' identities. */
+  /**
+   * For a list whose versions disagree about the order: that order as a part. Its values are JSON arrays of the
+   * elements' IDs.
+   */
   readonly order?: Part;
 }
 
 export interface MergeView {
   readonly kind: "json" | "text";
-  /** The whole value before the versions parted; null if it is not known, or if the key did not exist. */
+  /** The whole value before the concurrent writes. Null if it is not known, or if the key did not exist. */
   readonly ancestor: string | null;
   readonly root: Part | Group;
   /** The number of parts that are `conflict` or `unknown`. */
   readonly questions: number;
-  /** The place of the version whose layout and line ends the result has. */
+  /** The index of the version whose indentation and line endings the resolved value gets. */
   readonly like: number;
-  /** The values of a question have the undisputed changes of all versions, so taking a version's answers is not taking that version. */
+  /**
+   * Set if the values offered for some conflict are not those of the stored versions, but also include the other
+   * versions' non-conflicting changes. Choosing one version's side everywhere then gives a different result than taking
+   * that version as it is.
+   */
   readonly woven?: true;
 }
 
-/** The place of a version, or a value that the person has typed. */
+/**
+ * A person's choice for one part: the index of the version whose value to take, or a value that the person has typed.
+ */
 export type PartPick = number | { readonly value: PartValue };
-/** By the id of a part. Any part that is not `same` can be picked, also one that is no question. */
+/**
+ * A person's choices, by the `id` of each part. A person may override any part whose state is not `same`, even if it is
+ * not in conflict.
+ */
 export type Picks = ReadonlyMap<string, PartPick>;
 
-/** What people call the version at this place: A, B, …, Z, AA. */
+/** The letter by which the version with this index is displayed: A, B, …, Z, AA. */
 export function letterOf(at: number): string {
   const last = String.fromCharCode(65 + (at % 26));
   return at < 26 ? last : letterOf(Math.floor(at / 26) - 1) + last;
@@ -106,11 +142,14 @@ export function isQuestion({ state }: Part): boolean {
 export interface Row {
   readonly part: Part;
   readonly within: readonly string[];
-  /** The identity of the element whose field it is. */
+  /** If the part is a field of a list element: that element's ID, as JSON. */
   readonly element?: string | undefined;
 }
 
-/** All parts, from top to bottom. The order of a list follows its elements. */
+/**
+ * Flattens the tree into a list of its parts, in the order of display. The part for a list's order comes after the
+ * list's elements.
+ */
 export function rowsOf(root: Part | Group): readonly Row[] {
   const rows: Row[] = [];
   const visit = (node: Part | Group, within: readonly string[], element?: string): void => {
@@ -123,19 +162,25 @@ export function rowsOf(root: Part | Group): readonly Row[] {
   return rows;
 }
 
-/** Such as `todos › Buy milk › due`. */
+/** The display name of a row, including the objects and lists around it, such as `todos › Buy milk › due`. */
 export function nameOfRow({ part, within }: Row, separator = " › "): string {
   return [...within, part.label ?? part.name].join(separator) || "the value";
 }
 
-/** A value of the part for people to read: an order names its elements by their labels. */
+/**
+ * Formats one of a part's values for display. If the part is the order of a list, the elements' IDs are replaced by
+ * their labels. Any other value is returned unchanged.
+ */
 export function labelled<Value extends PartValue | undefined>({ labels }: Part, value: Value): Value | string {
   const parsed = labels && typeof value === "string" ? parseJson(value) : undefined;
   if (!parsed?.ok || !isJsonList(parsed.value)) return value;
   return canonicalJson(parsed.value.map((identity) => labels?.[canonicalJson(identity)] ?? identity));
 }
 
-/** What the result has for a part; undefined for a question without a pick. */
+/**
+ * The value that a part will have in the result: the person's choice if there is one, and otherwise the merged value.
+ * Undefined for a conflict for which nothing is chosen yet.
+ */
 export function valueOfPart(part: Part, picks: Picks): PartValue | undefined {
   const pick = picks.get(part.id);
   if (pick === undefined) return part.result;
@@ -143,8 +188,9 @@ export function valueOfPart(part: Part, picks: Picks): PartValue | undefined {
 }
 
 /**
- * What the picks come to, for `writeBack`; undefined while a question has no pick. Without picks and questions, this is
- * the value that `resolvers.threeWay()` gives. `shown`: the values of the versions.
+ * Turns a person's choices for the parts into the resolution of the whole key, to pass to `writeBack`. Undefined while
+ * some conflict has no choice. If there are neither conflicts nor choices, the value is the one that
+ * `resolvers.threeWay()` gives. `shown` has the values of the versions.
  */
 export function choiceOfPicks(
   { kind, root, like, woven }: MergeView,
@@ -153,7 +199,8 @@ export function choiceOfPicks(
 ): Choice | undefined {
   const parts = rowsOf(root).flatMap(({ part }) => (part.state === "same" ? [] : [part]));
   if (parts.some((part) => valueOfPart(part, picks) === undefined)) return undefined;
-  // A person who has picked one version everywhere has taken it, with its type and its expiry.
+  // If the person has chosen the same version for every part, take that version unchanged, with its content type and
+  // its expiry.
   const [first] = picks.values();
   const isAllOf = (at: number): boolean => parts.every((part) => valueOfPart(part, picks) === part.values[at]);
   if (typeof first === "number" && woven !== true && isAllOf(first)) return { kind: "take", from: first };
@@ -162,12 +209,19 @@ export function choiceOfPicks(
   return { kind: "merge", from: like, text: layOutLike(text, shown[like]?.value ?? "") };
 }
 
-/** That version's answer to each question. To take a carried version whole would lose the last write, which only one has. */
+/**
+ * Choices that resolve every conflict in favor of this version. This is used instead of taking the whole version if a
+ * later write has kept the conflicts open: only one of the stored versions has that write's changes, so taking another
+ * would lose them.
+ */
 export function answersOf({ root }: MergeView, version: number): Picks {
   return new Map(rowsOf(root).flatMap(({ part }) => (isQuestion(part) ? [[part.id, version]] : [])));
 }
 
-/** Versions as they are named in a view. The writer and the site of a carried version need not have set its candidates. */
+/**
+ * The versions as a view should label them. If a later write has stored the conflicting values again (`carried`), the
+ * versions' writer and site are those of that write. They are removed, because they need not have set those values.
+ */
 export function namedVersions<Version extends { readonly origin: { readonly writer?: string } }>({
   siblings,
   carried,
@@ -180,7 +234,10 @@ export function namedVersions<Version extends { readonly origin: { readonly writ
     : siblings;
 }
 
-/** Who stands for a version: the writers who set its conflicting values, or else its own writer, unless that has only carried them. */
+/**
+ * The writers' names to display for a version: the clients that set its conflicting values (`setBy`), if known.
+ * Otherwise it is the version's own writer, unless that has only stored the values again (`isCarried`).
+ */
 export function nameOfVersion(
   { setBy = [], origin }: { readonly setBy?: readonly string[]; readonly origin: { readonly writer?: string } },
   isCarried = false,
@@ -188,7 +245,10 @@ export function nameOfVersion(
   return setBy.length > 0 ? setBy.join(", ") : isCarried ? undefined : origin.writer;
 }
 
-/** The value of a part or a group, without layout. Questions without a pick are left out. */
+/**
+ * Builds the resulting text of a part or a group from the person's choices, without indentation. Conflicts for which
+ * nothing is chosen are left out.
+ */
 export function assembled(node: Part | Group, picks: Picks): PartValue {
   if (!isGroup(node)) return valueOfPart(node, picks) ?? null;
   const texts = ordered(node, picks).flatMap((part) => {
@@ -200,7 +260,10 @@ export function assembled(node: Part | Group, picks: Picks): PartValue {
   return node.of === "object" ? `{${texts.join(",")}}` : `[${texts.join(",")}]`;
 }
 
-/** Elements that the picked order does not name follow their predecessors. */
+/**
+ * A group's parts in the order that the person has chosen, if any. An element that the chosen order does not mention
+ * stays after its predecessor.
+ */
 function ordered({ parts, order }: Group, picks: Picks): readonly (Part | Group)[] {
   const picked = parseJson((order !== undefined && picks.has(order.id) && valueOfPart(order, picks)) || "null");
   if (!picked.ok || !isJsonList(picked.value)) return parts;

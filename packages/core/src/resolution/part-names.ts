@@ -5,7 +5,10 @@ import type { OpenPath } from "../merging/types.js";
 
 const NAMING_FIELDS = ["title", "name", "text"];
 const LABEL_CHARS_MAX = 60;
-/** The name of a member in an object that is used as a collection: a number, a UUID, or a similar id. */
+/**
+ * Matches a member name that looks like a generated ID: a number, a UUID, or similar. An object with such members is
+ * treated as a collection of elements.
+ */
 const GENERATED = /^(\d+|(?=(\D*\d){3})[\w-]{16,64})$/;
 const TIME_NAME = /[a-z]At$|(^|[_-])(at|ts)$|([uU]pdated|[mM]odified|[sS]een|[tT]imestamp|mtime)(_on|On)?$/;
 const ISO_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d/;
@@ -14,7 +17,11 @@ function isElement(step: PathStep): boolean {
   return typeof step !== "string" || (step.length <= 64 && GENERATED.test(step));
 }
 
-/** The labels of a group's children. Equal ones get a number. `values`: the result's first. */
+/**
+ * A display name for each child that is an element of a collection, from its `title`, `name` or `text` field. Duplicate
+ * names get a number. `values` has the child's values, with the merged one first, and the first that has such a field
+ * is used.
+ */
 export function labelsOf(
   children: readonly { readonly step: PathStep; readonly values: readonly (Json | undefined)[] }[],
 ): (string | undefined)[] {
@@ -34,14 +41,20 @@ export function titleOf(element: Json | undefined): string | undefined {
   return texts.map(onOneLine).find(Boolean);
 }
 
-/** Marks that change the direction of text would turn the label's neighbours round, too. */
+/**
+ * Makes a short label of one line from a text. It also removes the Unicode characters that change the direction of
+ * writing, because they would reverse the text next to the label too.
+ */
 function onOneLine(text: string): string {
   const plain = text.slice(0, 8 * LABEL_CHARS_MAX).replace(/[\s\p{Cc}\p{Bidi_Control}]+/gu, " ");
   const letters = Array.from(plain.trim());
   return letters.length > LABEL_CHARS_MAX ? `${letters.slice(0, LABEL_CHARS_MAX - 1).join("")}…` : letters.join("");
 }
 
-/** If the question is about a timestamp, the path of a rule for it in every element. No rule decides what is `unknown`. */
+/**
+ * If the conflict is about a timestamp field, returns the path for a merge rule that covers this field in every element
+ * of its collection. A conflict of the kind `unknown` gets none, because no rule applies to those.
+ */
 export function timestampPath({ steps, kind, candidates }: OpenPath): string | undefined {
   const name = steps.at(-1);
   if (kind !== "conflict" || typeof name !== "string" || isElement(name) || steps.includes("*")) return undefined;

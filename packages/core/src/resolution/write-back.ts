@@ -1,11 +1,11 @@
 /**
- * What a decision about a key writes: the bytes, the content type and the expiry (SPEC, I237). The rules, the command
- * line, its dialog and the console all ask here. They pass the versions that they showed, because the node may no
- * longer have those when the decision arrives.
+ * Computes what to write when a conflict is resolved: the bytes, the content type and the expiry (SPEC, I237).
+ * Automatic rules, the command line, its interactive dialog and the console all use this. They pass the versions that
+ * they showed, because the node may no longer have those when the resolution arrives.
  */
 import { withLineEndsOf, withPlainLineEnds } from "./line-ends.js";
 
-/** Bytes as the JSON documents of the HTTP API carry them. */
+/** A value's bytes as a string, in the form that the JSON bodies of the HTTP API use. */
 export interface EncodedValue {
   readonly value: string;
   readonly encoding: "utf8" | "base64";
@@ -13,25 +13,33 @@ export interface EncodedValue {
 
 export interface ShownVersion extends EncodedValue {
   readonly contentType: string;
-  /** Milliseconds since the epoch; undefined if the version stays. */
+  /** When the version expires, in milliseconds since the epoch. Undefined if it never does. */
   readonly expires?: number | undefined;
   readonly deleted?: boolean;
 }
 
-/** `from` is the place of a version among those that were shown. */
+/**
+ * How a person or a rule has resolved a key's conflict. `from` is the index of a version among those that were shown.
+ */
 export type Choice =
-  /** That version as it is. */
+  /** Keep the version `from` unchanged. */
   | { readonly kind: "take"; readonly from: number }
-  /** A text from an editor that began with that version. Editors don't keep line ends. */
+  /**
+   * Store a text that a person has edited, starting from the version `from`. An editor does not preserve line endings,
+   * so they are restored from that version.
+   */
   | { readonly kind: "edit"; readonly from: number; readonly text: string }
-  /** JSON that was made of all versions, and is laid out as that one. */
+  /** Store JSON that was merged from all versions, with the layout and line endings of the version `from`. */
   | { readonly kind: "merge"; readonly from: number; readonly text: string }
-  /** Exactly these bytes. */
+  /** Store exactly these bytes. */
   | ({ readonly kind: "value" } & EncodedValue);
 
 export interface WrittenValue extends EncodedValue {
   readonly contentType: string;
-  /** Milliseconds since the epoch; null: never. Left out for a key's first value, which gets the TTL of its bucket. */
+  /**
+   * When the value expires, in milliseconds since the epoch, or null for never. It is left out if the key had no value
+   * before, so that the bucket's TTL applies.
+   */
   readonly expires?: number | null;
 }
 
@@ -58,7 +66,10 @@ export function writeBack(shown: readonly ShownVersion[], choice: Choice): Write
   return same === undefined ? made(text, values, from?.contentType ?? TEXT) : made(same, [same], same.contentType);
 }
 
-/** The document as programs read it, of a conflict that has a delete and several values. */
+/**
+ * For a conflict between a delete and several values: the choice that keeps the merged document, as applications read
+ * it. Undefined if `reading` is not a document.
+ */
 export function choiceOfDocument(reading?: {
   readonly value?: string;
   readonly isDocument: boolean;
@@ -69,7 +80,10 @@ export function choiceOfDocument(reading?: {
 
 const TEXT = "text/plain; charset=utf-8";
 
-/** A value that comes from `sources`: it has the type that they share, or else `otherType`. */
+/**
+ * Completes a value that was made from the versions `sources`. It gets their content type if they all have the same,
+ * and otherwise `otherType`. It expires when the last of them would have.
+ */
 function made({ value, encoding }: EncodedValue, sources: readonly ShownVersion[], otherType: string): WrittenValue {
   const [first] = sources;
   if (first === undefined) return { value, encoding, contentType: otherType };
@@ -78,7 +92,10 @@ function made({ value, encoding }: EncodedValue, sources: readonly ShownVersion[
   return { value, encoding, contentType, expires: lastExpiry(sources) ?? null };
 }
 
-/** When a value that was made of these versions expires: with the last of them. Undefined if one of them stays. */
+/**
+ * The expiry of a value that was made from these versions: the latest of theirs. Undefined if one of them never
+ * expires.
+ */
 export function lastExpiry(versions: readonly Pick<ShownVersion, "expires">[]): number | undefined {
   const last = Math.max(...versions.map(({ expires }) => expires ?? Infinity));
   return Number.isFinite(last) ? last : undefined;

@@ -1,6 +1,7 @@
 /**
- * A register's outbox: the changes of its value that may not be in their stream yet. It is part of the state, so a change
- * and its record are chosen together (I477). docs/formats/stream.md has the bytes.
+ * A register's outbox holds the changes of its value that may not have been published to its change stream yet. The
+ * outbox is part of the register's state, so a change and its stream record are committed together (I477).
+ * docs/formats/stream.md has the bytes.
  */
 import type { Reader, Writer } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -8,22 +9,23 @@ import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.
 
 export interface Change {
   readonly shard: string;
-  /** The version that the change has made. */
+  /** The version that the register got by this change. */
   readonly version: Ballot;
   /**
-   * A length that the shard had before the change was first sent, so that only later pages can have it.
-   * Undefined until a proposer knows one; so long the change is not sent.
+   * A length, in pages, that the stream's shard had before this change was first sent to it. The change can only be in
+   * later pages, so the search for a duplicate starts there. It is undefined until a proposer knows such a length, and
+   * the change is not sent before that.
    */
   readonly floor: number | undefined;
   readonly record: Uint8Array;
 }
 
-/** The oldest change first. */
+/** The changes of a register that are waiting to be published to its stream, the oldest first. */
 export type Outbox = readonly Change[];
 
 export const NO_CHANGES: Outbox = [];
 
-/** A shard has the register's changes up to this version. */
+/** Says that a stream's shard has received all of a register's changes up to and including the version `upTo`. */
 export interface Published {
   readonly shard: string;
   readonly upTo: Ballot;
@@ -34,13 +36,19 @@ export function isFull(outbox: Outbox): boolean {
   return outbox.length >= limits.outboxChangesMax || bytes >= limits.outboxBytesMax;
 }
 
-/** The same outbox if nothing is removed. */
+/**
+ * Removes from the outbox the changes that were published to this shard, up to the version `upTo`. Returns the same
+ * array if there are none.
+ */
 export function without(outbox: Outbox, { shard, upTo }: Published): Outbox {
   const left = outbox.filter((change) => change.shard !== shard || compareBallots(change.version, upTo) > 0);
   return left.length === outbox.length ? outbox : left;
 }
 
-/** The same outbox if no change gets a floor. */
+/**
+ * Fills in `floor`, the shard's length before the change is first sent, for the changes that lack it. Returns the same
+ * array if `floorOf` knows no length for any of them.
+ */
 export function withFloors(outbox: Outbox, floorOf: (shard: string) => number | undefined): Outbox {
   if (outbox.every(({ shard, floor }) => floor !== undefined || floorOf(shard) === undefined)) return outbox;
   return outbox.map((change) => ({ ...change, floor: change.floor ?? floorOf(change.shard) }));
@@ -56,7 +64,10 @@ export function writeOutbox(writer: Writer, outbox: Outbox): void {
   }
 }
 
-/** The records are slices of the reader's bytes. @throws MalformedError */
+/**
+ * Decodes an outbox. The stream records in the result share their memory with the reader's bytes. @throws
+ * MalformedError
+ */
 export function readOutbox(reader: Reader): Outbox {
   return Array.from({ length: reader.count(6, limits.listItemsMax) }, () => ({
     shard: reader.string(),

@@ -1,6 +1,7 @@
 /**
- * A shard of a stream is a sequence of pages, each a register that is written once. Its anchor is one more register,
- * which says where to look for them. All of them expire, so a stream that is not used any more leaves nothing (decision 77).
+ * A shard of a change stream is a sequence of numbered *pages*, each a register that is written only once. One more
+ * register, the shard's *anchor*, says which page numbers are in use. All of these registers expire, so a stream that
+ * is no longer used leaves nothing behind (decision 77).
  */
 import { MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -8,38 +9,49 @@ import { readBallot, writeBallot, type Ballot } from "../ballot.js";
 import type { Occasion, RegisterFunction, RegisterStep } from "../operation.js";
 import type { Published } from "./outbox.js";
 
-/** One change in a page. */
+/** One change of a register, as a page of a stream stores it. */
 export interface StreamChange {
-  /** Of the register's id. With the version, it tells this change from all others. */
+  /** A hash of the changed register's ID. Together with `version`, it identifies this change. */
   readonly hash: bigint;
   readonly version: Ballot;
   readonly record: Uint8Array;
 }
 
 export interface Page {
-  /** When it was appended, in milliseconds since the epoch. */
+  /** When the page was appended to its shard, in milliseconds since the epoch. */
   readonly atMs: number;
   readonly entries: readonly StreamChange[];
 }
 
 export interface Anchor {
-  /** The first page has the next number. It is a time, so that a shard which has expired never uses a number again. */
+  /**
+   * The shard's first page has the number `start + 1`. `start` is derived from the time, so a shard that expires and
+   * begins again never reuses a page number.
+   */
   readonly start: number;
-  /** The pages up to this one were written. A few more may follow. */
+  /**
+   * All pages up to this number have been written. A few more may exist, because the anchor is not updated for each
+   * page.
+   */
   readonly length: number;
 }
 
 /**
- * The pages behind an anchor's length are written within seconds of its last renewal. They must outlive it, or their
- * numbers would seem free (I480). The difference is far more than clocks may differ.
+ * How long a shard's anchor (the register that says where its pages are) and its pages live. The pages after the
+ * anchor's `length` are written within seconds of its last renewal. They must outlive the anchor, or their numbers
+ * would seem free and be used again (I480). The difference between the two lifetimes is far more than clocks may
+ * differ.
  */
 const ANCHOR_LIFE_MS = limits.streamRetentionMs + 30 * 60_000;
 const PAGE_LIFE_MS = limits.streamRetentionMs + 60 * 60_000;
-/** More than a shard can get, because each page waits for a flush. */
+/**
+ * Converts a time into a page number for a new shard. No shard can really write this many pages per millisecond,
+ * because each waits for an fsync.
+ */
 const PAGES_PER_MS = 1_000;
 const FORMAT = 1;
 
-/** A shard that begins at this time or later has only pages above this number. */
+/** The page number for a time. A shard that begins at this time or later has only pages above this number. */
 export function firstPageAt(atMs: number): number {
   return Math.floor(atMs) * PAGES_PER_MS;
 }
@@ -48,7 +60,10 @@ export function nameOf({ hash, version: { epoch, round, n } }: Pick<StreamChange
   return `${hash}.${epoch}.${round}.${n}`;
 }
 
-/** How many of the entries, from the first, make one page: at least one. */
+/**
+ * How many of these changes, counted from the first, fit into one page of a stream. The first always does, however
+ * large it is.
+ */
 export function countFitting(entries: Iterable<Pick<StreamChange, "record">>): number {
   let count = 0;
   let bytes = 0;
@@ -60,7 +75,10 @@ export function countFitting(entries: Iterable<Pick<StreamChange, "record">>): n
   return count;
 }
 
-/** Writes the page, or shows the one that is there. So of all who append to a shard of one length, one succeeds (I478). */
+/**
+ * Writes a page of a stream if it does not exist yet, and otherwise returns the existing one. So if several nodes try
+ * to append the same page number, exactly one succeeds (I478).
+ */
 export const CREATE_PAGE: RegisterFunction<readonly StreamChange[]> = {
   name: "stream-page",
   apply(content, entries, occasion) {
@@ -74,7 +92,10 @@ export const CREATE_PAGE: RegisterFunction<readonly StreamChange[]> = {
   read: readEntries,
 };
 
-/** Creates or prolongs an anchor, and shows it. The argument is the shard's length as it was just read. */
+/**
+ * Creates a shard's anchor, the register that says which page numbers are in use, or updates it and extends its life.
+ * It returns the anchor. The argument is the number of the shard's last page, as the caller has just read it.
+ */
 export const RENEW_ANCHOR: RegisterFunction<number> = {
   name: "stream-anchor",
   apply({ value }, length, occasion) {
@@ -90,7 +111,7 @@ export const RENEW_ANCHOR: RegisterFunction<number> = {
   read: (reader) => reader.uvarint(),
 };
 
-/** Removes what is published from a register's outbox. */
+/** Removes from a register's outbox the changes that have been published to the stream. */
 export const EMPTY_OUTBOX: RegisterFunction<Published> = {
   name: "stream-published",
   runsInDoubt: true,

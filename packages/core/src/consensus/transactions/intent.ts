@@ -1,6 +1,6 @@
 /**
- * An intent: a transaction's claim on one key, stored beside the key's value, with the change that the key gets if the
- * transaction commits (docs/formats/transaction.md).
+ * An *intent* is a transaction's lock on one key. It is stored next to the key's value, and holds the change that the
+ * key gets if the transaction commits (docs/formats/transaction.md).
  */
 import { equalBytes, MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { NO_STAMP, readStamp, type Stamp } from "../../base/hlc.js";
@@ -12,9 +12,12 @@ export const TRANSACTION_NAME_BYTES = 16;
 
 /** One try of a transaction. A transaction that was aborted may begin again, as another attempt. */
 export interface Attempt {
-  /** Names the transaction's record. */
+  /** The transaction's ID, which is also the key of the register that records its outcome. */
   readonly name: Uint8Array;
-  /** The ballot with which the record became pending. A register never has a ballot twice, so no attempt can return. */
+  /**
+   * The ballot of the write that set the transaction's record to `pending`. A register never uses a ballot twice, so an
+   * attempt that has ended can never be confused with a later one.
+   */
   readonly begun: Ballot;
 }
 
@@ -23,18 +26,25 @@ export interface Intent {
   /** The ballot of the operation that stored the intent. It becomes the version of the change. */
   readonly ballot: Ballot;
   /**
-   * The timestamp of the round that stored the intent, which the change keeps. The client is answered before the intent is
-   * resolved, so with a later stamp the change could outlive a deletion of its bucket that follows the answer (I233).
+   * The timestamp of the round that stored the intent, which the committed value keeps. The client gets its response
+   * before the intent is applied, and may then delete the bucket. If the value got the later time at which it is
+   * applied, it would survive that deletion (I233).
    */
   readonly stamp: Stamp;
-  /** `none`: the key is only read or checked. */
+  /**
+   * What happens to the key if the transaction commits: it gets this value, or is deleted. `none` means that the
+   * transaction only reads or checks the key.
+   */
   readonly change: "none" | "delete" | Value;
 }
 
-/** What becomes of the intents of an attempt that is not pending, at one key. */
+/** The outcome of a finished attempt of a transaction, for one key: whether its intent there is applied or dropped. */
 export interface Verdict {
   readonly attempt: Attempt;
-  /** The ballot of the one intent that takes effect. Every other is dropped. */
+  /**
+   * The ballot of the one intent that takes effect. Any other intent of the attempt is dropped, and all are if this is
+   * undefined.
+   */
   readonly applies: Ballot | undefined;
 }
 
@@ -42,7 +52,10 @@ export function isSameAttempt(a: Attempt, b: Attempt): boolean {
   return compareBallots(a.begun, b.begun) === 0 && equalBytes(a.name, b.name);
 }
 
-/** The content without its intent: changed by it if the verdict says so. */
+/**
+ * The key's content after its intent is removed. The intent's change is applied if its ballot equals `applies`, and is
+ * dropped otherwise.
+ */
 export function resolved(content: Content, intent: Intent, applies: Ballot | undefined): Content {
   const { ballot, change } = intent;
   if (applies === undefined || compareBallots(applies, ballot) !== 0 || change === "none")
@@ -50,7 +63,10 @@ export function resolved(content: Content, intent: Intent, applies: Ballot | und
   return { version: ballot, value: change === "delete" ? undefined : change, intent: undefined };
 }
 
-/** Like {@link resolved}, with the stamp of the version that stands then. */
+/**
+ * Like {@link resolved}, but it also returns the timestamp of the resulting version, which is the intent's if that is
+ * applied.
+ */
 export function seenResolved({ content, stamp }: Seen, intent: Intent, applies: Ballot | undefined): Seen {
   const next = resolved(content, intent, applies);
   return { content: next, stamp: (next.version !== content.version && intent.stamp) || stamp };

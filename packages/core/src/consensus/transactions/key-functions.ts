@@ -1,4 +1,7 @@
-/** What a transaction does at each of its keys: it stores an intent, and later resolves it. Both are harmless to repeat. */
+/**
+ * What a transaction does at each of its keys: it *claims* the key by storing an intent, and later resolves that
+ * intent. Both steps are harmless to repeat.
+ */
 import { equalBytes, Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.js";
 import type { Occasion, RegisterFunction, RegisterStep } from "../operation.js";
@@ -9,22 +12,25 @@ import { writeAttempt, writeVerdict, type Attempt, type Intent, type Verdict } f
 export interface Claim<Argument> {
   readonly attempt: Attempt;
   readonly argument: Argument;
-  /** On an intent that was in the way. It is resolved in the same step, so that no third transaction comes between. */
+  /**
+   * The outcome of another transaction whose intent has blocked this key. That intent is resolved in the same step as
+   * this claim, so that no third transaction can take the key in between.
+   */
   readonly verdict: Verdict | undefined;
 }
 
-/** A claim that has succeeded. */
+/** The result of locking a key for a transaction, by storing an intent. */
 export interface Claimed {
-  /** Of the intent. */
+  /** The ballot of the stored intent, which the transaction's commit must name. */
   readonly ballot: Ballot;
-  /** Of the function that was claimed for. */
+  /** The result of the function that the transaction runs on this key. */
   readonly result: Uint8Array;
 }
 
 /**
- * Makes a step of a transaction from any function on registers: what the function would write becomes an intent. If it
- * writes nothing, the key is claimed all the same, or two transactions could each change what the other has checked (I371).
- * If it refuses, its failure is the reason, and nothing is stored.
+ * Wraps a function on registers for use in a transaction: what the function would write is stored as an intent instead.
+ * If it writes nothing, the key still gets an intent. Otherwise two transactions could each change what the other has
+ * only checked (I371). If the function rejects the operation, that error is returned, and nothing is stored.
  */
 export function claiming<Argument>(inner: RegisterFunction<Argument>): RegisterFunction<Claim<Argument>> {
   return {
@@ -33,7 +39,8 @@ export function claiming<Argument>(inner: RegisterFunction<Argument>): RegisterF
     apply(content, claim, occasion) {
       const met = content.intent && decodeIntent(occasion.primitives.text, content.intent);
       const step = applyClaim(inner, content, met, claim, occasion);
-      // A claim makes no version of its own, but may apply the intent that was in its way.
+      // Storing an intent creates no new version. But this step may have applied the intent of an earlier transaction,
+      // and that version must get that intent's timestamp.
       return step.kind === "done" && met !== undefined ? { ...step, stamp: met.stamp } : step;
     },
     write(writer, { attempt, argument, verdict }) {
@@ -59,7 +66,8 @@ function applyClaim<Argument>(
 ): RegisterStep {
   const { text } = occasion.primitives;
   const run = (on: Content, ballot = occasion.ballot): RegisterStep => {
-    // What was computed ahead does not hold for the value of another transaction's intent.
+    // A result that was computed in advance is for the key's present value. It is not valid for a value from another
+    // transaction's intent.
     const computed = on.value === content.value ? occasion.computed : undefined;
     return inner.apply(on, argument, { ...occasion, ballot, computed });
   };
@@ -71,16 +79,19 @@ function applyClaim<Argument>(
     else if (isEarlier(met.attempt, attempt)) free = before;
     else {
       const after = resolved(content, met, met.ballot);
-      // No condition is judged on a value that only the intent keeps from being deleted.
+      // An intent keeps an expired value from being deleted. No condition may be checked against such a value, so wait
+      // for the other transaction.
       if (hasExpired(before, occasion.nowMs) || hasExpired(after, occasion.nowMs)) return { kind: "blocked" };
-      // A condition that fails in the same way however the other transaction ends need not wait for it.
+      // If the condition fails in the same way whether the other transaction commits or aborts, there is no need to
+      // wait for it.
       const step = run(before);
       const other = step.kind === "refused" ? run(after) : step;
       const failsAnyway =
         step.kind === "refused" && other.kind === "refused" && other.failure.detail === step.failure.detail;
       return failsAnyway ? step : { kind: "blocked" };
     }
-    // A value does not expire under an intent. Now the proposer may delete it, before the claim is sent again.
+    // The value could not expire while it had an intent. Only remove the old intent now, so that the proposer deletes
+    // the value before the claim is sent again.
     if (hasExpired(free, occasion.nowMs)) return { kind: "done", next: free };
   }
   const step = run(free);
@@ -90,7 +101,10 @@ function applyClaim<Argument>(
   return claimed(text, step, ballot, { ...free, intent: encodeIntent(text, { attempt, ballot, stamp, change }) });
 }
 
-/** Whether `a` is an earlier attempt of the same transaction. It was aborted, or `b` could not have begun. */
+/**
+ * Whether `a` is an earlier attempt of the same transaction as `b`. If so, `a` was aborted, because otherwise `b` could
+ * not have begun.
+ */
 function isEarlier(a: Attempt, b: Attempt): boolean {
   return equalBytes(a.name, b.name) && compareBallots(a.begun, b.begun) < 0;
 }
@@ -99,7 +113,10 @@ function covers({ attempt }: Verdict, other: Attempt): boolean {
   return isSameAttempt(other, attempt) || isEarlier(other, attempt);
 }
 
-/** The verdict on every attempt of a transaction that never commits, such as a reservation. It holds while they are pending, too. */
+/**
+ * A verdict that drops the intents of all attempts of the transaction `name`, even of a pending one. It is for a
+ * transaction that never commits, such as a reservation, which only locks keys while a client reads them.
+ */
 export function droppingAll(name: Uint8Array): Verdict {
   return { attempt: { name, begun: { epoch: 2 ** 32 - 1, round: 0, n: 0 } }, applies: undefined };
 }
@@ -112,14 +129,20 @@ function claimed(text: TextCodec, step: RegisterStep, ballot: Ballot, next: Cont
   return { kind: "done", next, result: writer.view() };
 }
 
-/** Undefined if the claim has only cleared its way, and must be sent again. */
+/**
+ * Decodes the result of storing a transaction's intent. Undefined if that step has only removed another transaction's
+ * intent, and must be sent again.
+ */
 export function decodeClaimed(text: TextCodec, result: Uint8Array): Claimed | undefined {
   if (result.length === 0) return undefined;
   const reader = new Reader(text, result);
   return { ballot: readBallot(reader), result: reader.raw(reader.remaining) };
 }
 
-/** Applies or drops the key's intent, if it belongs to the verdict's attempt. */
+/**
+ * Applies or drops the key's intent according to the transaction's outcome. It does nothing unless the intent belongs
+ * to the verdict's attempt, or to an earlier attempt of that transaction.
+ */
 export const RESOLVE: RegisterFunction<Verdict> = {
   name: "transaction-resolve",
   apply(content, verdict, { primitives }) {

@@ -8,17 +8,23 @@ import type { RegisterFunction } from "../operation.js";
 import { readValue, writeValue, type Content, type Value } from "../register.js";
 import { claiming } from "./key-functions.js";
 
-/** Only a put has a value. */
+/** One operation of a transaction on one key. `value` is set only if `op` is a put. */
 export interface KeyOperation extends Write {
   readonly op: Operation["op"];
 }
 
-/** Version and expiry of the value that was found or written, and for a `get` the value. Undefined without a value. */
+/**
+ * The result of one operation of a transaction: the version and the expiry of the value that it found or wrote, and for
+ * a `get` the value itself. Undefined if the key has no value afterwards.
+ */
 export type Found =
   | { readonly version: Ballot; readonly expiresAtMs: number | undefined; readonly value: Value | undefined }
   | undefined;
 
-/** What an operation tells of the content that it leaves. */
+/**
+ * The result of a transaction's operation, given the key's content after that operation. Only a `get` includes the
+ * value.
+ */
 export function foundIn({ version, value }: Content, op: Operation["op"]): Found {
   return value && { version, expiresAtMs: value.expiresAtMs, value: op === "get" ? value : undefined };
 }

@@ -1,8 +1,10 @@
 /**
- * The steps in the life of a transaction's record. Each runs in the record's queue, so it is a compare-and-set, and
- * each is harmless to repeat at any later time. One that changes nothing shows the record instead.
+ * The operations on a transaction's record, the register that holds its outcome. Each runs in that register's queue, so
+ * it is an atomic compare-and-set, and each is harmless to repeat at any later time. An operation that changes nothing
+ * returns the record instead.
  *
- * A record expires only to free its room. So while its expiry is in doubt, it counts as kept.
+ * A record expires only to free its space. So if a clock may be wrong, and it is unclear whether the record has
+ * expired, these operations treat it as present.
  */
 import { equalBytes } from "../../base/bytes.js";
 import { stampMs } from "../../base/hlc.js";
@@ -14,10 +16,16 @@ import { ABORTED, encodeRecord, isOfAttempt, readDecision, readProposal, recordI
 import { writeDecision, writeProposal, type Decision, type Proposal, type TransactionRecord } from "./record.js";
 
 const SHOWN: RegisterStep = { kind: "shown" };
-/** A record has this in the place of an intent until it is finished. So it does not expire, and the search for intents finds it. */
+/**
+ * A transaction's record has this byte in its `intent` field until the transaction is finished. That keeps the record
+ * from expiring, and lets the background search for intents find it if its coordinator dies.
+ */
 const UNFINISHED = Uint8Array.of(0);
 
-/** A plain read refuses a value whose expiry is in doubt. */
+/**
+ * Reads a transaction's record. Unlike a plain read, this also works if a clock may be wrong, so that it is unclear
+ * whether the record has expired.
+ */
 export const SHOW: RegisterFunction<undefined> = {
   ...READ,
   name: "transaction-show",
@@ -25,7 +33,11 @@ export const SHOW: RegisterFunction<undefined> = {
   apply: () => SHOWN,
 };
 
-/** Begins an attempt, unless one is pending or has given an answer. The result is the new record. */
+/**
+ * Begins an attempt of a transaction, by setting its record to `pending`, and returns the new record as its result.
+ * That happens only if there is no record yet, or if the last attempt of the same request was aborted. Otherwise the
+ * existing record is returned.
+ */
 export const BEGIN: RegisterFunction<Proposal> = {
   name: "transaction-begin",
   runsInDoubt: true,
@@ -33,7 +45,8 @@ export const BEGIN: RegisterFunction<Proposal> = {
     const earlier = recordIn(occasion.primitives.text, content);
     if (earlier !== undefined && (earlier.state !== "aborted" || earlier.request !== proposal.request)) return SHOWN;
     const nowMs = Math.floor(occasion.nowMs);
-    // The stamp exceeds every known deletion of a bucket, also if this clock is behind (I1145).
+    // The attempt must count as later than every known deletion of a bucket. The hybrid timestamp guarantees that, even
+    // if this node's wall clock is behind (I1145).
     const begunAtMs = Math.max(nowMs, stampMs(occasion.stamp));
     const attempts = (earlier?.attempts ?? 0) + 1;
     const times = { attempts, firstAtMs: earlier?.firstAtMs ?? nowMs, begunAtMs };
@@ -45,8 +58,9 @@ export const BEGIN: RegisterFunction<Proposal> = {
 };
 
 /**
- * The commit point: only the first decision on an attempt counts (I370). Any but a commit also finishes the record: no
- * intent of the attempt will be applied, so it needs no list of them.
+ * The commit point of a transaction: it sets the outcome of a pending attempt, and only the first outcome counts
+ * (I370). If that is not a commit, the record also drops its list of keys and is finished, because none of the
+ * attempt's intents will be applied.
  */
 export const DECIDE: RegisterFunction<{ readonly attempt: Attempt; readonly decision: Decision }> = {
   name: "transaction-decide",
@@ -78,7 +92,10 @@ export const FINISH: RegisterFunction<Attempt> = {
   read: readAttempt,
 };
 
-/** Takes back the refusal that has this answer, so that the transaction may begin again. A refused attempt has changed nothing. */
+/**
+ * Turns a transaction that was rejected with exactly this stored response into an aborted one, so that it may begin
+ * again. That is safe, because a rejected attempt has changed nothing.
+ */
 export const REOPEN: RegisterFunction<Uint8Array> = {
   name: "transaction-reopen",
   runsInDoubt: true,

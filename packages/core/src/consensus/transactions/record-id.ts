@@ -1,4 +1,7 @@
-/** The register that holds a transaction's record: its key is the transaction's name in hexadecimal. */
+/**
+ * The ID of the register that holds a transaction's record. It is in the system bucket, and its key is the
+ * transaction's name in hexadecimal.
+ */
 import { idOf, kindOfId, namesOf } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import type { Primitives } from "../../base/primitives.js";

@@ -1,10 +1,10 @@
 /**
- * A transaction's record: the register that decides it (two-phase commit, with the decision in Paxos: Gray and Lamport,
- * 2006). Its bytes are in docs/formats/transaction.md.
+ * A transaction's record is the register that holds its outcome (two-phase commit, with the decision in Paxos: Gray and
+ * Lamport, 2006). Its bytes are in docs/formats/transaction.md.
  *
  *   none ──► pending ──► committed   every condition held, and every key has an intent
  *              ▲  ├────► refused     a condition failed
- *              │  └────► aborted     it was in another one's way, or its coordinator gave up or died
+ *              │  └────► aborted     it blocked another transaction, or its coordinator gave up or died
  *              └────────────┘        a new attempt
  */
 import { compareBytes, equalBytes, MalformedError, Reader, Writer, type TextCodec } from "../../base/bytes.js";
@@ -13,24 +13,29 @@ import { compareBallots, readBallot, writeBallot, type Ballot } from "../ballot.
 import type { Content } from "../register.js";
 import type { Attempt, Intent } from "./intent.js";
 
-/** Append only: records encode them by position. */
+/** The states of a transaction. A stored record has the index into this list, so new states may only be appended. */
 export const recordStates = ["pending", "committed", "refused", "aborted"] as const;
 export type RecordState = (typeof recordStates)[number];
 
-/** What a coordinator says of its transaction when it begins. */
+/** What the coordinator of a transaction writes into its record when it begins. */
 export interface Proposal {
   /** A hash of the request. It tells a retry from another request with the same idempotency key. */
   readonly request: bigint;
-  /** The ids of its keys. A record forgets them when the attempt has failed, or all its intents are resolved. */
+  /**
+   * The IDs of the registers that the transaction uses. The record drops this list when the attempt has failed, or when
+   * all its intents are resolved.
+   */
   readonly keys: readonly Uint8Array[];
 }
 
-/** How an attempt ends. */
+/** The outcome of one attempt of a transaction. */
 export interface Decision {
   readonly state: RecordState;
-  /** If it is committed: for each key, the ballot of the intent that takes effect. */
+  /** For a committed transaction: the ballot of the intent that takes effect, for each of its keys. */
   readonly intents: readonly Ballot[];
-  /** For retries. Only coordinators read it. */
+  /**
+   * The encoded response to the client, which is kept so that a retry gets the same one. Only coordinators decode it.
+   */
   readonly answer: Uint8Array;
 }
 
@@ -38,7 +43,11 @@ export interface TransactionRecord extends Proposal, Decision {
   readonly begun: Ballot;
   /** The number of attempts so far. */
   readonly attempts: number;
-  /** When the first and the current attempt began, in milliseconds since the epoch. They decide who gives way, and whether a deletion came later. */
+  /**
+   * When the first attempt began, and (`begunAtMs`) the current one, in milliseconds since the epoch. In a conflict
+   * between transactions, the one that first began earlier wins. `begunAtMs` also shows whether a bucket was deleted
+   * after the attempt began.
+   */
   readonly firstAtMs: number;
   readonly begunAtMs: number;
 }
@@ -52,11 +61,13 @@ export function isOfAttempt(record: TransactionRecord | undefined, { begun }: At
 }
 
 /**
- * What becomes of an intent, by a record that was read after it.
- * - `pending`: not decided yet.
- * - `applied`, `dropped`: as the record says.
- * - `over`: the record does not list the attempt's keys any more. So the intent was resolved in the meantime; if it is
- *   still there, it is a late duplicate, and is dropped.
+ * What must happen to an intent, according to its transaction's record. The record must have been read after the
+ * intent.
+ * - `pending`: the transaction is not decided yet.
+ * - `applied`: the transaction has committed, so the intent takes effect.
+ * - `dropped`: the transaction was rejected or aborted.
+ * - `over`: the record no longer lists this intent, so it was resolved in the meantime. If it is still there, it is a
+ *   late duplicate, and is dropped.
  */
 export type Fate = "pending" | "applied" | "dropped" | "over";
 
@@ -68,26 +79,37 @@ export function fateOf(record: TransactionRecord | undefined, id: Uint8Array, in
   return listed !== undefined && compareBallots(listed, intent.ballot) === 0 ? "applied" : "over";
 }
 
-/** A transaction's place in the order in which they give way to each other. It keeps it over all its attempts. */
+/**
+ * A transaction's priority in conflicts with other transactions: the one that first began earlier wins, and `name`
+ * breaks ties. It stays the same over all attempts.
+ */
 export interface Seniority {
   readonly firstAtMs: number;
   readonly name: Uint8Array;
 }
 
 /**
- * An older transaction aborts a younger one that is in its way, and a younger one waits (wound-wait: Rosenkrantz, Stearns
- * and Lewis, 1978). So there is no deadlock, and each becomes the oldest at last.
+ * Whether `a` is the older transaction. An older transaction aborts a younger one that holds a key it needs, and a
+ * younger one waits (wound-wait: Rosenkrantz, Stearns and Lewis, 1978). So there is no deadlock, and each transaction
+ * eventually becomes the oldest.
  */
 export function isSenior(a: Seniority, b: Seniority): boolean {
   return (a.firstAtMs - b.firstAtMs || compareBytes(a.name, b.name)) < 0;
 }
 
-/** A waiter that holds no key is part of no deadlock, and aborts others only so as not to starve. So it lets some younger ones pass. */
+/**
+ * Lowers the priority of a waiting transaction or write that holds no key yet. It cannot be part of a deadlock, and
+ * aborts others only so as not to starve. So it counts as slightly younger, and lets transactions that began shortly
+ * after it finish.
+ */
 export function keyless({ name, firstAtMs }: Seniority): Seniority {
   return { name, firstAtMs: firstAtMs + limits.transactionCourtesyMs };
 }
 
-/** After how long others take an attempt's coordinator for dead. It grows, so that a slow transaction gets through in the end. */
+/**
+ * How long others wait for a pending attempt before they assume that its coordinator has died, and abort it. The time
+ * grows with each attempt, so that a slow transaction eventually gets through.
+ */
 export function patienceMsOf({ attempts }: TransactionRecord): number {
   return Math.min(attempts * limits.transactionPatienceMs, limits.transactionPatienceMaxMs);
 }
@@ -106,7 +128,10 @@ export function encodeRecord(text: TextCodec, record: TransactionRecord): Uint8A
   return writer.view();
 }
 
-/** Undefined if the register has no value. @throws MalformedError */
+/**
+ * Decodes the transaction record that a register holds as its value. Undefined if the register has no value. @throws
+ * MalformedError
+ */
 export function recordIn(text: TextCodec, { value }: Content): TransactionRecord | undefined {
   return value && decodeRecord(text, value.bytes);
 }
