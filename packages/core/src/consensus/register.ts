@@ -12,7 +12,7 @@ import { NO_CHANGES, readOutbox, writeOutbox, type Outbox } from "./streams/outb
 export interface Value {
   readonly bytes: Uint8Array;
   readonly contentType: string;
-  /** Milliseconds since the epoch; undefined if it never expires. */
+  /** When the value expires, in milliseconds since the epoch. Undefined if it never does. */
   readonly expiresAtMs: number | undefined;
   /** The name of the client that wrote the value, if it gave one. */
   readonly writer: string | undefined;

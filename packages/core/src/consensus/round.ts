@@ -226,7 +226,10 @@ export class Round {
     return { kind: "done", ballot, result: step.result ?? NO_RESULT, seen: step.shows && this.#seen };
   }
 
-  /** The state to propose. Its ballot is that of the last operation. */
+  /**
+   * The register's state after all operations of this round, to be proposed to the replicas. Its ballot is that of the
+   * last operation.
+   */
   get proposal(): Register {
     const { base } = this;
     const { receiptsMax, earliestMs, isAgeInDoubt } = this.setting;

@@ -89,7 +89,7 @@ export interface OpenPath extends Place {
   readonly kind: "conflict" | "unknown";
   /** The value that the path had before the conflicting writes. Undefined if that value is not known. */
   readonly ancestor: Held | undefined;
-  /** The different values, the oldest first. */
+  /** The distinct conflicting values, the oldest first. */
   readonly candidates: readonly Candidate[];
 }
 
@@ -168,8 +168,8 @@ export interface RecordOptions extends Pick<MergeOptions, keyof Hashing | "merge
    */
   readonly isBlind?: boolean | undefined;
   /**
-   * The writer has not even checked whether the key has a value. If such writers create equal lists, the merge keeps
-   * one of them, instead of joining them.
+   * True for a put without a causal context, whose writer has not even checked whether the key has a value. If several
+   * such writers create equal lists, the merge keeps one list, instead of concatenating them.
    */
   readonly hasNoContext?: boolean | undefined;
   /**

@@ -138,7 +138,10 @@ export function isQuestion({ state }: Part): boolean {
   return state === "conflict" || state === "unknown";
 }
 
-/** A part, and the names of the groups around it, the outermost first and without the root. */
+/**
+ * One row of the displayed merge: a part, and in `within` the names of the objects and lists around it, the outermost
+ * first and without the root.
+ */
 export interface Row {
   readonly part: Part;
   readonly within: readonly string[];

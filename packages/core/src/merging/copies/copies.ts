@@ -55,6 +55,7 @@ function lifetimeOf(given: readonly Exported[], { vector, keepsOthers }: CopyTar
   const birth = new Reader(hashing.text, hashOf(given, hashing)).u48();
   const earlier = vector.lifetimes.filter(({ instance }) => instance === COPIED_INSTANCE);
   const same = keepsOthers ? earlier.findLast((each) => each.birth === birth) : undefined;
-  // Take the highest boot number, because a clock that is too large drops its lowest ones first.
+  // A new lifetime gets a higher `boot` number than those of earlier imports, because a clock that is too large drops
+  // the lowest ones first.
   return { boot: same?.boot ?? (earlier.at(-1)?.boot ?? 0) + 1, birth };
 }

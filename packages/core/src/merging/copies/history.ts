@@ -63,7 +63,8 @@ export function withHistories(given: readonly Exported[], hashing: Hashing): Mer
       const changes = reader.blob();
       reader.finish();
       if (!equalBytes(own, (family ??= own)) || vectorBytes(past) > sharedLimits.vectorBytesMax) return undefined;
-      // Any dot and stamp will do, because a renamed record has no placeholders that refer to them.
+      // Any dot and timestamp will do here. An exported record names all its dots and times explicitly, and never
+      // refers to the version's own.
       const dot = { actor: { instance: 0, boot: 0, birth: versions.length, chain: 0 }, n: 1 };
       versions.push({ value, contentType, changes, dot, clock: past.with(dot), stamp: versions.length as Stamp });
     } catch (error) {

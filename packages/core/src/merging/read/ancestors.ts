@@ -89,7 +89,8 @@ class Cut {
     if (this.isWitness === undefined) return undefined;
     if (isBeforeAllWrites(this.events) && !hasInitialValue(path)) return { value: undefined };
     if (this.#olds.has(path)) return this.#olds.get(path);
-    // The search for a list can lead to its elements, and back. This entry ends such a cycle with "not known".
+    // Reconstructing a list can lead to its elements, and from those back to the list. Caching "not known" in advance
+    // ends such a cycle.
     this.#olds.set(path, undefined);
     const old = this.#find(path);
     this.#olds.set(path, old);
@@ -125,7 +126,10 @@ class Cut {
     return sides.filter((_, place) => this.isWitness?.[place]);
   }
 
-  /** Looks in the earlier values of this path, and in those of any path above it that was replaced as a whole. */
+  /**
+   * Looks for the path's old value among the earlier values that the change records keep. It searches the entries of
+   * this path, and those of any enclosing object or list that was replaced as a whole.
+   */
   #replacedAt(path: MergePath): Old {
     if (this.#replaced.has(path)) return this.#replaced.get(path);
     let old: Old = path.way && this.#partOf(this.#replacedAt(path.way.parent), path.way);

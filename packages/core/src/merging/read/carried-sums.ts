@@ -30,7 +30,8 @@ export function withCarriedSums(sides: readonly Side[], rule: PathRule | undefin
     const entry = side.at.node?.entry;
     for (const total of carriedBy(entry) && entry?.tally ? tallyBesideCopies(side, sides).totals : []) {
       const known = latest.get(formatActor(total.dot.actor));
-      // If two totals end at the same event, the one with fewer receipts is newer: a duplicate was subtracted from it.
+      // Keep each actor's latest running total. If two end at the same write, the one with fewer receipts is newer,
+      // because a duplicate increment has since been subtracted from it.
       const lead = known === undefined ? 1 : total.dot.n - known.dot.n || known.receipts.length - total.receipts.length;
       if (lead > 0) latest.set(formatActor(total.dot.actor), total);
     }

@@ -104,8 +104,8 @@ export function summed(path: MergePath, sides: readonly Side[], ancestors: Ances
     const old = ancestors.between(path, a.clock, b.clock);
     // Both sides have resolved the same conflict. If they chose the same number, that counts as one resolution.
     if (old === "open") return fromEqualStarts(a, b);
-    // Both sides have created the key, and their records no longer tell whether they set the counter or added to 0. In
-    // release 0.2, every write added.
+    // Both sides have created the key, and their records no longer tell whether they set the counter or added to 0. So
+    // only equal start values are merged. Release 0.2 is exempt, because all its writes added.
     if (isBeforeAllWrites(a.clock.intersection(b.clock)) && !isOfRelease02) return fromEqualStarts(a, b);
     // The counter did not exist in the common ancestor, yet neither side starts from 0. So a schema migration has
     // created it on each side, from different data. Adding the two would count their shared part twice.

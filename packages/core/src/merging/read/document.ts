@@ -78,7 +78,7 @@ function candidateOf(value: Json | undefined, versions: number[], writes: readon
   return { value, versions, stamp, ...siteField(sites?.[dot.actor.instance]), ...writerField(origin?.writer) };
 }
 
-/** For spreading into a candidate, so that the field is left out if the writer is not known. */
+/** An object to spread into a conflicting value, which adds `writer` only if the writer's name is known. */
 export function writerField(writer: string | undefined): { readonly writer: string } | undefined {
   return writer === undefined ? undefined : { writer };
 }

@@ -93,9 +93,9 @@ export function joinParts(
 }
 
 /**
- * Adds the removals of all sides to the entry of a set's element. An addition wins over the removals that it has not
- * seen, so neither its marks nor its earlier values mention them. If there are such removals, the earlier values are
- * dropped, because they could give a wrong ancestor.
+ * Adds the removals of all sides to the record entry of a set's element. In a set, an addition wins over concurrent
+ * removals, so the entry of the winning side does not mention them. If there are such removals, the entry's earlier
+ * values are dropped, because they could give a wrong ancestor.
  */
 function withAllRemovals(element: ChangeNode, token: string, sides: readonly Joined[]): ChangeNode {
   const { entry } = element;
@@ -140,8 +140,9 @@ function joinOwn(cursors: readonly Cursor[]): PathEntry | undefined {
     unionOf(entries.map((entry) => entry?.removals ?? NO_MARKS)),
     Math.max(...cursors.map(({ entry }) => entry.stamp)),
   );
-  // If a write has resolved a conflict by keeping an object, the entry must stay exact when it is merged with an edit
-  // inside the object, so that later merges still know of that change.
+  // If one side has resolved a conflict by keeping an object, and another has edited inside that object, the merged
+  // entry must stay exact. As a mere upper bound, it would no longer prove to later merges that the resolution took
+  // place.
   const isKept = entries.some(isDecision) && cursors.every(({ entry }) => entry.isExact);
   return { ...bound, isExact: isExact || isKept, isShallow, earlier: commonBirth(cursors) };
 }

@@ -29,7 +29,7 @@ interface Place {
   /** The id as canonical JSON. */
   readonly key: string;
   readonly move: Run | undefined;
-  /** The writes that have put the element here, by moving or adding it. */
+  /** The writes that have put the element at this position, by moving or adding it. */
   readonly marks: Marks;
   /**
    * Whether this position is part of an open conflict: the side is one conflicting order, and the others have the

@@ -45,9 +45,9 @@ export interface Outcome {
 
 export interface WalkOptions extends Pick<MergeOptions, "mergeText" | "decide"> {
   readonly ancestors: Ancestors;
-  /** Whether the whole value is a text. */
+  /** Whether the versions are plain text, and not JSON. The rule `text` then applies by default. */
   readonly isText: boolean;
-  /** Whether a write follows, which needs the record of the merged value. */
+  /** Whether to also build the merged value's change record, which a write that follows the merge needs. */
   readonly isRecorded: boolean;
   /**
    * If set, each conflict is given one of its conflicting values: 0 chooses the newest, 1 the second newest, and so on.
@@ -185,7 +185,10 @@ export class Walk {
     return isInDoubt ? this.#ask(path, sides, "unknown") : this.#take(path, sides);
   }
 
-  /** Step 5. A side that still has the ancestor's value has not changed the path, even if its record cannot tell. */
+  /**
+   * Step 5. Drops each side that still has the common ancestor's value. Such a side has not changed the path, even if
+   * it has no record to prove that.
+   */
   #dropUnchanged({ path, sides }: Contest, judge: Judge): Outcome | undefined {
     const changed = judge.withoutUnchanged(sides);
     return changed.length < sides.length ? this.merge(path, changed, true) : undefined;

@@ -15,7 +15,10 @@ import type { ChangeNode } from "./record.js";
 import { eachDecodedChild } from "./stored-children.js";
 import { ORDER } from "./trail.js";
 
-/** The last byte of an annex. A receipt ends with an ASCII digit, so this byte tells whether there is an annex. */
+/**
+ * The format number, which is the last byte of an annex. An annex is stored after the receipts of increments, and a
+ * receipt ends with an ASCII digit. So the last byte shows whether an annex is present.
+ */
 const FORMAT = 1;
 /**
  * An annex begins with two zero bytes. It is stored directly after the receipts of increments, and code that scans
@@ -107,7 +110,10 @@ export function annexBytes(front: Uint8Array): number {
   return size >= HEAD_BYTES + TAIL_BYTES && size <= front.length ? size : 0;
 }
 
-/** The writers that the annex names; none if it is damaged. */
+/**
+ * Decodes from a record's annex which client made which of the record's entries. The result is empty if the annex is
+ * missing or damaged.
+ */
 export function writersIn(annex: Uint8Array, text: TextCodec): readonly WriterSpan[] {
   try {
     return annex.length === 0 ? [] : readSpans(readerOf(annex, text));

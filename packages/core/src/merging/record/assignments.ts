@@ -62,8 +62,8 @@ export function storedTotals({ totals, assigned }: Tally): readonly Total[] {
 }
 
 /**
- * The inverse of {@link storedTotals}. It leaves out the puts that a pruned clock has lost, because no later clock
- * would cover them.
+ * The inverse of {@link storedTotals}: it separates a counter's real totals from those that stand for a put which has
+ * overwritten it. A put that the version's pruned clock has lost is left out, because no later clock would cover it.
  */
 export function tallyOfStored(base: Marks, stored: readonly Total[], clock: VersionVector): Tally {
   const totals: Total[] = [];

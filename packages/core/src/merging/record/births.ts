@@ -79,7 +79,8 @@ export function birthKeeper(parent: ChangeNode | undefined): (node: ChangeNode, 
     const birth = entry?.marks === OWN && old?.entry !== undefined ? birthOf(old.entry) : undefined;
     if (entry === undefined || birth === undefined || node.children !== undefined || birthOf(entry)) return node;
     const [first, second] = entry.earlier;
-    // The entry of a resolved conflict must not get a second earlier value, or it would look like a carried candidate.
+    // Keep no birth for an element of a set, or for a resolved conflict. With a second earlier value, the entry of a
+    // resolution would look like that of a carried conflicting value.
     if (first?.kept.kind === "open" || parent?.shape === "[]") return node;
     if (second !== undefined && !(isCollection ??= hasLostParts(parent as ChangeNode))) return node;
     return leafOf({ ...entry, earlier: [...entry.earlier.slice(0, 1), ...bornAt(birth)] });

@@ -21,7 +21,10 @@ import { DIGEST_BYTES } from "./sealing.js";
 const REPEATS = 2;
 const DIGEST_TOKEN = /^#[\w-]{10}[AEIMQUYcgkosw048]$/;
 
-/** A node whose equal children are grouped. Equal nodes have the same `id`, and equal entries the same `entryId`. */
+/**
+ * A node of a change record, prepared for the compact format: its equal children are grouped, so that each is written
+ * once. Equal nodes have the same `id`, and equal entries the same `entryId`.
+ */
 interface Grouped {
   readonly id: number;
   readonly node: ChangeNode;

@@ -29,7 +29,8 @@ export function contentOf(version: Pick<MergeVersion, "value" | "contentType">, 
   if (source.includes("\ufffd") && !isUtf8(text, value)) return { kind: "bytes", reason: "is not UTF-8" };
   const parsed = kind === "json" ? parseJson(source) : undefined;
   if (parsed?.ok === true) return { kind, value: parsed.value, source };
-  // A text may begin and end with brackets without being JSON.
+  // A text may begin and end with brackets without being JSON. If its content type says text, treat it as text when it
+  // does not parse.
   if (parsed === undefined || /^text\/(?!json)/i.test(contentType)) return { kind: "text", value: source, source };
   return { kind: "bytes", reason: parsed.reason };
 }

@@ -19,7 +19,7 @@ import { boundOf, eachEntry, leafOf, type ChangeNode, type PathEntry, type Tally
 
 /** What a path inherits from the change record's entries for the enclosing objects and lists. */
 export interface Above {
-  /** The nearest entry above the path. */
+  /** The record's entry for the nearest enclosing path that has one. */
   readonly entry: PathEntry;
   /** The writes that may have removed this path or one below it, collected from all entries above. */
   readonly removals: Marks;
@@ -48,7 +48,7 @@ export class Cursor {
     return new Cursor(value, node, { entry: node.entry as PathEntry, removals: NO_MARKS });
   }
 
-  /** The path's own entry, or else the nearest above it. */
+  /** The change record's entry for this path, or if there is none, that of the nearest enclosing path. */
   get entry(): PathEntry {
     return this.node?.entry ?? this.above.entry;
   }

@@ -30,7 +30,7 @@ const PAST_MARKS_MAX = 256;
 
 export class Decoder {
   readonly actors: Actor[] = [];
-  /** For each actor, its last event in the version's clock. */
+  /** For each of `actors`, its counter in the version's vector clock. It is filled in on first use. */
   readonly #seen: number[] = [];
   #isCovered = true;
   readonly #instances: number[] = [];

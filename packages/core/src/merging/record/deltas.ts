@@ -66,7 +66,10 @@ export interface Share {
   readonly successor: Successor;
 }
 
-/** Makes the deltas of one write at one path, at which `next` follows `old`. */
+/**
+ * Stores the earlier values of one path as encrypted deltas from its new value, for one write that replaces `old` by
+ * `next`.
+ */
 export class DeltaSealer {
   readonly #next: Successor;
   readonly #old: Successor;

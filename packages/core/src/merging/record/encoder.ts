@@ -21,7 +21,7 @@ import { eachDecodedChild, type Spot, type StoredChild, type StoredRecord } from
 
 /** What the encoder measures as it goes, so that fitting.ts need not walk through the record again. */
 export interface Measures {
-  /** For each node, parents first: the bytes that it takes without its children. */
+  /** The encoded size of each node without its children, with parents before their children. */
   sizes: number[];
   /** The length of the longest list of marks. */
   marksMax: number;

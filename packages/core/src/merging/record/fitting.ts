@@ -24,8 +24,8 @@ import { DETAILS_BYTES_MIN, isCounted, limitOf, RECENT, recordBytesMax } from ".
 import { eachDecodedEntry } from "./stored-children.js";
 
 /**
- * Stamps are encoded as distances from `newest`. For a large value, `newest` is rounded up, so that it stays the same
- * for hours and successive records differ in only a few bytes.
+ * A record stores its timestamps as distances from `newest`. For a value of at least `valueBytes`, `newest` is rounded
+ * up to a multiple of `stamps`. It then stays the same for hours, so successive records differ in only a few bytes.
  */
 const STEADY = { valueBytes: 16 * 1024, stamps: 2 ** 34 };
 
@@ -217,7 +217,8 @@ class Trimmer {
     for (let count = 0, left = size; ;) {
       count += Math.ceil(((parts.length - count) * (left - goal)) / (left - least));
       if ((left = sizeWithout(count)) > room) continue;
-      // These parts are dropped permanently, so `keepDetails` must not restore their details.
+      // These entries are dropped permanently. Clearing `outline` keeps `keepDetails` from bringing them back if there
+      // is space left.
       for (const part of parts.slice(0, count)) for (const each of [part, ...part.below]) each.outline = undefined;
       return left;
     }

@@ -15,7 +15,9 @@ import { NO_EARLIER, type ChangeNode, type Earlier, type PathEntry } from "./rec
 
 const TALLY_MARKS_MAX = 64;
 
-/** A node of a record, and what is to be kept of it. */
+/**
+ * A node of a change record that is being trimmed, with the decision about it: `entry` is what to keep of its entry.
+ */
 export interface Place {
   readonly node: ChangeNode;
   readonly token: string;

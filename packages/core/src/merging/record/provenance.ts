@@ -45,9 +45,10 @@ export interface Origin {
    */
   readonly name: number;
   /**
-   * The write that inserted the element, if that is not `born`.
+   * The write that originally inserted the element, if that is not `born`.
    *
-   * Invariant: it is set only if the element is older than its place, because it was moved or had an id before.
+   * Invariant: it is set only if the element has been moved since, or was inserted while the list's elements had unique
+   * ids.
    */
   readonly firstBorn: Marks | undefined;
   /**
@@ -216,9 +217,9 @@ export function withMarks(provenance: Provenance, change: (marks: Marks) => Mark
 }
 
 /**
- * The provenance as release 0.4 reads it, which sees a move as a removal and an insertion. That release considers an
- * item removed by any version that lacks it and has seen `changed`, so `changed` must not be older than the item's
- * place.
+ * Converts a provenance to revision 1, the form that release 0.4 reads. That release sees a move as a removal and an
+ * insertion. It considers an item removed by any version that lacks it and has seen the write in `changed`. So for a
+ * moved item, `changed` must also cover the move.
  */
 export function asRevision1(provenance: Provenance): Provenance {
   const runs = provenance.runs.map((run) => {

@@ -51,7 +51,7 @@ export interface CarriedConflict extends OpenPath {
 
 /** A conflicting value, with the history that a write needs to store it again in a new version. */
 export interface MarkedCandidate extends Candidate {
-  /** Covers the writes that have set this value, and those that have edited it while the conflict was open. */
+  /** The writes that have set this value, and those that have edited it while the conflict was open. */
   readonly marks: Marks;
   /** The writes that have set this value. Unlike `marks`, it leaves out edits made while the conflict was open. */
   readonly origin: Marks;
@@ -151,10 +151,13 @@ export interface Earlier {
 /** The form in which a record stores an earlier value. */
 export type Kept =
   | { readonly kind: "absent" }
-  /** The path had a conflict, so the write that followed has resolved it, or has carried it over. */
+  /** The path had an open conflict. The next write has either resolved it, or has stored a conflicting value again. */
   | { readonly kind: "open" }
   | KeptValue
-  /** A text, line by line. A `copy` refers to lines of the text that replaced it, so only changed lines take space. */
+  /**
+   * An earlier text, stored line by line. A `copy` refers to lines of the text that replaced it, so only changed lines
+   * take space.
+   */
   | { readonly kind: "lines"; readonly lines: readonly (KeptValue | Copy)[] };
 
 export type KeptValue = { readonly kind: "plain"; readonly json: string } | Sealed;
@@ -198,9 +201,10 @@ export interface Tally {
    */
   readonly assigned?: Assignment | undefined;
   /**
-   * What the write that is being recorded adds. It cannot be put into a total yet, because the write has no dot.
+   * The amount that the write which is being recorded adds to the counter. It cannot be put into its actor's total yet,
+   * because the write has no dot.
    *
-   * Invariant: a decoded tally never has it, because the decoder adds it to the total of the version's actor.
+   * Invariant: a decoded tally never has this field, because the decoder adds it to the total of the version's actor.
    */
   readonly own?: Decimal;
   /**

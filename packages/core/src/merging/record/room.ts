@@ -37,8 +37,8 @@ export function annexBytesMax(valueBytes: number, recordBytes: number): number {
 }
 
 /**
- * Whether the entry counts towards a higher limit, because a merge needs it however old it is. That holds for counters,
- * the elements of sets, sequences, and carried candidates.
+ * Whether this entry may raise the record's size limit, because a merge needs it however old it is. That holds for
+ * counters, the elements of sets, lists and texts with item identities, and carried conflicting values.
  */
 export function isCounted(entry: PathEntry | undefined, isInSet: boolean): boolean {
   return (

@@ -20,7 +20,10 @@ import type { Sealed } from "./record.js";
 
 export const DIGEST_BYTES = 8;
 
-/** These keys are not secret. They only make a value's digest and its slope independent of each other. */
+/**
+ * The keys for two hashes of a value: its digest, and the slope of the line for its secret shares. They are not secret,
+ * and only make the two hashes independent of each other.
+ */
 const DIGEST_KEY = /* @__PURE__ */ Uint8Array.of(1);
 const SLOPE_KEY = /* @__PURE__ */ Uint8Array.of(2);
 const scratch = /* @__PURE__ */ new Uint8Array(4096);
@@ -52,7 +55,7 @@ export function seal(value: Json, salt: string, hashing: Hashing, x: () => numbe
   if (canonical.length > charsMax) return { kind: "sealed", digest, share: undefined };
 
   const key = keyedHash(SLOPE_KEY, salted);
-  // Pad the last word with spaces, which JSON ignores.
+  // The share is computed in words of four bytes. Three spaces, which JSON ignores, fill up the last word.
   const bytes = bytesOf(`${typeof value === "object" ? printJson(value) : canonical}   `, hashing);
   const share = new Writer(noText, bytes.length + 4);
   const point = x();

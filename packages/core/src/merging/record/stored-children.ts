@@ -40,7 +40,7 @@ export interface Spot {
    * the full definition of an actor, and `actor` a later reference to it by number.
    */
   readonly kind: "own" | "actor" | "new actor" | "stamp" | "own stamp";
-  /** The actor's number, or the stamp. */
+  /** The field's decoded value: an actor's number in the record, or a timestamp. */
   readonly value: number;
 }
 
@@ -151,7 +151,7 @@ export function eachDecodedChild(
   opened: (child: ChangeNode, token: string) => void,
   closed?: (child: StoredChild, record: StoredRecord) => void,
 ): void {
-  // `instanceof` would pull the class into the client's bundle.
+  // Test for `StoredChildren` by its method `visit`. With `instanceof`, the class would end up in the client's bundle.
   if (children === undefined || !("visit" in children)) return children?.forEach(opened);
   const stored = children as StoredChildren;
   stored.visit(opened, (child) => closed?.(child, stored.record));

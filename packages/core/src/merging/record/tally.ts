@@ -52,7 +52,10 @@ export function withOwnCounted(
   return { base, totals: sorted([...totals.filter((other) => other !== old), total]), assigned };
 }
 
-/** Keeps at most `TOTALS_MAX` totals. Those of the actors that have been idle longest move into `base`. */
+/**
+ * Limits a counter's tally to `TOTALS_MAX` running totals. It drops those of the actors that have been idle longest,
+ * and adds their dots to `base`, which covers all changes that no total counts.
+ */
 export function bounded(tally: Tally): Tally {
   if (tally.totals.length <= TOTALS_MAX) return tally;
   const byAge = tally.totals.toSorted((a, b) => b.stamp - a.stamp);

@@ -18,7 +18,7 @@ import { reorderingOf } from "./keyed-lists.js";
 import { insertionOf, itemOf, marksOf, type Item, type Sequence, type VersionSequence } from "./sequence.js";
 import { knows } from "./slots.js";
 
-/** An item, and the version that has it. */
+/** One version's item for a list element, with that version. */
 interface Member {
   readonly item: Item;
   readonly version: VersionSequence;

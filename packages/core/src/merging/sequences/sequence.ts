@@ -30,7 +30,7 @@ export interface Sequence extends Omit<Provenance, "runs"> {
 /** A list or a text in one of the versions that are being merged, with that version's clock. */
 export interface VersionSequence extends Sequence {
   readonly clock: VersionVector;
-  /** The last changes of the whole sequence. */
+  /** The writes that last changed any part of this list or text. */
   readonly marks: Marks;
   /**
    * Whether this value is in conflict, and was stored again by a later write. Its clock then covers the disputed items

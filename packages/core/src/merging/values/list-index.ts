@@ -5,9 +5,9 @@
 import { isJsonObject, memberOf, type Json, type JsonObject } from "./json.js";
 import { nameOfStep } from "./paths.js";
 
-/** The index for one member of the elements, such as `sku`. */
+/** The index of a list's elements by one of their fields, such as `sku`. */
 interface Column {
-  /** The positions of the elements whose member has not been indexed since its last change. */
+  /** The positions of the elements whose value in this field is new or has changed, and is not indexed yet. */
   readonly unread: Set<number>;
   readonly names: Map<number, string>;
   /**
@@ -37,7 +37,7 @@ export class ListIndex {
     column.unread.add(at);
   }
 
-  /** The position of the first element with this name, or -1. */
+  /** The position of the first element that matches a name such as `sku=pen`, or -1 if none does. */
   find(name: string): number {
     const by = name.slice(0, name.indexOf("="));
     const column = this.#columns.get(by);

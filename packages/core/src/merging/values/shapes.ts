@@ -94,9 +94,10 @@ export function putTogether(shape: Shape, parts: readonly (readonly [string, Jso
 }
 
 /**
- * Joins lists of keys. Keys keep the order of the first list that has them. A new key goes after its nearest
- * predecessor that was not moved, and after any keys that earlier lists have there: `a b c` and `a x c y` give `a b x c
- * y`.
+ * Merges ordered lists of keys into one. Keys keep the order of the first list that has them. A new key goes after its
+ * nearest predecessor that was not moved, and after any keys that earlier lists have there. For example:
+ *
+ *     a b c   and   a x c y   give   a b x c y
  */
 export function interleaved(lists: readonly (readonly string[])[]): readonly string[] {
   return lists.reduce(

@@ -1,4 +1,4 @@
-/** Makes whole values from the draft of a merge and the candidates of its conflicts. */
+/** Builds whole documents from a merged value, by choosing one conflicting value at each of its conflicts. */
 import { joinWholes } from "../read/joining.js";
 import { keysOf } from "../read/orders.js";
 import { Cursor } from "../record/cursor.js";

@@ -95,7 +95,7 @@ class Derivation {
    * Maps the temporary entry of each derived value to the entry that is stored if the writer does not change that path.
    */
   readonly #ifUnchanged = new Map<PathEntry, PathEntry>();
-  /** The stored paths that the shown value lacks. */
+  /** The paths that the stored value has, and that the schema has removed. */
   readonly #removed: Trail[] = [];
 
   constructor(private readonly since: Marks) {}

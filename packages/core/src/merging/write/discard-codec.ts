@@ -43,7 +43,7 @@ export function encodeDiscards(discards: readonly Discard[], text: TextCodec): U
   return writer.take();
 }
 
-/** Returns an empty list for malformed bytes. */
+/** Decodes a list of discarded conflicting values. Returns an empty list if the bytes are malformed. */
 export function decodeDiscards(bytes: Uint8Array, text: TextCodec): Discard[] {
   const reader = new Reader(text, bytes);
   try {

@@ -37,8 +37,8 @@ export interface Replacing {
 }
 
 /**
- * Returns the discarded candidates, encoded; undefined if there are none. A value that the writer was shown, or has
- * written, does not count as discarded.
+ * Finds the conflicting values that a write has discarded, and returns them encoded, or undefined if there are none. A
+ * value that the writer was shown, or has written, does not count as discarded.
  */
 export const FIND_DISCARDS: Computation<Replacing, Uint8Array | undefined> = {
   name: "search for discarded candidates",

@@ -50,7 +50,7 @@ export function narrowed(
 }
 
 class Scan {
-  /** The offset in the old bytes. The corresponding offset in the new bytes is `#at + #shift`. */
+  /** The scan's current offset in the old bytes. The corresponding offset in the new bytes is `#at + #shift`. */
   #at = 0;
   #shift = 0;
   /**

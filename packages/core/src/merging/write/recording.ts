@@ -65,7 +65,10 @@ export function recordOfWrite(
   return root && encodedRecord(root, versions, written, rules, options);
 }
 
-/** Encodes a record within its limit, with its receipts and its annex. Modifies `root`. */
+/**
+ * Encodes the change record `root` within its size limit, together with the receipts of its increments, its writers'
+ * names and its provenances. Modifies `root`.
+ */
 export function encodedRecord(
   root: ChangeNode,
   versions: readonly MergeVersion[],

@@ -95,8 +95,9 @@ export interface NewVersion {
    */
   readonly isTouch?: boolean | undefined;
   /**
-   * Versions with the same operation are one write: readers see one, and replacing it removes the others (I13). A version
-   * with an increment must have none, because merges need the receipts of both attempts.
+   * The write's operation ID. Versions with the same ID are attempts of one write: readers see only one of them, and
+   * replacing it removes the others (I13). A version with an increment must have no ID, because merges need the
+   * receipts of both attempts.
    */
   readonly operation?: Operation | undefined;
 }
