@@ -1,4 +1,7 @@
-/** What clients ask of any node over the peer protocol besides reading and writing single keys. The requests are checked as HTTP's parameters are. */
+/**
+ * Serves the client requests of the peer protocol other than reads and writes of single keys: lists, range queries,
+ * finds, batches and bucket settings. Their parameters get the same checks as in the HTTP API.
+ */
 import { unreachable } from "../base/assert.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
@@ -20,7 +23,10 @@ const NO_STATE = new Uint8Array();
 
 type Reply = (outcome: Outcome<Message>) => void;
 
-/** Answers once, with what the node says or with what is wrong with the request. A list of keys stops when the client hangs up. */
+/**
+ * Serves a client's request for a list, for a bucket's settings, or for a batch of puts. Calls `reply` once, with the
+ * node's result or with the reason why the request is invalid. A listing of keys stops early if the client disconnects.
+ */
 export function serveClient(
   api: NodeApi,
   request: Exclude<ClientRequest, ClientSetBucket | ClientDeleteBucket>,
@@ -90,7 +96,10 @@ export function serveBucketChange(
   api.setBucketConfig(bucket, change, answer, requester);
 }
 
-/** The lists that have values. They check their input themselves. */
+/**
+ * Serves the paged requests that return values: a find, a scan (`client-entries`) or a range query. The parameters are
+ * not validated here, because `find`, `scan` and `range` do that themselves.
+ */
 export function serveItems(
   api: NodeApi,
   request: ClientRange | ClientEntries | ClientFind,
@@ -160,8 +169,12 @@ function conflictsListed({ conflicts, cursor, total }: ConflictPage): Message {
 }
 
 /**
- * Programs pass the settings that they have read to `configure`, and a client before 0.4 would refuse `indexes` there.
- * A later client always gets the field, and so learns that this member knows indexes.
+ * Builds the response that tells a client a bucket's settings.
+ *
+ * The field `indexes` is left out for clients older than release 0.4 (`hello.process` holds a client's protocol
+ * version). Programs pass the settings that they have read back to `configure`, and an old client would reject the
+ * unknown field there. A newer client always gets the field, as null if there are no indexes, and so learns that this
+ * member supports indexes.
  */
 function settingsSaid(config: BucketConfig, link: Pick<Link, "hello"> | undefined): ClientBucketSaid {
   const { n, r, w, conflicts, ttl, merge, changes, consistency, ordered } = config;

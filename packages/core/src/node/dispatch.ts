@@ -1,4 +1,7 @@
-/** Gives each message from the network to the part that handles it. Client requests are authorized, and member messages validated, first. */
+/**
+ * Routes each message from the network to the part of the node that handles it. Before that, a client's request is
+ * authorized, and a member's message is validated.
+ */
 import { MalformedError } from "../base/bytes.js";
 import type { Caller } from "../access/rights.js";
 import { fail, ok, type Outcome } from "../base/failure.js";
@@ -115,10 +118,16 @@ export interface DispatcherOptions {
   readonly refusal: () => Outcome<never> | undefined;
 }
 
-/** Members of 0.3 may ask for receipts in the ways of 0.2. They take a failure as they take a member that does not answer. */
+/**
+ * The response to `recall` and `archive`, the messages with which release 0.2 exchanged receipts. Members that run 0.3
+ * may still send them. Such a member treats this failure as if this node had not responded.
+ */
 const NO_OLD_RECEIPTS = fail("bad-parameter", "this member keeps receipts only in its journal");
 
-/** The requests of members whose responses contain this node's records, or stand for them. */
+/**
+ * The kinds of member requests whose responses contain this node's records, or digests of them. They are refused while
+ * this node's data directory may be an old copy, whose records could bring deleted keys back.
+ */
 const READS_OF_RECORDS: ReadonlySet<Message["kind"]> = new Set([
   ...(["fetch", "digest", "digests", "peek", "settle", "recheck", "merge", "pull", "link-copies"] as const),
 ]);
@@ -140,7 +149,11 @@ export class Dispatcher {
     });
   }
 
-  /** Why the user of a grant gets no further connection. Ask this last: unless it is refused, the connection counts until it closes. */
+  /**
+   * Returns the reason why a client that authenticates with a user's grant may not open another connection, or
+   * undefined if it may. Call this after all other checks: if it does not refuse, the connection counts against the
+   * user's limit until it closes.
+   */
   refusalOfUser(hello: Hello, certified: Certified | undefined, remote: Remote = {}): string | undefined {
     const user = hello.role === "client" ? this.#clientGate.userOf({ hello, certified }) : undefined;
     return user && this.#options.shares.refusalOfConnection(user, hello.instance, remote);
@@ -156,17 +169,23 @@ export class Dispatcher {
     else this.#takeInTurn(user, envelope, link, answer);
   }
 
-  /** A request that has waited is checked again, because its grant may have expired, or its bucket been deleted (I1272). */
+  /**
+   * Handles a request from the user of a grant. Such requests are queued, so that each user gets only a fair share of
+   * the node. When the request leaves the queue, `#take` checks it again, because its grant may have expired or its
+   * bucket may have been deleted while it waited (I1272).
+   */
   #takeInTurn(user: Caller, envelope: Envelope, link: Link, answer: Answer): void {
     const { shares, lateFrames } = this.#options;
     const { requestId, deadlineMs, message } = envelope;
-    // A watch that wants no response says that it has ended (I1268).
+    // A `client-watch` without a request ID expects no response. The client sends it to say that it has ended the
+    // watch, which then no longer counts against the user's limit (I1268).
     if (message.kind === "client-watch" && requestId === 0) return shares.unwatch(user, message.cursor);
     const work = descriptors[message.kind].needs === undefined ? undefined : workOf(message);
     if (work === undefined) return this.#take(envelope, link, answer);
     const passed = this.#clientGate.pass(message, link);
     if ("ok" in passed) return answer(messageOf(passed));
-    // A batch would run all its writes at once. The client sends those that are `alone` again, and each waits for its own turn.
+    // A batch would run all its writes at once, and so bypass the user's queue. The result `alone` makes the client
+    // send each write again as a request of its own, which is queued like any other.
     if (message.kind === "client-puts")
       return answer({ kind: "client-puts-said", results: message.entries.map(() => "alone"), receipts: [] });
     const late = lateFrames.answerAtArrival(message, link) ?? lateFrames.answerAfterDeletion(message, link);
@@ -199,7 +218,8 @@ export class Dispatcher {
     }
     const isMember = link.hello.role === "member" && !this.#isRemoved(link.hello, message);
     const { taker, needs, carries } = descriptors[message.kind];
-    // Only members are asked, so only they may reply: a client must not be able to report a write as durable.
+    // A sender that is not a member may send only client requests (which have `needs`, the permission that they
+    // require) and `join`. In particular it may not send responses, or a client could report a write as durable.
     if (!isMember && needs === undefined && message.kind !== "join") return;
     if (carries === "writes" && this.#options.storage.isBacklogged) return answer(messageOf(DISK_BACKLOGGED));
     if (!this.#options.boot.mayShareWith(link.hello.name) && READS_OF_RECORDS.has(message.kind))
@@ -259,7 +279,8 @@ export class Dispatcher {
       case "weigh":
         return rebalancing.transferService.handle(message, notes.answering(link.hello.name, answer));
       case "owners-seen":
-        // Without a request id it is no reply: a new owner reports on its own that it has merged a partition.
+        // Without a request ID, this message is not a response: a new owner is reporting, unasked, that it has finished
+        // merging a partition.
         if (requestId === 0) rebalancing.heard(link.hello.instance, message);
         else calls.answer(requestId, message, link.hello);
         return;
@@ -346,20 +367,27 @@ export class Dispatcher {
             : ringTable(placements, membership.memberTable, environment.settings.valueBytesMax),
         );
       default:
-        // Does not compile while a request of members has no case above.
+        // Only client requests are left here. If a member's request lacks a case above, this call does not compile.
         return serveClient(api, message, deadlineMs, (outcome) => answer(messageOf(outcome)), link);
     }
   }
 
-  /** @throws MalformedError, which ends the connection */
+  /**
+   * Validates a member's message.
+   *
+   * @throws MalformedError if the message is invalid, which closes the connection
+   */
   #check(message: Message): void {
     const problem = this.#messageCheck.problemOf(message);
     if (problem !== undefined) throw invalid(message, problem);
   }
 
   /**
-   * Whether the sender was removed from the cluster. Its connection may be older than its removal. Its gossip is still
-   * accepted, so that it learns of the removal, and so are the markers ahead of that gossip.
+   * Whether the sender of a message was removed from the cluster, so that the message must be ignored. This is checked
+   * for each message, because the connection may have been opened before the removal.
+   *
+   * Some messages are accepted even from a removed member: gossip and `facts-kept`, so that it learns of its removal,
+   * and the snapshot marker of a backup (`cut`), which may precede that gossip.
    */
   #isRemoved({ name, instance }: Hello, message: Message): boolean {
     const { membership } = this.#options;
@@ -377,10 +405,11 @@ export class Dispatcher {
     const { environment, api, fence, buckets } = this.#options;
     const { hello: from, hangup } = link;
     const via = from.role === "member" ? "member" : sourceOf(link);
-    // A client does not know whether a bucket is ordered. There, a key alone means the empty sort key.
+    // A client does not know whether a bucket is ordered. If it sends a key without a sort key to an ordered bucket, it
+    // means the item with the empty sort key.
     const isOrdered = via !== "member" && command.id.includes(SLASH) && buckets.configOf(command.id).ordered === true;
     const problem = commandProblem(environment.primitives, command, isOrdered);
-    // A member has checked the command before it forwarded it.
+    // A member validates a command before it forwards it, so an invalid command from a member is a protocol violation.
     if (problem !== undefined && via === "member") throw invalid(command, problem);
     if (problem !== undefined) return answer(messageOf(fail("bad-parameter", problem)));
     if (isOrdered && !isItem(command.id)) command = { ...command, id: firstItemOf(environment.primitives, command.id) };
@@ -392,7 +421,8 @@ export class Dispatcher {
       hangup: command.kind === "get" ? hangup : undefined,
     });
     const reply = (outcome: Outcome<Message>): void => {
-      // The member may have missed a change of the owners.
+      // A member that forwards a request to a node which does not own the key may have missed a change of the owners.
+      // It is sent the partition's current assignment instead of the error.
       const isAstray = !outcome.ok && outcome.failure.code === "not-owner" && via === "member";
       answer(isAstray ? fence.refusal(request.key.partition) : messageOf(outcome));
     };
@@ -414,7 +444,10 @@ export class Dispatcher {
     });
   }
 
-  /** The client's token may be revoked while its request waits. */
+  /**
+   * Serves a client's request for the next page of a watch. The client's permission is checked again when the page is
+   * ready, because its token may have been revoked while the request waited for changes.
+   */
   #watch(query: MessageOf<"client-watch">, link: Link, answer: Answer): void {
     const reply = (outcome: Outcome<Message>): void => {
       const passed = link.hello.role === "client" ? this.#clientGate.pass(query, link) : query;

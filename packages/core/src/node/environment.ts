@@ -13,7 +13,10 @@ import type { NodeSettings } from "./api/settings.js";
 
 export type { Log } from "../ports/log.js";
 
-/** Disk and network are not here: a class that uses one of them takes it by constructor. */
+/**
+ * What every class of a node may use. Storage and network are deliberately left out: a class that needs either gets it
+ * as a constructor option.
+ */
 export interface Environment {
   /** This member's name. */
   readonly self: string;
@@ -24,6 +27,6 @@ export interface Environment {
   readonly rng: Rng;
   readonly log: Log;
   readonly faults: Faults;
-  /** Who may use the cluster. */
+  /** Decides who may use the cluster, and with which permissions. */
   readonly access: AccessControl;
 }

@@ -1,4 +1,7 @@
-/** The table of a node's background jobs. A job is a scope with a name, so that operators see what it waits for (decision 1). */
+/**
+ * The table of a node's background jobs. A job is a named `Scope`: a group of tasks and timers that are stopped
+ * together. The name lets operators see what each job is waiting for (decision 1).
+ */
 import { Scope } from "../base/scope.js";
 import type { Task } from "../base/task.js";
 import type { Clock } from "../ports/clock.js";
@@ -15,7 +18,10 @@ export class Jobs {
     this.scope(name).start(task);
   }
 
-  /** For a job whose tasks are started by events. */
+  /**
+   * Returns the scope of the job with this name, and creates it if necessary. A job that is not one long task uses the
+   * scope to start a task whenever an event requires one.
+   */
   scope(name: string): Scope {
     let scope = this.#scopes.get(name);
     if (scope === undefined) this.#scopes.set(name, (scope = new Scope(this.clock)));
@@ -23,19 +29,19 @@ export class Jobs {
     return scope;
   }
 
-  /** Ends a job whose subject is gone, such as a link that was removed. */
+  /** Stops a job and removes it from the table, because what it worked on is gone, such as a link that was removed. */
   remove(name: string): void {
     this.#scopes.get(name)?.stop();
     this.#scopes.delete(name);
   }
 
-  /** Ends every task and timer. None starts afterwards. */
+  /** Cancels the tasks and timers of all jobs. Jobs that are added afterwards do not run. */
   stop(): void {
     this.#isStopped = true;
     for (const scope of this.#scopes.values()) scope.stop();
   }
 
-  /** By name. */
+  /** Describes what each job is waiting for and why it last failed, sorted by the job's name. */
   view(): JobView[] {
     const toWallMs = this.clock.wallMs() - this.clock.monotonicMs();
     const views = [...this.#scopes].map(([name, scope]): JobView => {

@@ -1,4 +1,7 @@
-/** A node's life: in which order its parts start and stop, whether it serves requests and connections, and which refusals by peers end it. */
+/**
+ * Starts and stops the parts of a node in the right order, and decides whether the node accepts requests and
+ * connections. It also decides whether the node must shut down when a peer refuses its connection.
+ */
 import { fail, type Outcome } from "../base/failure.js";
 import { limits } from "../base/limits.js";
 import { sleep, wait, type Task } from "../base/task.js";
@@ -20,9 +23,13 @@ import { STOPPING } from "./rpc/serve.js";
 import type { UserShares } from "./shares/user-shares.js";
 import type { Transactions } from "./transactions/transactions.js";
 
-/** How often a stop checks whether all requests have ended. */
+/** How often a stopping node checks whether all running requests have ended. */
 const STOP_LOOK_MS = 5;
-/** A seed of another cluster ends the node only within this time after its start. Later, another node has the seed's former address. */
+/**
+ * If a seed turns out to belong to another cluster within this time after the node's start, the node shuts down,
+ * because it is misconfigured. Later, the same refusal is only logged: it means that an unrelated node has taken over
+ * the seed's address.
+ */
 const SEED_CHECK_MS = 10_000;
 
 /** What node.ts builds on top of the {@link NodeParts}. */
@@ -40,7 +47,10 @@ export class Lifecycle {
   readonly #parts: NodeParts;
   readonly #services: Services;
   readonly #namesake: Namesake;
-  /** The old members that the log has named. They greet every second. */
+  /**
+   * The instance IDs of members whose release is too old to work with this one, and that were logged already. Such a
+   * member reconnects every second, and is logged only once.
+   */
   readonly #refusedOld = new Set<number>();
   #startedAtMs = 0;
   #stopping = false;
@@ -65,7 +75,8 @@ export class Lifecycle {
     parts.rebalancing.start();
     parts.ringChanged(membership.memberTable.ring);
     if (parts.ended) return;
-    // Without its promise, this node might vote against it (I360).
+    // If the consensus promise that this node stored for a partition is unreadable, the node could vote against that
+    // promise. So it abstains until it has fetched the partition again from the other owners (I360).
     for (const partition of parts.promises.unreadable) parts.rebalancing.transfers.resync(partition);
     parts.catchUp.begin();
     parts.boot.begin();
@@ -89,7 +100,10 @@ export class Lifecycle {
     ranges.start();
   }
 
-  /** The stages of a stop: requests, hints, jobs, and the last flush. */
+  /**
+   * Stops the node in four stages: it waits for running requests, hands over its hints, stops the background jobs, and
+   * finally writes a record of the shutdown to disk.
+   */
   *stop(): Task {
     const parts = this.#parts;
     const { clock, storage, environment } = parts;
@@ -102,24 +116,27 @@ export class Lifecycle {
     for (let busyAtMs = clock.monotonicMs(); ; yield* sleep(clock, STOP_LOOK_MS, "the running requests")) {
       const isBusy = intake.count > 0;
       if (isBusy) busyAtMs = clock.monotonicMs();
-      // Without a majority, finishing takes whole timeouts and fails. Other members finish what is left (I374).
+      // Wait only briefly for transactions that are still resolving their intents. If no majority is reachable, that
+      // work would run into its timeouts and then fail anyway. Other members finish whatever is left (I374).
       const mayFinish = transactions.isFinishing && clock.monotonicMs() - busyAtMs < limits.transactionPatienceMs;
       if (!(isBusy || mayFinish) || parts.failed) break;
     }
     yield* parts.handoff.finish(limits.handoffStopMs);
     parts.jobs.stop();
-    // If the disk had no space for a write, actors are retired, and the record of the stop must say so. So all flushes come first.
+    // First wait until all earlier writes are on disk or have failed. A write that fails because the disk is full makes
+    // this node retire its vector-clock actors, and the shutdown record must include that.
     yield* wait((done) => storage.apply({}, done));
     yield* wait((done) =>
       storage.apply({ meta: [encodeBoot(environment.primitives, parts.shutdownRecord())], reserve: "start" }, done),
     );
-    // Requests that a failed store has left behind still need their deadlines.
+    // If the store has failed, some requests may still be open. The timers keep running then, so that those requests
+    // time out.
     if (intake.count === 0) clock.timers.stop();
   }
 
   // ── Whether it serves requests ──
 
-  /** The error for all requests, while this node can serve none. */
+  /** The error with which every request fails while this node cannot serve any, or undefined if it can serve them. */
   refusal(): Outcome<never> | undefined {
     if (this.#parts.failed) return fail("storage-failed", "this node's store has failed; ask another node");
     if (this.#stopping || this.#parts.ended) return STOPPING;
@@ -130,7 +147,8 @@ export class Lifecycle {
     const isWriting =
       this.#parts.storage.stalledMs < limits.diskStallMs && !this.#services.admin.roomWatch.shouldStepAside;
     const build = this.#parts.order.progress();
-    // With a full disk the rule for full disks decides, because clients must reach some member to delete keys.
+    // A node is not ready while it builds its sorted index, unless the build is stuck for lack of disk space. Then
+    // `isWriting` alone decides, because clients must be able to reach some member to delete keys and free space.
     return isWriting && (build?.isAwaited !== true || build.isOutOfRoom) && this.canCoordinate();
   }
 
@@ -159,7 +177,8 @@ export class Lifecycle {
   }
 
   admit(hello: Hello): string | undefined {
-    // A member that could not ask for its permits would write beside the requests that still run here (I912).
+    // While requests still run on a stopping node, other members may connect. A member that could not connect to ask
+    // for this node's permits would write documents without them, concurrently with those requests (I912).
     const isNeeded = hello.role === "member" && this.#services.intake.count > 0;
     if (this.#stopping && !isNeeded) return "this node is stopping";
     return this.#parts.membership.admit(hello);

@@ -153,7 +153,7 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     run(this.#lifecycle.stop(), done);
   }
 
-  /** Tells `observer` of all reads and writes from now on. */
+  /** Sets the function that is called at the start of every read and write from now on. Undefined removes it. */
   observeRequests(observer: RequestObserver | undefined): void {
     this.#intake.observer = observer;
   }
@@ -168,12 +168,15 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.environment.settings;
   }
 
-  /** The number of states that this node has read or sent and that a member may still write. Until there are none, no tombstone is removed. */
+  /**
+   * The number of key states that this node has read or sent, and that some member may still write to its disk. Removal
+   * of tombstones waits for these, because such a state could bring a deleted value back.
+   */
   get statesInFlight(): number {
     return this.#parts.epochs.open;
   }
 
-  /** The number of requests to other members that are not answered. */
+  /** The number of this node's requests to other members that are still waiting for a response. */
   get pendingCalls(): number {
     return this.#parts.calls.pending;
   }
@@ -194,7 +197,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.order;
   }
 
-  /** Those of its settings, or of its table. */
+  /**
+   * The definitions of the bucket's indexes. They come from the bucket's settings, or from its table if it belongs to
+   * the DynamoDB API.
+   */
   indexesOf(bucket: string): readonly IndexDefinition[] {
     return this.#parts.configuredIndexes.definitionsOf(bucket);
   }
@@ -203,7 +209,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.hints;
   }
 
-  /** Whether this node still keeps states for other members, with hints or without. */
+  /**
+   * Whether this node still stores keys that belong on other members: hinted writes, or other copies that it has not
+   * yet handed over and deleted.
+   */
   get owesCopies(): boolean {
     return this.hints.queue.count > 0 || !this.#parts.rebalancing.sweeper.isDone;
   }
@@ -217,7 +226,9 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.repair.recordRepair.pending;
   }
 
-  /** With the time on this node's clock. */
+  /**
+   * The state of this node's background jobs, and the current time on its clock, to which the times in `jobs` refer.
+   */
   ownJobs(): { readonly now: number; readonly jobs: readonly JobView[] } {
     return { now: this.#parts.clock.wallMs(), jobs: this.#parts.jobs.view() };
   }
@@ -421,7 +432,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#lifecycle.isReady();
   }
 
-  /** Like {@link ready}, but ignores this member's own disk: the other owners can store what it coordinates. */
+  /**
+   * Like {@link ready}, but ignores the condition of this member's own disk: the node can still coordinate requests,
+   * because the other owners can store their writes.
+   */
   canCoordinate(): boolean {
     return this.#lifecycle.canCoordinate();
   }
@@ -434,12 +448,12 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.order.progress();
   }
 
-  /** Requests of clients that have not been answered yet. */
+  /** The number of client requests that have not received their response yet. */
   get requestsInFlight(): number {
     return this.#intake.count;
   }
 
-  /** The bytes that the core holds of each share of memory, and in hash trees. */
+  /** How many bytes the core currently uses in each category of the node's memory budget, and for Merkle trees. */
   memoryUse(): Record<"reads" | "writes" | "retries" | "watches" | "hashTrees", number> {
     const { heldPages, repairWaits, storage, hints, streams, replica, trees } = this.#parts;
     const { recent } = replica;
@@ -486,7 +500,10 @@ export class Node implements api.NodeApi, Omit<NetworkHandler, "receive"> {
     return this.#parts.copyGate;
   }
 
-  /** The member that this node expects at an address. The cluster from which it was restored has members of the same names. */
+  /**
+   * The name of the member that this node expects to find at an address. Undefined if the address may belong to the
+   * cluster from whose backup this one was restored, because that cluster's members have the same names.
+   */
   expectedAt(address: Address): string | undefined {
     return this.#parts.original.mayBeOriginal(address) ? undefined : this.membership.nameAt(address);
   }

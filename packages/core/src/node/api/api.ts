@@ -1,4 +1,7 @@
-/** What the APIs (HTTP, the peer protocol, embedding) can ask of a node. Answers come by callback, at most once each. */
+/**
+ * What the APIs (HTTP, the peer protocol, embedding) can ask of a node. Results are passed to callbacks, each of which
+ * is called at most once.
+ */
 import type { MayList } from "../../access/rights.js";
 import type { Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";
@@ -48,20 +51,26 @@ export type * from "./node-stats.js";
 
 export type Reply<T> = (outcome: Outcome<T>) => void;
 
-/** `available`: every write is taken, and concurrent ones are kept. `consistent`: reads and writes are linearizable. */
+/**
+ * The consistency levels of a bucket. `available` is eventually consistent: every write is accepted, and concurrent
+ * writes are all kept. `consistent` is strongly consistent: reads and writes are linearizable.
+ */
 export const consistencies = ["available", "consistent"] as const;
 export type Consistency = (typeof consistencies)[number];
 
 export interface BucketConfig extends MergeSettings {
   /** Absent means `available`. Only an empty bucket becomes `consistent`, and it stays so until it is deleted. */
   readonly consistency?: Consistency | undefined;
-  /** Whether a key has items, in the order of their sort keys. Absent means no. It is chosen under the same rules. */
+  /**
+   * Whether each key holds several items, sorted by their sort keys. Absent means false. Only an empty bucket can
+   * become ordered, and it stays so until it is deleted.
+   */
   readonly ordered?: boolean | undefined;
-  /** The number of replicas of each key (N). It is fixed when the cluster is founded. */
+  /** The number of replicas of each key (N). It is fixed when the cluster is bootstrapped. */
   readonly n: number;
-  /** How many replies a read needs by default (R): a number, `one`, `quorum` or `all`. */
+  /** How many replicas must respond to a read by default (R): a number, `one`, `quorum` or `all`. */
   readonly r: QuorumArg;
-  /** On how many disks a write must be by default (W). */
+  /** How many replicas must have a write on disk by default before it is acknowledged (W). */
   readonly w: QuorumArg;
   /**
    * `siblings`: concurrent writes are all kept, until a program or a person resolves them. `lww`: only the newest is
@@ -70,62 +79,94 @@ export interface BucketConfig extends MergeSettings {
   readonly conflicts: ConflictMode;
   /** After how many seconds values expire by default; absent if they do not. */
   readonly ttl?: number | undefined;
-  /** The indexes that `find` searches, by their names; absent without any. */
+  /** The secondary indexes that `find` searches, keyed by name. Absent if the bucket has none. */
   readonly indexes?: IndexSettings | undefined;
 }
 
-/** Fields that are left out remain unchanged. With a `ttl` of 0 or null, values do not expire by default. */
+/**
+ * A change to a bucket's settings. Fields that are left out remain unchanged. With a `ttl` of 0 or null, values do not
+ * expire by default.
+ */
 export type BucketChange = Partial<Omit<BucketConfig, "n" | "ttl" | "merge" | "changes" | "indexes">> & {
   /** After how many seconds values expire by default; 0 or null: never. */
   readonly ttl?: number | null;
-  /** Replaces all rules; null or `{}` removes them. */
+  /** Replaces all of the bucket's merge rules; null or `{}` removes them. */
   readonly merge?: MergeRules | null;
   readonly changes?: ChangesSetting;
-  /** Replaces all indexes; null or `{}` removes them. Those that stay the same are not built again. */
+  /**
+   * Replaces all of the bucket's indexes; null or `{}` removes them. An index whose definition stays the same is not
+   * rebuilt.
+   */
   readonly indexes?: IndexSettings | null | undefined;
 };
 
-/** A change that may name single rules and indexes. Then it has no `merge` or `indexes` for the same setting. */
+/**
+ * A change to a bucket's settings that may also add or change individual merge rules and indexes, in `parts`. If
+ * `parts` has `merge` or `indexes`, the change must not also replace that whole setting.
+ */
 export type BucketEdit = BucketChange & { readonly parts?: SettingParts | undefined };
 
-/** Rules by their paths, and indexes by their names. Those that are left out remain unchanged. */
+/**
+ * Changes to individual merge rules (keyed by path) and indexes (keyed by name). Rules and indexes that are not listed
+ * remain unchanged.
+ */
 export interface SettingParts {
   /**
-   * `add`: only those that the bucket lacks. `restore`: of these, only those that were lost by a deletion of the bucket.
-   * `patch`: as a JSON Merge Patch.
+   * How the listed rules and indexes are applied:
+   *
+   * - `add`: only those are set that the bucket does not have yet.
+   * - `restore`: like `add`, but only those are set that the bucket lost when it was deleted.
+   * - `patch`: they are applied to the bucket's settings as a JSON Merge Patch.
    */
   readonly mode: "add" | "restore" | "patch";
   readonly merge?: Readonly<Record<string, unknown>> | undefined;
   readonly indexes?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** What this node's APIs know about a topic, as JSON; undefined for a topic that they don't know. */
+/** Returns the report of this node's APIs on a topic, as JSON, or undefined if they do not know the topic. */
 export type ReportSource = (topic: string) => string | undefined;
 
-/** The reports that each member's APIs make, for example about the requests of their clients. */
+/** Collects reports that the APIs of each member produce, for example statistics about their clients' requests. */
 export interface Reports {
-  /** Makes those of this node. Its API sets it. */
+  /** The function that produces this node's own reports. The node's API layer sets it. */
   source: ReportSource;
-  /** Collects the reports of all members on a topic, by the member's name. Those that did not answer are missing. */
+  /**
+   * Asks all members for their report on a topic. The result is keyed by member name, and lacks the members that did
+   * not respond.
+   */
   ask(topic: string, timeoutMs: number, reply: Reply<ReadonlyMap<string, string>>): void;
 }
 
-/** An overwritten version, or a discarded candidate. That has its own value, stamp and writer, and else what the write had that discarded it. */
+/**
+ * An entry in a key's history: either a version that was overwritten, or a conflicting value that a write discarded.
+ *
+ * For a discarded value, `discard` is set. Its `value`, `stamp` and writer are then those of the discarded value, and
+ * the other fields, such as the dot, are those of the write that discarded it.
+ */
 export interface PastVersion extends Sibling {
-  /** Identifies it in the key's history. */
+  /** Identifies this entry within the key's history. */
   readonly name: string;
   readonly discard?: Discard & { readonly byStamp: Stamp; readonly by: string | undefined };
 }
 
-/** What was overwritten in last-write-wins buckets, and what writes have discarded in other available ones. */
+/**
+ * The history of keys: the values that were overwritten in last-write-wins buckets, and the conflicting values that
+ * writes discarded in other eventually consistent buckets.
+ */
 export interface ValueHistory {
-  /** What reachable members have kept of a key, the newest first. Versions that stand now may be among them. */
+  /**
+   * Collects the history of a key from all reachable members, newest first. The result may include versions that are
+   * still current.
+   */
   read(id: Uint8Array, timeoutMs: number, reply: Reply<readonly PastVersion[]>): void;
 }
 
 export interface NodeApi {
   readonly apiReports: Reports;
-  /** Lets an API remove what it keeps about a bucket. The deletion is answered when it calls `done`. */
+  /**
+   * A hook that is called when a bucket has been deleted, so that an API can remove its own data about the bucket. The
+   * deletion is acknowledged only after the hook has called `done`.
+   */
   afterDeletion?: (bucket: string, done: () => void) => void;
   readonly valueHistory: ValueHistory;
   readonly watches: WatchApi;
@@ -136,13 +177,19 @@ export interface NodeApi {
   readonly backupPauses: BackupPauseApi;
   readonly ranges: RangeReads;
   readonly indexes: IndexReads;
-  /** The address of a key. The caller must have checked the names (base/names.ts). `kind`: by default that of the bucket. */
+  /**
+   * Computes a key's internal ID, hash and partition. The caller must have validated the names (base/names.ts). `kind`
+   * says whether the key is strongly consistent and ordered, and by default follows from the bucket's settings.
+   */
   keyOf(bucket: string, key: string, kind?: KeyKind, sort?: string): KeyId;
-  /** The context of a read that found no trace of the key with this id (I1130). */
+  /**
+   * The causal context for a read that found neither a value nor a tombstone for this key. A write with this context
+   * replaces no value (I1130).
+   */
   contextOfNothing(id: Uint8Array): Uint8Array;
   /**
-   * The identity of a write for an idempotency key. `attempt` is 1 for the first attempt; undefined means that earlier
-   * attempts are possible.
+   * Derives the tag by which a write and its retries are recognized, from the idempotency key and the write's content.
+   * `attempt` is 1 for the first attempt; undefined means that there may have been earlier attempts.
    */
   operationOf(idempotencyKey: string, write: Omit<PutCommand, "operation" | "kind">, attempt?: number): OperationTag;
   readonly names: Names;
@@ -158,49 +205,77 @@ export interface NodeApi {
    * never thrown.
    */
   get(request: Request, command: GetCommand, reply: Reply<Got>): void;
-  /** The expired versions that the owners of a key in an available bucket still hold. No client may be shown them. */
+  /**
+   * Reads the expired versions that the owners of an eventually consistent key still store. They are for internal use,
+   * and must never be shown to a client.
+   */
   getExpired(request: Request, reply: Reply<readonly Sibling[]>): void;
   /** Writes or deletes a key. */
   put(request: Request, command: PutCommand, reply: Reply<PutDone>): void;
 
-  /** Runs operations on keys of consistent buckets: all of them at one moment, or none. Checks its input itself. */
+  /**
+   * Runs a transaction on keys of strongly consistent buckets: all its operations take effect atomically, or none does.
+   * The method validates the command itself.
+   */
   transact(command: Transact, options: RequestOptions, reply: Reply<Transacted>): void;
 
-  /** Writes many small values at once. The results say which keys need a put of their own. */
+  /**
+   * Writes many small values in one request. The result marks the keys that could not be written in the batch, which
+   * the client must then write with individual puts.
+   */
   putMany(batch: ClientPuts, timeoutMs: number, reply: Reply<ClientPutsSaid>): void;
 
-  /** Keys of a bucket over the whole cluster; `cursor` is an earlier page's. */
+  /**
+   * Lists a page of a bucket's keys, from the whole cluster. To get the next page, pass the `cursor` of the previous
+   * one.
+   */
   listKeys(
     query: {
       readonly bucket: string;
       readonly prefix: string;
       readonly limit: number;
       readonly cursor?: string;
-      /** False when the client is gone: then the list ends. */
+      /** Returns false once the client has disconnected, which cancels the listing. */
       readonly isWanted?: () => boolean;
-      /** After this time the page ends with the keys that were found. */
+      /**
+       * After this many milliseconds the page is returned with the keys found so far, even if they are fewer than
+       * `limit`.
+       */
       readonly withinMs?: number;
     },
     timeoutMs: number,
     reply: Reply<KeyPage>,
   ): void;
   /**
-   * A page of the documents that match in an index of the bucket's settings. It checks its input itself, but not the caller's rights
-   * (`rightsToFind`). It fails with `not-found` for an unknown index, with `overloaded` while the index is being built, and with
-   * `bad-parameter` for a query that does not suit the index, or a cursor of another query.
+   * Returns a page of the documents that match a query of one of the bucket's indexes. The method validates the query,
+   * but does not check the caller's permissions (see `rightsToFind`). It fails with `not-found` for an unknown index,
+   * with `overloaded` while the index is being built, and with `bad-parameter` for a query that does not suit the
+   * index, or a cursor of another query.
    */
   find(query: FindQuery, options: RequestOptions, reply: Reply<FoundPage>): void;
-  /** The indexes in the bucket's settings, with the progress of their builds. It waits at most a second for other members, and does not fail without them. */
+  /**
+   * Lists the indexes in the bucket's settings, with each member's progress in building them. It waits at most a second
+   * for the other members, and succeeds even if they do not respond.
+   */
   listIndexes(query: IndexListQuery, timeoutMs: number, reply: Reply<readonly IndexView[]>): void;
   listConflicts(query: ConflictQuery, timeoutMs: number, reply: Reply<ConflictViews>): void;
   /** Names of all buckets that are configured or hold a key. */
   listBuckets(timeoutMs: number, reply: Reply<readonly BucketCount[]>): void;
   bucketConfig(bucket: string): BucketConfig;
-  /** The same for a client that asks: see {@link NodeApi.whenCaughtUp}. It waits for at most half of the time. */
+  /**
+   * Returns a bucket's settings for a client. Unlike `bucketConfig`, it first lets a node that has just started or was
+   * paused catch up on changes (see {@link NodeApi.whenCaughtUp}), for at most half of `timeoutMs`.
+   */
   readBucketConfig(bucket: string, timeoutMs: number, reply: Reply<BucketConfig>): void;
-  /** Answers when a majority of members has the change. Like every administrative change, it is not made once `requester` has given up. */
+  /**
+   * Changes a bucket's settings, and responds when a majority of the members has the change. Like every administrative
+   * change, it is not made if `requester` has already disconnected or timed out.
+   */
   setBucketConfig(bucket: string, config: BucketEdit, reply: Reply<BucketConfig>, requester?: Requester): void;
-  /** Deletes the bucket's keys and settings. Answers with the default settings, when a majority of members has the change. */
+  /**
+   * Deletes the bucket's keys and settings. Responds with the default settings, once a majority of the members knows of
+   * the deletion.
+   */
   deleteBucket(bucket: string, reply: Reply<BucketConfig>, requester?: Requester): void;
 
   /** Returns the state of the key on every replica. Changes nothing. */
@@ -215,33 +290,52 @@ export interface NodeApi {
   cluster(): ClusterView;
   /** What each member's background jobs wait for, and why they last failed. */
   jobs(timeoutMs: number, reply: Reply<JobsView>): void;
-  /** What could be lost right now in the whole cluster. It names keys only of the buckets that `mayList` allows. */
+  /**
+   * Reports which data in the whole cluster is at risk of being lost right now. The report names keys only from the
+   * buckets that `mayList` allows.
+   */
   risk(timeoutMs: number, reply: Reply<RiskView>, mayList?: MayList): void;
-  /** What a change of the membership would move. Changes nothing. */
+  /** Previews a change of the membership: reports how much data it would move, without making the change. */
   planChange(change: MemberChange, reply: Reply<ChangeView>): void;
-  /** Asks a member to leave. It gives its data to the others first. */
+  /** Asks a member to leave the cluster. The member first transfers its data to the others. */
   leave(name: string, reply: Reply<ChangeView>, requester?: Requester): void;
   cancelLeave(name: string, reply: Reply<StayView>, requester?: Requester): void;
   /** Removes a member that is down. */
   remove(name: string, flags: RemovalFlags, reply: Reply<RemovalView>, requester?: Requester): void;
-  /** Whether this node can serve requests: it is a member, its data folder is not an old copy, its disk works, and its order is built. */
+  /**
+   * Whether this node can serve requests: it is a member, its data directory is not an old copy, its disk works, and
+   * its sorted index is built.
+   */
   ready(): boolean;
-  /** The cause and the remedy, while this node serves nothing because another cluster misses a member at its address (I1160). */
+  /**
+   * Explains, with advice for the operator, why this node refuses all requests in one special case: it has bootstrapped
+   * a new, empty cluster, but another cluster expects its own member of the same name at this address. The node has
+   * then probably lost its disk (I1160). Undefined in all other cases.
+   */
   whyAside?(): string | undefined;
-  /** Undefined unless the node is building its order or an index. */
+  /**
+   * The progress of building the sorted index or a secondary index on this node. Undefined if nothing is being built.
+   */
   orderProgress(): OrderProgress | undefined;
   /**
-   * Calls `run` at once, unless this node has just started or was paused. Then it first asks the others for the changes
-   * of buckets and tables that it has missed, for up to a second or `withinMs`.
+   * Calls `run` at once, unless this node has just started or was paused. In that case the node first asks the other
+   * members for the changes to buckets and tables that it has missed, and waits for them for at most `withinMs` (by
+   * default a second).
    */
   whenCaughtUp(run: () => void, withinMs?: number): void;
-  /** Whether {@link NodeApi.whenCaughtUp} would not wait. */
+  /** Whether {@link NodeApi.whenCaughtUp} would call its callback at once. */
   isCaughtUp(): boolean;
-  /** Tells which attempts come too late. */
+  /**
+   * Detects requests that were delayed for so long that their sender may have given up, and that must not take effect
+   * any more.
+   */
   readonly attempts: Attempts;
   /** Whether this node has settings or keys of the bucket. */
   knowsBucket(bucket: string): boolean;
-  /** Hears a majority of the members. Afterwards this node knows each table, setting and token that was acknowledged before. */
+  /**
+   * Synchronizes cluster metadata with a majority of the members. Afterwards this node knows every table, setting and
+   * token whose creation was acknowledged before the call.
+   */
   confirm(timeoutMs: number, reply: Reply<true>): void;
   stats(): NodeStats;
 }

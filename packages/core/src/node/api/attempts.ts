@@ -1,10 +1,20 @@
-/** How an API asks whether a request comes too late, because its call may have ended (decision 89). */
+/**
+ * Lets an API check whether a request was delayed for so long that its sender may have given up and moved on. Such a
+ * request must not take effect any more (decision 89).
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { Requester } from "../../base/requester.js";
 
 export interface Attempts {
-  /** Why an administrative change must not be made now. Ask directly before the step that makes it. */
+  /**
+   * Returns the error with which an administrative change must be refused because its requester may have given up, or
+   * undefined if the change may be made. Call it directly before the step that makes the change.
+   */
   refusalOfChange(requester: Requester | undefined): Outcome<never> | undefined;
-  /** Calls `then` at once, unless the write may have waited through a pause. Then it first finds out whether it is too late. */
+  /**
+   * Calls `then` at once, unless the write may have been waiting while this process was paused. In that case it first
+   * checks for signs that the write comes too late, such as a closed connection, and passes `then` a refusal if it
+   * finds one.
+   */
   screenWrite(requester: Requester, then: (refusal?: Outcome<never>) => void): void;
 }

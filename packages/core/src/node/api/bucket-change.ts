@@ -1,4 +1,7 @@
-/** The settings of a bucket, and their check for gossiped facts and for requests that do not use HTTP, which has its own. */
+/**
+ * The defaults of a bucket's settings, and the validation of changes to them. It applies to settings that arrive by
+ * gossip or through an API other than HTTP, which has its own validation.
+ */
 import { keyKindOf, type KeyKind } from "../../base/key-id.js";
 import { bucketCommand } from "../../base/names.js";
 import { quorumArgProblem } from "../../base/quorum-arg.js";
@@ -9,8 +12,9 @@ import { consistencies, type BucketChange, type BucketConfig, type BucketEdit } 
 import { indexSettingsProblem } from "./index-settings.js";
 
 /**
- * The settings of a bucket that can change, with their defaults. Members store and merge each one by its name here.
- * `consistency` and `ordered` are stored in the same way, but only ever as `consistent` and `true`, so no change can undo them (I355).
+ * The settings of a bucket that can change, with their defaults. Members store and merge each setting separately, under
+ * the name that it has here. `consistency` and `ordered` are stored in the same way, but only ever with the values
+ * `consistent` and `true`, so that no later change can undo them (I355).
  */
 export const defaultBucketSettings: Required<Omit<BucketChange, "consistency" | "ordered">> = {
   r: "quorum",
@@ -22,7 +26,7 @@ export const defaultBucketSettings: Required<Omit<BucketChange, "consistency" | 
   indexes: null,
 };
 
-/** The settings whose members can also be changed one by one. */
+/** The settings whose entries (individual merge rules and indexes) can also be changed one by one. */
 export const PARTED = ["merge", "indexes"] as const;
 export type Parted = (typeof PARTED)[number];
 
@@ -30,10 +34,13 @@ export function isSettingName(name: string): boolean {
   return name === "consistency" || name === "ordered" || Object.hasOwn(defaultBucketSettings, name);
 }
 
-/** `n` may be there, because the configuration that a program has read contains it. It changes nothing. */
+/**
+ * The field names that a change of settings may have. `n` cannot be changed, but is allowed and ignored, so that a
+ * program can pass back the settings that it has read.
+ */
 const NAMES: readonly string[] = ["n", ...Object.keys(defaultBucketSettings), "consistency", "ordered"];
 
-/** The kind of the keys of a bucket with these settings. */
+/** The kind of key that a bucket with these settings has: eventually or strongly consistent, and plain or ordered. */
 export function kindOfBucket({ consistency, ordered }: Pick<BucketConfig, "consistency" | "ordered">): KeyKind {
   return keyKindOf(consistency === "consistent", ordered === true);
 }
@@ -44,7 +51,7 @@ export function kindOfBucket({ consistency, ordered }: Pick<BucketConfig, "consi
  */
 export function bucketChangeProblem(change: BucketChange, n?: number): string | undefined {
   const { r, w, conflicts, ttl, merge, changes, indexes, consistency, ordered } = change;
-  // TypeScript catches it, but plain JavaScript does not.
+  // TypeScript rejects an unknown field at compile time, but the caller may be plain JavaScript.
   const unknown = Object.keys(change).find((name) => !NAMES.includes(name));
   if (unknown !== undefined) return `a bucket has no ${JSON.stringify(unknown)}; known are ${NAMES.join(", ")}`;
   const problem =
@@ -65,7 +72,10 @@ export function bucketChangeProblem(change: BucketChange, n?: number): string | 
   return ttl === undefined || ttl === null ? undefined : ttlProblem(ttl);
 }
 
-/** The same for a change of a client, whose parts are those of a declaration. */
+/**
+ * Validates a client's change of settings like {@link bucketChangeProblem}, including its `parts`. A client uses those
+ * to declare merge rules and indexes, so only the modes `add` and `restore` are allowed.
+ */
 export function bucketEditProblem({ parts, ...change }: BucketEdit, n?: number): string | undefined {
   if (parts === undefined) return bucketChangeProblem(change, n);
   const { mode, ...added } = { ...parts };
@@ -74,20 +84,27 @@ export function bucketEditProblem({ parts, ...change }: BucketEdit, n?: number):
   return bucketChangeProblem(change, n) ?? bucketChangeProblem(added as BucketChange, n);
 }
 
-/** Says why the bucket can't be consistent after the change, and how to reset the settings in `config` that prevent it. */
+/**
+ * If the bucket could not be strongly consistent with the settings that result from the change, returns the reason.
+ * Where its current settings (`config`) are in the way, the text includes a command that resets them.
+ */
 export function consistentProblem(bucket: string, config: BucketConfig, change: BucketChange): string | undefined {
   const named = Object.entries(change).filter(([, value]) => value !== undefined);
   const why = obstaclesOf({ ...config, ...Object.fromEntries(named) })[0]?.why;
   const resets = obstaclesOf(config).map(({ reset }) => reset);
   if (why === undefined || resets.length === 0) return why;
-  // One command for both, so that a bucket with keys is refused and keeps its settings.
+  // Suggest a single command that both resets the settings and converts the bucket. If the bucket has keys, that
+  // command is refused as a whole, and the bucket keeps its settings.
   const options = ["--consistent", ...resets];
   if (change.ordered === true) options.push("--ordered");
   if (change.ttl !== undefined) options.push(`--ttl ${change.ttl ?? "none"}`);
   return `${why}; if the bucket is empty, ${bucketCommand(bucket, options.join(" "))} resets such settings and makes it consistent`;
 }
 
-/** The settings that a consistent bucket can't have, each with the option that resets it. It can have the defaults, and any TTL. */
+/**
+ * Lists the settings in `config` that a strongly consistent bucket cannot have, each with the reason and the
+ * command-line option that resets it. Default values, and any TTL, are allowed.
+ */
 function obstaclesOf(config: BucketConfig): { readonly why: string; readonly reset: string }[] {
   const noConflicts = "a consistent bucket has no concurrent versions, so";
   const majority = 'a consistent bucket always uses a majority of the replicas, so its r and w are "quorum"';

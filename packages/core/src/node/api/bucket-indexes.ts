@@ -1,27 +1,42 @@
-/** The indexes in a bucket's settings: searching by them, and how far the members have built them (decision 86). */
+/**
+ * Types for the secondary indexes that a bucket's settings define: queries (`find`), and the members' progress in
+ * building them (decision 86).
+ */
 import type { IndexFilter } from "../../ordering/index-values.js";
 import type { PageItem, PageQuery } from "./ranges.js";
 
-/** Documents by the values at an index's paths, then by key and sort key. The filter may come straight from `JSON.parse`. */
+/**
+ * A query of a secondary index. The results are sorted by their values at the index's paths, then by key and sort key.
+ * The filter may be unvalidated output of `JSON.parse`.
+ */
 export interface FindQuery extends IndexFilter, Omit<PageQuery, "orFewer"> {
-  /** Its name in the bucket's settings. */
+  /** The index's name in the bucket's settings. */
   readonly index: string;
-  /** The `indexText` that the program has declared. The search is refused if the index has other paths. */
+  /**
+   * The index's definition as the client program has declared it, in the form of `indexText`. The query is refused if
+   * the bucket's index of that name has other paths.
+   */
   readonly declared?: string | undefined;
-  /** A local index needs it, and any other refuses it. */
+  /** The key whose items are searched. It is required for a local index, and not allowed for any other. */
   readonly key?: string | undefined;
-  /** Begins at the end. */
+  /** Returns the results in descending order. */
   readonly reverse?: boolean | undefined;
-  /** The JSON text `[equal, start, end]`, whose numbers have all their digits. Without it, a large number may have been rounded. */
+  /**
+   * The filter's `[equal, start, end]` as JSON text, in which numbers keep all their digits. Without this field, a
+   * large number in the filter may have been rounded by JavaScript.
+   */
   readonly digits?: string | undefined;
 }
 
 export interface FoundItem extends PageItem {
-  /** With it, the same query continues behind this item. */
+  /** A cursor with which the same query continues after this item. */
   readonly cursor: string;
 }
 
-/** A page may be short, or even empty, although more follows: only a cursor of null says that nothing does. */
+/**
+ * A page of the results of a `find`. It may be short, or even empty, although more results follow. Only a `cursor` of
+ * null marks the end.
+ */
 export interface FoundPage {
   readonly items: readonly FoundItem[];
   readonly cursor: string | null;
@@ -29,7 +44,7 @@ export interface FoundPage {
 
 export interface IndexListQuery {
   readonly bucket: string;
-  /** Reads documents for {@link IndexView.sample}. */
+  /** Whether to read some of the bucket's documents, in order to fill {@link IndexView.sample}. */
   readonly withSample?: boolean;
 }
 
@@ -37,20 +52,29 @@ export interface IndexView {
   readonly name: string;
   readonly paths: readonly string[];
   readonly local: boolean;
-  /** Whether enough members have built it, and can be reached, to answer a find with the bucket's `r` for every key. */
+  /**
+   * Whether enough members have built the index, and are reachable, to serve a `find` over all keys with the bucket's
+   * read quorum (`r`).
+   */
   readonly ready: boolean;
-  /** From 0 to 1: the mean of the members that have answered. */
+  /** How much of the index is built, from 0 to 1, averaged over the members that responded. */
   readonly progress: number;
-  /** All members. `progress` is null for one that has not answered, and 0 for one that has not heard of the index. */
+  /**
+   * The build progress of every member. `progress` is null for a member that did not respond, and 0 for a member that
+   * does not know the index yet.
+   */
   readonly members: readonly { readonly node: string; readonly progress: number | null }[];
-  /** Undefined unless it was asked for, and the documents could be read in time. */
+  /** Set only if the query had `withSample`, and the documents could be read in time. */
   readonly sample?: IndexSample | undefined;
 }
 
-/** What the bucket's first documents have at the paths of an index. It reveals a mistyped path, at which an index finds nothing. */
+/**
+ * Counts how many of a bucket's first documents have a value at each path of an index. This reveals a mistyped path, at
+ * which the index would find nothing.
+ */
 export interface IndexSample {
   readonly documents: number;
-  /** Whether the bucket has no other documents. */
+  /** Whether the sample includes all documents of the bucket. */
   readonly isWhole: boolean;
   /** For each path: how many of the documents have a string, a number or a boolean there. */
   readonly withPath: readonly number[];

@@ -4,19 +4,19 @@ import type { Moves } from "../../ring/moves.js";
 export const memberStatuses = ["up", "suspect", "down", "joining", "leaving"] as const;
 export type MemberStatus = (typeof memberStatuses)[number];
 
-/** Why the answering node considers a member up, suspect or down. */
+/** The reasons why the responding node considers a member up, suspect or down. */
 export interface MemberHealth {
   /**
-   * How unusual the member's silence is: -log10 of the probability of such a silence if the member is up. Null for the
-   * answering node itself.
+   * How unusual the time since the member's last heartbeat is: -log10 of the probability of so long a silence if the
+   * member is up. Null for the responding node itself.
    */
   readonly phi: number | null;
   /**
-   * Milliseconds since its last heartbeat. Null for the answering node, and for a member that it has not heard since
-   * its start.
+   * Milliseconds since the member's last heartbeat. Null for the responding node itself, and for a member from which
+   * that node has not heard since it started.
    */
   readonly heardMsAgo: number | null;
-  /** The reasons as text for people. */
+  /** The reasons, as human-readable text. */
   readonly why: string;
 }
 
@@ -27,27 +27,33 @@ export interface MemberView extends MemberHealth {
   /** `host:port` of the HTTP API. */
   readonly http: string;
   readonly zone: string;
-  /** Shares are in proportion to it, as far as zones and the number of members allow. Earlier releases do not tell. */
+  /**
+   * The member's share of the replicas is proportional to its weight, as far as zones and the number of members allow.
+   * Earlier releases do not report it.
+   */
   readonly weight?: number | undefined;
   readonly status: MemberStatus;
-  /** True while it responds much later than the other members, and absent otherwise. It does not change `status`. */
+  /**
+   * True while the member responds much more slowly than the others, and absent otherwise. Slowness does not affect
+   * `status`.
+   */
   readonly slow?: boolean | undefined;
-  /** Its share of all replicas, from 0 to 1. */
+  /** The fraction of all replicas that the member stores, from 0 to 1. */
   readonly ownership: number;
   /** Hints that this member holds for others. */
   readonly hints: number;
-  /** Whether other machines can use it without a token, or read what it sends and receives (`--insecure`). */
+  /** Whether other machines can use the member without a token, or read its traffic (`--insecure`). */
   readonly exposed: boolean;
-  /** The version of its program; null for versions that do not tell it. */
+  /** The version of Kvorum that the member runs; null for versions that do not report it. */
   readonly version: string | null;
 }
 
-/** The hints that the answering node stores for other members. */
+/** The hints that the responding node stores for other members. */
 export interface HintsView {
   readonly count: number;
   /** The total size of the states that belong to the hints. */
   readonly bytes: number;
-  /** When the oldest hint was taken, in milliseconds since the epoch; null without hints. */
+  /** When the oldest hint was stored, in milliseconds since the epoch; null if there are no hints. */
   readonly oldest: number | null;
 }
 
@@ -60,43 +66,49 @@ export interface TransferView {
 }
 
 export interface ClusterView {
-  /** 16 hex digits. */
+  /** The cluster's ID, as 16 hex digits. */
   readonly cluster: string;
   readonly node: string;
   readonly partitions: number;
   readonly replicas: number;
   readonly settled: boolean;
-  /** Only while a change of the ring waits for members that are down: their names, and for people, what to do. */
+  /**
+   * The names of the members that are down and thereby hold up a change of the ring. `waiting` then has advice for the
+   * operator. Both are absent if no change is held up.
+   */
   readonly waitingFor?: readonly string[] | undefined;
   readonly waiting?: string | undefined;
   /** Whether the cluster has fewer members than replicas of each key. */
   readonly underReplicated: boolean;
-  /** Only while the shares cannot follow the weights: for people, why, and what to do. */
+  /**
+   * Set only while the replicas cannot be distributed in proportion to the members' weights. It tells the operator why,
+   * and what to do.
+   */
   readonly unmetWeights?: string | undefined;
   /** Whether there are other members, but this node has reached none since its start. Their addresses may have changed. */
   readonly isolated: boolean;
   readonly members: readonly MemberView[];
   readonly transfers: readonly TransferView[];
   readonly hints: HintsView;
-  /** Those of the answering node. */
+  /** The tombstones on the responding node. */
   readonly tombstones: TombstonesView;
 }
 
 export interface OldestTombstone {
   readonly bucket: string;
   readonly key: string;
-  /** In an ordered bucket. */
+  /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
-  /** When it was written: milliseconds since the epoch. */
+  /** When the tombstone was written, in milliseconds since the epoch. */
   readonly since: number;
-  /** Why it cannot be removed yet, as text for people. */
+  /** Why the tombstone cannot be removed yet, as human-readable text. */
   readonly why: string;
 }
 
 /** Tombstones and expired values that a node has as an owner, and that are not removed yet. */
 export interface TombstonesView {
   readonly count: number;
-  /** The number that was removed since the node's start. */
+  /** How many tombstones and expired values the node has removed since it started. */
   readonly reaped: number;
   /** The oldest tombstone that this node has to remove; null without tombstones. */
   readonly oldest: OldestTombstone | null;
@@ -119,62 +131,76 @@ export interface DigestsView {
   readonly partitions: Readonly<Record<string, string>>;
 }
 
-/** The state of anti-entropy on one member. All numbers are since its start. */
+/** The state of anti-entropy on one member. All counts are since that member started. */
 export interface RepairMemberView {
   readonly node: string;
-  /** False if the member did not answer. All other fields are then empty. */
+  /** False if the member did not respond. All other fields are then empty. */
   readonly reached: boolean;
   /** Whether a repair that an operator has requested is still running. */
   readonly running: boolean;
-  /** Finished exchanges that this member began. */
+  /** How many Merkle-tree comparisons this member has initiated and finished. */
   readonly exchanges: number;
-  /** Keys that exchanges have changed on this member. */
+  /** How many keys anti-entropy has changed on this member. */
   readonly keysRepaired: number;
   readonly bytesSent: number;
   /** When the last requested repair ended, in milliseconds since the epoch. */
   readonly finishedAt: number | null;
-  /** With how many of `total` members the requested repair has finished. */
+  /**
+   * Progress of the repair that an operator requested: this member has finished comparing with `done` of `total`
+   * members.
+   */
   readonly done: number;
   readonly total: number;
 }
 
-/** The sums over the members that answered. */
+/**
+ * The state of anti-entropy in the cluster: the sums over all members that responded, and each member's own numbers.
+ */
 export interface RepairView extends Omit<RepairMemberView, "node" | "reached"> {
   readonly members: readonly RepairMemberView[];
 }
 
-/** A change of the membership that shall be previewed. */
+/** A change of the membership whose effects are to be previewed. */
 export type MemberChange =
   | { readonly change: "join"; readonly name: string; readonly zone: string; readonly weight: number }
   | { readonly change: "leave" | "remove"; readonly name: string };
 
-/** What a change would move. */
+/** The data that a change of the membership would move, and what an operator should know about the change. */
 export interface ChangeView extends Moves {
   readonly change: MemberChange["change"];
   readonly name: string;
-  /** An estimate in milliseconds. It takes longer if clients' requests slow it down. */
+  /**
+   * An estimate of how long moving the data takes, in milliseconds. It takes longer if client requests slow the
+   * transfers down.
+   */
   readonly expectedMs: number;
   /** Members that did not report how much data they have. Partitions that only they have count as empty. */
   readonly unreached: readonly string[];
-  /** What to know before making the change, a sentence each. Earlier releases do not tell. */
+  /** Warnings to read before making the change, one sentence each. Earlier releases do not report them. */
   readonly warnings?: readonly string[] | undefined;
-  /** Members that are down, and without which some partitions cannot move. `expectedMs` counts from their return. */
+  /**
+   * Members that are down, and without which some partitions cannot move. `expectedMs` counts from the time when they
+   * are back.
+   */
   readonly waitingFor?: readonly string[] | undefined;
-  /** True for a removal that needs `loseWrites`. */
+  /** True for a removal that may lose acknowledged writes, and therefore requires the flag `loseWrites`. */
   readonly losesWrites?: boolean | undefined;
 }
 
 export interface RemovalFlags {
-  /** The member may be alive, and no other has to answer. */
+  /** Removes the member even if it may still be alive, and without requiring any other member to respond. */
   readonly force?: boolean | undefined;
-  /** With it, most owners of a partition may be removed, so that consistent buckets may lose acknowledged writes. */
+  /**
+   * Allows the removal even if most owners of a partition are gone afterwards, in which case strongly consistent
+   * buckets may lose acknowledged writes.
+   */
   readonly loseWrites?: boolean | undefined;
 }
 
-/** The answer to a cancelled leave. */
+/** The response to a request that cancels a member's leave. */
 export interface StayView {
   readonly name: string;
-  /** False if it was not leaving, so that nothing has changed. */
+  /** False if the member was not leaving, in which case nothing has changed. */
   readonly wasLeaving: boolean;
 }
 

@@ -1,19 +1,27 @@
-/** What a node counts of its work on registers, since its start. */
+/** Counters of a node's work on strongly consistent keys, since the node started. */
 export interface ConsensusStats {
-  /** Terms that this node has won, and those of them in which it replaced another proposer. */
+  /**
+   * How often this node has become the proposer of a partition. `takeovers` counts the cases in which it replaced
+   * another proposer.
+   */
   terms: number;
   takeovers: number;
   /** Prepares and proposals of this node that failed because an owner had promised a higher term. */
   outranked: number;
-  /** Proposals, and those that needed a read round first. */
+  /**
+   * How many states this node has proposed. `readRounds` counts how often it first had to read the key from a majority.
+   */
   rounds: number;
   readRounds: number;
   /** Operations that had to wait for an earlier round of their key. */
   contended: number;
   conditionsFailed: number;
-  /** Reads that the owners' reports did not decide, so that they went to the proposer. */
+  /** Reads that had to go to the proposer, because the owners' responses did not show which state is chosen. */
   writeBacks: number;
-  /** Retries that were answered from a receipt, and those whose receipt may have been dropped. */
+  /**
+   * Retries that got the first attempt's result from a receipt. `unsettled` counts the retries that failed with
+   * `outcome-unknown`, because their receipt may have been dropped.
+   */
   repeats: number;
   unsettled: number;
 }

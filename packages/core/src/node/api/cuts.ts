@@ -1,17 +1,23 @@
-/** How a backup of the cluster gets snapshots of one moment (I501). */
+/**
+ * Lets a cluster backup take a *cut*: one snapshot on each member, such that together they show a state that the
+ * cluster could have had at one moment (I501).
+ */
 import type { Outcome } from "../../base/failure.js";
 
 export interface CutView {
   readonly id: number;
   /** The members that have taken their snapshots. */
   readonly members: readonly string[];
-  /** All other members that one of those knew of. */
+  /** The members that have taken no snapshot, although one of `members` knew of them. */
   readonly missing: readonly string[];
-  /** False if a process that took no part may have carried something from after one snapshot into another. */
+  /**
+   * False if the snapshots may not fit together: a process that took no part in the cut may have received data from one
+   * member after its snapshot, and passed it to another member before that one's snapshot.
+   */
   readonly consistent: boolean;
 }
 
 export interface CutApi {
-  /** Lets all running members take a snapshot. */
+  /** Makes all running members take a snapshot, as one consistent cut. */
   take(reply: (outcome: Outcome<CutView>) => void): void;
 }

@@ -1,4 +1,7 @@
-/** How an API runs functions of its own on keys. Every member must have them among its `functions` when it starts. */
+/**
+ * Lets an API, such as the DynamoDB API, run its own read-modify-write functions on keys. Every member must be given
+ * the same functions in `StartOptions.functions`, because a call may run on any of them.
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { Ballot } from "../../consensus/ballot.js";
 import type { Operation, RegisterFunction } from "../../consensus/operation.js";
@@ -12,10 +15,13 @@ type Reply<T> = (outcome: Outcome<T>) => void;
 
 export type KeyFunction = RegisterFunction<unknown> | VersionsFunction<unknown>;
 
-/** An {@link Operation} on an available key. */
+/** An {@link Operation} on an eventually consistent key. */
 export interface VersionsOperation<Argument = unknown> extends Omit<Operation<Argument>, "function"> {
   readonly function: VersionsFunction<Argument>;
-  /** Another owner tries the first living one before it runs the call itself, so that concurrent calls see each other. */
+  /**
+   * If true, an owner that receives the call tries to forward it to the key's first live owner before running it
+   * itself. Concurrent calls then run on the same node, and see each other's writes.
+   */
   readonly prefersFirstOwner?: boolean;
 }
 
@@ -24,41 +30,68 @@ export interface VersionsRead {
   readonly isFromQuorum: boolean;
 }
 
-/** An operation that has taken effect, in this attempt or an earlier one. */
+/** The result of an operation that has taken effect, either in this attempt or in an earlier one. */
 export interface Ran {
-  /** The operation's own: the version of a value that it has written. An available key has the lowest ballot. */
+  /**
+   * The ballot under which the operation was applied. If it wrote a value, this is that value's version. Eventually
+   * consistent keys have no ballots, so for them it is `NO_BALLOT`.
+   */
   readonly ballot: Ballot;
-  /** The function's, which must have one. It is empty for a retry if it was long, and no owner remembers it any more. */
+  /**
+   * The bytes that the function returned, which must never be empty. So an empty result has a special meaning: the call
+   * is a retry, the first attempt's result was too long for its receipt, and no owner has it any more.
+   */
   readonly result: Uint8Array;
 }
 
-/** One function at several keys, all or nothing. A step refuses with `condition-failed` or `unpatchable`. */
+/**
+ * A transaction that applies one function to several keys, all or nothing. Each key is a step, and a step rejects the
+ * transaction by failing with `condition-failed` or `unpatchable`.
+ */
 export interface FunctionTransaction<Argument> {
-  /** The same for all attempts, at every node. Undefined if all attempts pass this very object to one node. */
+  /**
+   * The transaction's idempotency key, which is the same for all attempts on all nodes. It may be undefined if every
+   * attempt passes this same object to the same node.
+   */
   readonly token: string | undefined;
-  /** A hash of the request. Another one with the same token fails with `idempotency-mismatch`. */
+  /** A hash of the request. A different request with the same token fails with `idempotency-mismatch`. */
   readonly request: bigint;
   readonly function: RegisterFunction<Argument>;
   readonly steps: readonly { readonly id: Uint8Array; readonly argument: Argument }[];
   /**
-   * The answer for all attempts, from each step's result or refusal. The transaction commits if all steps have a result.
-   * A step is undefined if it was given up, because another one had refused.
+   * Encodes the transaction's response from the result or refusal of each step. The response is stored, and retries get
+   * it too. The transaction commits if all steps have a result. An outcome is undefined if that step was abandoned
+   * because another step had refused.
    */
   answerOf(outcomes: readonly (Outcome<Uint8Array> | undefined)[]): Uint8Array;
-  /** Whether this answer is a refusal that does not hold for this request. Then the steps run again. */
+  /**
+   * Whether a stored response is a refusal that an earlier call with the same token received, and that does not apply
+   * to this request. If so, the transaction runs again.
+   */
   isOutdated(answer: Uint8Array): boolean;
 }
 
 export interface Functions {
-  /** The earliest that the time can be, in milliseconds since the epoch. What has expired by then may be deleted (I83). */
+  /**
+   * A lower bound of the current time, in milliseconds since the epoch, which allows for clocks that may be wrong. Only
+   * what has expired by this time may be deleted (I83).
+   */
   earliestMs(): number;
-  /** The name for one request of a call whose `id` covers all that it does. `isNewCall`: other calls have that id too, and this request is no retry (I611). */
+  /**
+   * Returns the idempotency key for one request of an SDK's call. `id` must be a hash of everything that the call does.
+   *
+   * Set `isNewCall` if the request is not a retry, but other calls may have used the same `id`, as when a test has
+   * fixed the SDK's invocation IDs. The request is then not mistaken for a retry of those calls (I611).
+   */
   nameOfCall(id: bigint, isNewCall: boolean): OperationName;
-  /** A linearizable read of what is committed. */
+  /**
+   * Reads a strongly consistent key. The read is linearizable, and never shows the write of a transaction that has not
+   * committed.
+   */
   read(request: Request, reply: Reply<{ readonly content: Content }>): void;
-  /** Reads an available key from a quorum, or from one replica if none answers (I470). */
+  /** Reads an eventually consistent key from a quorum, or from a single replica if no quorum responds (I470). */
   readVersions(request: Request, reply: Reply<VersionsRead>): void;
-  /** The values of several registers at one moment. Above `bytesMax` it fails with `too-large`. */
+  /** Reads the values of several registers atomically. Fails with `too-large` if together they exceed `bytesMax`. */
   readTogether(
     ids: readonly Uint8Array[],
     bytesMax: number,
@@ -66,8 +99,9 @@ export interface Functions {
     reply: Reply<readonly (Uint8Array | undefined)[]>,
   ): void;
   /**
-   * Runs the operation in the key's queue, after any transaction that holds the key. A refusal is the failure.
-   * `ageMs`: of a retry, at most how long ago its first attempt began.
+   * Runs the operation in the key's queue, after waiting for any transaction that has locked the key. If the function
+   * refuses, its refusal is returned as the failure. `ageMs` is undefined for a first attempt. For a retry, it is an
+   * upper bound of the time since the first attempt began.
    */
   run<Argument>(
     request: Request,
@@ -75,9 +109,16 @@ export interface Functions {
     ageMs: number | undefined,
     reply: Reply<Ran>,
   ): void;
-  /** Tells the key of each register that has the mark of `WRITE_MARKED`, every few seconds until `UNMARK`, at one of its owners or more. */
+  /**
+   * Sets a callback for unfinished work. The function `WRITE_MARKED` flags a register to say that its writer has more
+   * to do, and `UNMARK` removes the flag. In between, at least one of the register's owners calls `watcher` with its
+   * key every few seconds, so that the work is completed even if the writer dies.
+   */
   watchMarks(watcher: (key: string) => void): void;
-  /** `reply` gets the answer that the transaction's record has. */
+  /**
+   * Runs a transaction. `reply` gets the response that is stored in the transaction's record, which may come from an
+   * earlier attempt.
+   */
   transact<Argument>(
     transaction: FunctionTransaction<Argument>,
     options: RequestOptions,

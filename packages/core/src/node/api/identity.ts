@@ -1,6 +1,7 @@
 /**
- * The identity of a data folder, which never changes: its cluster with Q, N and a secret, the member's name, and a
- * random instance id, by which a copy of the folder can be recognised (I25).
+ * The identity of a data directory, which never changes: the cluster's ID, secret, number of partitions (Q) and number
+ * of replicas (N), the member's name, and a random instance ID, by which a copy of the directory can be recognized
+ * (I25).
  */
 import { Reader, Writer } from "../../base/bytes.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -9,10 +10,13 @@ import type { MetaWrite, ReadOutcome } from "../../ports/storage.js";
 
 export interface Identity {
   readonly clusterId: bigint;
-  /** 32 bytes, the same on all members. Contexts are sealed with it, so that clients cannot forge them. */
+  /**
+   * 32 bytes, the same on all members. Causal contexts are authenticated with this secret, so that clients cannot forge
+   * them.
+   */
   readonly secret: Uint8Array;
   readonly name: string;
-  /** 48 random bits, drawn when the folder was made. */
+  /** 48 random bits, generated when the data directory was created. */
   readonly instance: number;
   readonly partitions: number;
   readonly replicas: number;
@@ -37,8 +41,8 @@ export function encodeIdentity(primitives: Primitives, identity: Identity): Meta
 }
 
 /**
- * Undefined for a new folder. "damaged" if the record cannot be read: then it is unknown which member the folder
- * belongs to.
+ * Decodes the stored identity. Returns undefined for a new data directory, which has none yet. Returns "damaged" if the
+ * record cannot be read, in which case it is unknown which member the directory belongs to.
  */
 export function decodeIdentity(primitives: Primitives, outcome: ReadOutcome): Identity | undefined | "damaged" {
   if (outcome.kind === "absent") return undefined;
@@ -55,7 +59,10 @@ export function decodeIdentity(primitives: Primitives, outcome: ReadOutcome): Id
   };
 }
 
-/** The fact that contains the instance id with which a new folder asks to join, until it is a member. */
+/**
+ * The name of the metadata record in which a new node keeps the instance ID with which it asks to join, until it has
+ * become a member.
+ */
 export const joiningMetaName = "joining";
 
 export function encodeJoining(primitives: Primitives, instance: number): MetaWrite {
@@ -64,15 +71,18 @@ export function encodeJoining(primitives: Primitives, instance: number): MetaWri
   return { name: joiningMetaName, value: seal(primitives, joiningMetaName, writer.take()) };
 }
 
-/** Undefined if the fact is missing or damaged: the node then chooses another instance id. */
+/**
+ * Decodes the instance ID with which this node has asked to join. Undefined if the record is missing or damaged: the
+ * node then chooses another ID.
+ */
 export function decodeJoining(primitives: Primitives, outcome: ReadOutcome): number | undefined {
   const bytes = outcome.kind === "found" ? unseal(primitives, joiningMetaName, outcome.value) : undefined;
   return bytes && new Reader(primitives.text, bytes).u48();
 }
 
 /**
- * The fact that forbids to use this folder as its former instance, with the reason: it was recognised as a copy, or as
- * older than its cluster remembers.
+ * The name of the metadata record that forbids starting this data directory as the member that it used to be. The
+ * record contains the reason: the directory was found to be a copy, or to be older than the cluster remembers it.
  */
 export const disownedMetaName = "disowned";
 
@@ -82,7 +92,10 @@ export function encodeDisowned(primitives: Primitives, reason: string): MetaWrit
   return { name: disownedMetaName, value: seal(primitives, disownedMetaName, writer.take()) };
 }
 
-/** Undefined if the folder was not refused. A damaged fact counts as a refusal. */
+/**
+ * Returns the reason why this data directory must not be used as its former member, or undefined if it may be. A
+ * damaged record also forbids the use.
+ */
 export function decodeDisowned(primitives: Primitives, outcome: ReadOutcome): string | undefined {
   if (outcome.kind === "absent") return undefined;
   const bytes = outcome.kind === "found" ? unseal(primitives, disownedMetaName, outcome.value) : undefined;

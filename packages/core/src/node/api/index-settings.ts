@@ -1,17 +1,23 @@
-/** A bucket's setting `indexes`: its check, and what the entries of each index depend on (decision 86). */
+/** The bucket setting `indexes`: its validation, and which settings the entries of an index depend on (decision 86). */
 import { sharedLimits } from "../../base/limits.js";
 import { quote, utf8Length } from "../../base/names.js";
 import { namesOfPointer } from "../../merging/values/paths.js";
 import type { MergeRule, MergeRules } from "../../merging/values/rules.js";
 
 export interface IndexSetting {
-  /** JSON Pointers, such as `/due`. The index is sorted by their values. One path may have one `*`, for each element of a list or field of an object. */
+  /**
+   * JSON Pointers, such as `/due`. The index is sorted by the documents' values at these paths. One of the paths may
+   * contain one `*`, which stands for each element of an array or each field of an object.
+   */
   readonly paths: readonly string[];
-  /** `true`: each key of an ordered bucket has an index of its own items, and a search asks only that key's owners. */
+  /**
+   * If true, each key of an ordered bucket has a separate index of its own items, and a query asks only that key's
+   * owners.
+   */
   readonly local?: boolean | undefined;
 }
 
-/** By their names. */
+/** A bucket's indexes, keyed by name. */
 export type IndexSettings = Readonly<Record<string, IndexSetting>>;
 
 /** The settings that a bucket's indexes depend on. */
@@ -22,7 +28,10 @@ export interface IndexedBucket {
 }
 
 export const EACH = "*";
-/** A name is a segment of a URL's path and an argument of the command line, so it cannot be ".." or look like an option. */
+/**
+ * The pattern of a valid index name. The name appears as a segment of a URL's path and as a command-line argument, so
+ * it must not be ".." or look like an option.
+ */
 const NAME = /^[A-Za-z0-9][\w.-]{0,63}$/;
 
 export function indexNameProblem(name: unknown): string | undefined {
@@ -30,7 +39,10 @@ export function indexNameProblem(name: unknown): string | undefined {
   return `an index's name is 1-64 of A-Z a-z 0-9 . _ - and begins with a letter or digit, not ${shown(name)}`;
 }
 
-/** What is wrong with the setting, as a sentence; undefined if it is {@link IndexSettings}. */
+/**
+ * Returns a sentence that says what is wrong with a bucket's `indexes` setting, or undefined if it is a valid
+ * {@link IndexSettings}.
+ */
 export function indexSettingsProblem(indexes: unknown): string | undefined {
   const { indexesMax, indexesBytesMax } = sharedLimits;
   if (!isRecord(indexes))
@@ -47,7 +59,10 @@ export function indexSettingsProblem(indexes: unknown): string | undefined {
   return `the indexes take ${bytes} bytes as JSON, and the limit is ${indexesBytesMax}; use shorter names`;
 }
 
-/** The result continues a sentence that begins with the index. */
+/**
+ * Says what is wrong with one index's definition, or returns undefined. The caller puts "the index NAME" before the
+ * text.
+ */
 function settingProblem(index: unknown): string | undefined {
   if (!isRecord(index)) return 'must be an object such as {"paths":["/due"]}';
   const { paths, local = false, ...others } = index;
@@ -68,25 +83,34 @@ function settingProblem(index: unknown): string | undefined {
   return stars > 1 ? `has ${stars} times ${EACH} in its paths, and may have it once` : undefined;
 }
 
-/** The paths of the index with this name, as errors show them; undefined if there is none. */
+/**
+ * Describes the definition of the named index as text: its paths, and whether it is local. Undefined if there is no
+ * such index.
+ */
 export function indexText(indexes: IndexSettings | undefined, name: string): string | undefined {
   const index = indexes !== undefined && Object.hasOwn(indexes, name) ? indexes[name] : undefined;
   return index && JSON.stringify(index.paths) + (index.local === true ? " (local)" : "");
 }
 
-/** Shows both definitions, if the {@link indexText} that a program has declared is not that of the bucket's index. */
+/**
+ * Compares the definition that a client program has declared for an index (as {@link indexText}) with the bucket's own.
+ * If they differ, returns an error message that shows both.
+ */
 export function indexMismatch(name: string, declared: unknown, indexes?: IndexSettings): string | undefined {
   const actual = indexText(indexes, name);
   if (typeof declared !== "string" || actual === undefined || declared === actual) return undefined;
   return `the index ${name} is declared with the paths ${declared}, but has ${actual} in the bucket; declare it under a new name, or change it with configure`;
 }
 
-/** For each path of a valid index, the names in it. */
+/** Splits each path of a valid index into its field names: `/a/b` becomes `["a", "b"]`. */
 export function namesOfPaths({ paths }: IndexSetting): string[][] {
   return paths.map((path) => namesOfPointer(path) as string[]);
 }
 
-/** The merge rules that can change what stands in the top-level fields of the index's paths, sorted by their paths. */
+/**
+ * The merge rules that can affect the index's entries, sorted by path. These are the rules for the whole document, and
+ * those whose path begins with the same top-level field as one of the index's paths.
+ */
 export function rulesReaching(index: IndexSetting, rules: MergeRules = {}): [string, MergeRule][] {
   const fields = namesOfPaths(index).map(([field]) => field);
   const reaches = (field: string | undefined): boolean =>
@@ -96,12 +120,18 @@ export function rulesReaching(index: IndexSetting, rules: MergeRules = {}): [str
     .sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** All that the settings contribute to the entries of the index. Its name does not, so renaming an index keeps it. */
+/**
+ * A text that contains every setting on which the index's entries depend, so two indexes with the same text have the
+ * same entries. The index's name is not part of it, so a renamed index need not be rebuilt.
+ */
 export function termsOfIndex(index: IndexSetting, { merge, ordered }: IndexedBucket): string {
   return JSON.stringify([index.paths, index.local === true, ordered === true, rulesReaching(index, merge)]);
 }
 
-/** The names of the indexes that the members must build when a bucket's settings change like this: new ones, and those whose paths or rules differ. */
+/**
+ * The names of the indexes that the members must build when a bucket's settings change from `before` to `after`: new
+ * indexes, and those whose paths or merge rules have changed.
+ */
 export function indexesToBuild(before: IndexedBucket, after: IndexedBucket): string[] {
   const built = Object.values(before.indexes ?? {}).map((index) => termsOfIndex(index, before));
   return Object.entries(after.indexes ?? {})
@@ -109,7 +139,10 @@ export function indexesToBuild(before: IndexedBucket, after: IndexedBucket): str
     .map(([name]) => name);
 }
 
-/** A `Map` or another built-in object has no members in JSON, so it would remove all indexes. */
+/**
+ * Whether the value is a plain object. A `Map` or another built-in object must be rejected, because it becomes `{}` in
+ * JSON, which would remove all indexes.
+ */
 function isRecord(value: unknown): value is Record<string, unknown> {
   return Object.prototype.toString.call(value) === "[object Object]";
 }

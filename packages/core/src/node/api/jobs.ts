@@ -1,19 +1,22 @@
 /** What operators see of the members' background jobs. */
 
-/** Times are in milliseconds since the epoch. */
+/** The state of one background job. Times are in milliseconds since the epoch. */
 export interface JobView {
   readonly name: string;
-  /** The wait that has lasted longest. Null if the job has nothing to do. */
+  /** What the job's longest-waiting task is waiting for. Null if the job has nothing to do. */
   readonly waitsFor: string | null;
   readonly since: number | null;
-  /** How many of its tasks wait. */
+  /** How many of the job's tasks are waiting. */
   readonly tasks: number;
   readonly lastFailure: { readonly reason: string; readonly at: number } | null;
 }
 
 export interface MemberJobs {
   readonly node: string;
-  /** `unsupported`: the member runs a release that does not report its jobs. Unless it is `reported`, `jobs` is empty. */
+  /**
+   * Whether the member has reported its jobs. `unsupported` means that it runs a release that cannot. `jobs` is empty
+   * unless the state is `reported`.
+   */
   readonly state: "reported" | "unreachable" | "unsupported";
   readonly jobs: readonly JobView[];
 }

@@ -1,4 +1,7 @@
-/** What a node tells about keys beside their values: the copies of one, and lists of keys, buckets and conflicts. */
+/**
+ * What a node reports about keys, apart from their values: the state of one key on each replica, and lists of keys,
+ * buckets and conflicts.
+ */
 import type { KeyId } from "../../base/key-id.js";
 import type { ConflictReason, ContentKind } from "../../versions/reading/conflict.js";
 import type { ConflictOrder } from "../../wire/messages.js";
@@ -9,21 +12,27 @@ export interface ReplicaView {
   readonly role: "primary" | "fallback";
   readonly status: MemberStatus;
   readonly reply: "ok" | "not-found" | "timeout" | "error";
-  /** 16 hex digits; null without a state. */
+  /** The digest of the replica's state, as 16 hex digits; null if it has no state for the key. */
   readonly digest: string | null;
   readonly siblings: readonly { readonly dot: string; readonly timestamp: number; readonly deleted: boolean }[];
-  /** Only in a consistent bucket. */
+  /** The replica's consensus state for the key. Set only in a strongly consistent bucket. */
   readonly register?: RegisterView | undefined;
 }
 
 export interface RegisterView {
   /** The ETag of the value. */
   readonly version: string;
-  /** Of the proposal that has brought the state, in the same form. Of two states, the greater ballot is kept. */
+  /**
+   * The ballot of the proposal that produced this state, in the same format as `version`. When two states meet, the one
+   * with the higher ballot is kept.
+   */
   readonly ballot: string;
-  /** Whether the replica has accepted the state from the proposer. False for a copy that repair has brought. */
+  /**
+   * Whether the replica accepted the state directly from the proposer, as a vote. False for a copy that it received
+   * through repair.
+   */
   readonly voted: boolean;
-  /** Whether a transaction claims the key. */
+  /** Whether the key has an intent: a pending write or lock of a transaction. */
   readonly intent: boolean;
 }
 
@@ -37,13 +46,15 @@ export interface Explanation {
 
 export interface BucketCount {
   readonly name: string;
-  /** The live keys of the member that has most of them. */
+  /** The number of live keys on the member that has the most of them. */
   readonly keys: number;
-  /** The live keys in the whole cluster. */
+  /** The number of live keys in the whole cluster. */
   readonly total: number;
-  /** Whether `total` is worked out from a part of the copies, because members did not answer or data is moving. */
+  /**
+   * Whether `total` is extrapolated from only some of the replicas, because members did not respond or data is moving.
+   */
   readonly estimated: boolean;
-  /** Too few members have answered, so there may be more keys, and more buckets. */
+  /** Set if too few members responded, so that there may be more keys, and more buckets. */
   readonly partial?: true;
 }
 
@@ -51,7 +62,10 @@ export interface KeyPage {
   readonly keys: readonly string[];
   /** If the page lists the items of an ordered bucket: the sort key of each. A key then appears once for each item. */
   readonly sorts?: readonly string[] | undefined;
-  /** The state of each key, if the query asks for states. Empty for a key that must be read alone. */
+  /**
+   * The encoded state of each key, if the query asks for states. An empty array means that the client must read that
+   * key with a separate request.
+   */
   readonly states?: readonly Uint8Array[];
   readonly cursor: string | null;
 }
@@ -60,41 +74,47 @@ export interface ConflictPage {
   readonly conflicts: readonly {
     readonly bucket: string;
     readonly key: string;
-    /** In an ordered bucket. */
+    /** The item's sort key, if the bucket is ordered. */
     readonly sort?: string | undefined;
     readonly siblings: number;
-    /** Milliseconds since the epoch. */
+    /** When the conflict arose, in milliseconds since the epoch. */
     readonly since: number;
   }[];
   readonly cursor: string | null;
   readonly total: number;
 }
 
-/** A key in conflict, as a person sees it in a list. */
+/** One entry in the list of conflicts that the console and the command line show: a key with concurrent versions. */
 export interface ConflictView {
   readonly bucket: string;
   readonly key: string;
-  /** In an ordered bucket. */
+  /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
-  /** Versions with a value. */
+  /** The number of concurrent versions that have a value, so not counting tombstones. */
   readonly siblings: number;
-  /** Whether one more version is a delete that raced an update. */
+  /** Whether the key also has a tombstone, from a delete that was concurrent with an update. */
   readonly deleted: boolean;
-  /** Milliseconds since the epoch. */
+  /** When the conflict arose, in milliseconds since the epoch. */
   readonly since: number;
   readonly kind: ContentKind;
-  /** Up to four of the writers who set the conflicting values, by the names that they gave. If the versions merge, their writers. */
+  /**
+   * The self-reported names of up to four writers who set the conflicting values. If the versions merge without a
+   * conflict, these are the writers of the versions.
+   */
   readonly writers: readonly string[];
   readonly reason: ConflictReason;
 }
 
 export interface ConflictViews extends ConflictPage {
   readonly conflicts: readonly ConflictView[];
-  /** With `merges`: the keys that this filter has left out. */
+  /** Set if the query has the filter `merges`: the number of keys that this filter has left out. */
   readonly others?: number;
-  /** With `merges`: the keys that no owner has merged yet. They are neither in `total` nor in `others`. */
+  /**
+   * Set if the query has the filter `merges`: the number of keys for which no owner has checked yet whether their
+   * versions merge. They count neither in `total` nor in `others`.
+   */
   readonly unchecked?: number;
-  /** Too few members have answered, so there may be more. */
+  /** Set if too few members responded, so that there may be more conflicts. */
   readonly partial?: true;
 }
 
@@ -102,15 +122,18 @@ export interface ConflictQuery {
   readonly bucket?: string;
   readonly limit: number;
   readonly cursor?: string;
-  /** By name unless it says otherwise. */
+  /** How the list is sorted; by default by name. */
   readonly order?: ConflictOrder;
-  /** Also keys with one value that raced a delete. */
+  /** Whether to include keys that have only one value, but also a tombstone from a concurrent delete. */
   readonly deletes?: boolean;
-  /** True: only keys whose versions merge by themselves. False: only those that wait for a decision. */
+  /**
+   * If true, lists only keys whose versions merge automatically. If false, lists only keys with a conflict that someone
+   * must resolve.
+   */
   readonly merges?: boolean;
-  /** Only conflicts that are at least so old. */
+  /** Lists only conflicts that are at least this many milliseconds old. */
   readonly ageMs?: number;
-  /** Only these keys, or all but these. */
+  /** Restricts the list to these keys. `except` does the opposite, and leaves its keys out. */
   readonly only?: readonly KeyId[];
   readonly except?: readonly KeyId[];
 }

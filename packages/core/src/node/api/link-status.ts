@@ -1,28 +1,37 @@
-/** The public form of a link's status, which all APIs give. */
+/** The status of a cross-cluster replication link, in the form in which all APIs return it. */
 import { withKeyHidden, type MayList } from "../../access/rights.js";
 import type { LinkState, LinkView } from "./links.js";
 
-/** Times are milliseconds since the epoch on this cluster's clock, or null for never. */
+/**
+ * The status of a link to another cluster (a *site*). Times are milliseconds since the epoch on this cluster's clock,
+ * or null for never.
+ */
 export interface LinkStatus {
   readonly name: string;
-  /** The other site's addresses, with commas between them. Null at the inviting site. */
+  /**
+   * The other site's addresses, separated by commas. Null at the site that issued the invitation, which only accepts
+   * connections.
+   */
   readonly to: string | null;
   readonly buckets: readonly string[];
   /** Only keys that begin with it are replicated. Null for all keys. */
   readonly prefix: string | null;
-  /** Whether changes go only from the inviting site to the calling one. */
+  /**
+   * Whether changes are replicated in one direction only: from the site that issued the invitation to the site that
+   * connects to it.
+   */
   readonly readOnly: boolean;
   readonly state: LinkState;
-  /** Why it is not `live`, if that is known. */
+  /** Why the link's state is not `live`, if that is known. */
   readonly reason: string | null;
-  /** The member that holds the connection. */
+  /** The member that holds the connection to the other site. */
   readonly via: string | null;
   readonly lastContactAt: number | null;
-  /** Writes that either site has acknowledged before this time are on both. */
+  /** Every write that either site acknowledged before this time is now on both sites. */
   readonly syncedAt: number | null;
-  /** Since `syncedAt`, or since the link got its token. */
+  /** The seconds since `syncedAt`. If the link was never in sync, the seconds since it got its token. */
   readonly lagSeconds: number;
-  /** The first few of `failedCount` keys that do not cross. They are tried again. */
+  /** The first few of the `failedCount` keys that could not be replicated. The link keeps retrying them. */
   readonly failedKeys: readonly {
     readonly bucket: string;
     readonly key: string;
@@ -30,7 +39,10 @@ export interface LinkStatus {
     readonly reason: string;
   }[];
   readonly failedCount: number;
-  /** The keys that the present connection has carried, and an estimate of those that wait at both sites. Without a connection, this site's unsent keys. */
+  /**
+   * How many keys were sent over the current connection. `keysReceived` is the same for the other direction. `keysLeft`
+   * estimates how many are still waiting at both sites, or only at this site if there is no connection.
+   */
   readonly keysSent: number;
   readonly keysReceived: number;
   readonly keysLeft: number;

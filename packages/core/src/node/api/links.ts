@@ -1,4 +1,6 @@
-/** Links to other clusters, as the APIs see them. */
+/**
+ * What the APIs can ask of a node about links, which replicate buckets between this cluster and another one (a *site*).
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { Requester } from "../../base/requester.js";
 import type { GivenNarrowing, Narrowing } from "../../links/narrowing.js";
@@ -12,30 +14,36 @@ export type LinkState = (typeof linkStates)[number];
 export interface FailedKey {
   readonly bucket: string;
   readonly key: string;
-  /** Empty in a plain bucket. */
+  /** The item's sort key. Empty if the bucket is not ordered. */
   readonly sort: string;
   readonly reason: string;
 }
 
-/** Times are milliseconds since the epoch, or 0 for never. */
+/** The state of a link to another site. Times are milliseconds since the epoch, or 0 for never. */
 export interface LinkView extends Narrowing {
   readonly name: string;
-  /** Empty at the inviting site. */
+  /** The other site's addresses. Empty at the site that issued the invitation, which only accepts connections. */
   readonly to: string;
   readonly buckets: readonly string[];
   readonly state: LinkState;
   readonly reason: string;
-  /** The member that holds the connection, or empty. */
+  /** The member that holds the connection to the other site. Empty if there is no connection. */
   readonly via: string;
   readonly lastContactAtMs: number;
-  /** Writes that either site has acknowledged before this are on both. */
+  /** Every write that either site acknowledged before this time is now on both sites. */
   readonly syncedAtMs: number;
-  /** Since `syncedAtMs`, or since the link got its token. */
+  /** The milliseconds since `syncedAtMs`. If the link was never in sync, the milliseconds since it got its token. */
   readonly lagMs: number;
-  /** The first few of `failedCount` keys that do not cross: this site's, and those that the other holds back as too large. */
+  /**
+   * The first few of the `failedCount` keys that could not be replicated: this site's own, and those that the other
+   * site does not send because they are too large.
+   */
   readonly failedKeys: readonly FailedKey[];
   readonly failedCount: number;
-  /** The states that this connection has carried, and an estimate of those that wait on both sides, or without a connection on this one. */
+  /**
+   * How many keys were sent over the current connection. `keysReceived` is the same for the other direction. `keysLeft`
+   * estimates how many are still waiting at both sites, or only at this site if there is no connection.
+   */
   readonly keysSent: number;
   readonly keysReceived: number;
   readonly keysLeft: number;
@@ -43,42 +51,63 @@ export interface LinkView extends Narrowing {
 
 export interface Invitation extends GivenNarrowing {
   readonly buckets: readonly string[];
-  /** A new one, made by `tokenText`. */
+  /** A newly generated token (see `tokenText`), with which the invited site authenticates. */
   readonly token: string;
   readonly keepDeletesMs?: number | undefined;
 }
 
 export interface LinkOrder extends GivenNarrowing {
-  /** One address, or several with commas between them. */
+  /** The other site's address, or several addresses separated by commas. */
   readonly to: string;
   readonly token: string;
   readonly ca?: string | undefined;
   /** Allows addresses on other machines without TLS. */
   readonly insecure?: boolean | undefined;
-  /** `first`: only if the link is new, here and at the other site. */
+  /**
+   * Allows linking buckets that already have data, so that the data of both sites is merged. With `first`, that is
+   * allowed only if the link is new at both sites.
+   */
   readonly merge?: boolean | "first" | undefined;
-  /** With these, the link is added without calling. Otherwise the other site is asked for them, and for the narrowing. */
+  /**
+   * The buckets to replicate. If they are given, the link is added without contacting the other site. Otherwise that
+   * site is asked for the buckets, and for the link's key prefix and read-only flag.
+   */
   readonly buckets?: readonly string[] | undefined;
-  /** Why the caller may not link these buckets; undefined if it may. */
+  /** A permission check: returns why the caller may not link these buckets, or undefined if it may. */
   readonly forbids?: (buckets: readonly string[]) => string | undefined;
 }
 
-/** An order that a program gives at each start. Its target is checked, and its buckets are sorted. */
+/**
+ * A request to add a link, which a program repeats each time it starts. Its address `to` has been validated, and its
+ * `buckets` are sorted.
+ */
 export interface StandingOrder extends LinkOrder {
   readonly buckets: readonly string[];
 }
 
-/** What an order would do. `merging`: make a new link of buckets that are in use. */
+/**
+ * What a request to add a link would change: nothing, renew an existing link, or create a new one. `merging` means a
+ * new link for buckets that are already in use.
+ */
 export type LinkChange = "none" | "renewal" | "new" | "merging";
 
 export interface LinkApi {
-  /** The runtime sets this. Without it, this member calls no site. */
+  /**
+   * Opens connections to other sites. The server's runtime sets it. While it is undefined, this member connects to no
+   * site.
+   */
   dialer: LinkDialer | undefined;
-  /** The runtime sets this too, since only the transport knows what an address is. */
+  /**
+   * Validates the address of another site. The server's runtime sets it, because only the transport knows the format of
+   * an address.
+   */
   checkTarget: LinkTargetCheck;
-  /** Undefined if no link has this token. Otherwise what takes the connection once it is open. */
+  /**
+   * Authenticates an incoming connection from another site. Returns undefined if no link has this token, and otherwise
+   * a function to which the socket must be passed once it is open.
+   */
   admit(token: string): ((socket: LinkSocket) => LinkListener) | undefined;
-  /** By name. It asks no other member. */
+  /** Lists the links, sorted by name, from what this node knows. No other member is asked. */
   list(): LinkView[];
   /** The cluster's time, with which `syncedAtMs` can be compared. */
   nowMs(): number;
@@ -87,7 +116,10 @@ export interface LinkApi {
 export interface LinkAdminApi {
   invite(name: string, invitation: Invitation, reply: Reply<LinkView>, requester?: Requester): void;
   add(name: string, order: LinkOrder, reply: Reply<LinkView>, requester?: Requester): void;
-  /** The checks of `add`, without the change. For a link that this member knows, it asks no other. */
+  /**
+   * Runs the checks of `add`, and reports what it would change, without changing anything. If this member already knows
+   * the link, no other member is asked.
+   */
   preview(name: string, order: StandingOrder, reply: Reply<LinkChange>): void;
   resync(name: string, merge: boolean, reply: Reply<LinkView>, requester?: Requester): void;
   remove(name: string, reply: Reply<true>, requester?: Requester): void;

@@ -6,25 +6,31 @@ import type { Sibling } from "../../versions/sibling.js";
 import type { Got } from "../../wire/messages.js";
 import type { RequestOptions } from "./request.js";
 
-/** Texts are compared by their UTF-8 bytes. The next text after `t` is `t + "\0"`, which turns either bound into its other form. */
+/**
+ * The bounds of a range of strings, which are compared by their UTF-8 bytes. The string that directly follows `t` is `t
+ * + "\0"`, so appending `"\0"` makes `start` exclusive, or `end` inclusive.
+ */
 export interface Bounds {
   readonly prefix?: string | undefined;
-  /** Included. */
+  /** The lower bound, inclusive. */
   readonly start?: string | undefined;
-  /** Not included. */
+  /** The upper bound, exclusive. */
   readonly end?: string | undefined;
-  /** Begins at the end. */
+  /** Returns the items in descending order. */
   readonly reverse?: boolean | undefined;
 }
 
-/** The names of an item in its bucket. It need not exist. */
+/** The key and sort key that identify an item within its bucket. The item need not exist. */
 export interface ItemNames {
   readonly key: string;
-  /** Only in an ordered bucket. */
+  /** The sort key. Set only in an ordered bucket. */
   readonly sort?: string | undefined;
 }
 
-/** One of `total` disjoint parts of a bucket, from 0. The items of one key are in one part. */
+/**
+ * One of `total` disjoint parts of a bucket, for parallel scans. `index` counts from 0. All items of one key are in the
+ * same part.
+ */
 export interface Segment {
   readonly index: number;
   readonly total: number;
@@ -34,26 +40,32 @@ export interface PageQuery {
   readonly bucket: string;
   /** How many items the page has at most. */
   readonly limit: number;
-  /** The page ends with the item at which its stored states reach this size. */
+  /** A size limit: the page ends with the item that brings the total size of its stored states to this many bytes. */
   readonly bytesMax?: number | undefined;
-  /** That of the page before. */
+  /** The cursor that the previous page returned. Absent for the first page. */
   readonly cursor?: string | undefined;
-  /** By default, the bucket's. */
+  /** The read quorum. By default, the bucket's `r` applies. */
   readonly r?: QuorumArg | undefined;
-  /** In an available bucket: if fewer than `r` owners can be reached, one is enough. */
+  /**
+   * For an eventually consistent bucket: if fewer than `r` owners are reachable, read from a single one instead of
+   * failing.
+   */
   readonly orFewer?: boolean | undefined;
 }
 
-/** The items of one key in an ordered bucket, by their sort keys. */
+/** A query for the items of one key in an ordered bucket, sorted by their sort keys. */
 export interface RangeQuery extends PageQuery, Bounds {
   readonly key: string;
-  /** Continues behind this sort key, in the range's direction. */
+  /** Starts after this sort key, in the direction of the query. */
   readonly after?: string | undefined;
 }
 
-/** All items of any bucket. The order is the same on all nodes; the items of one key follow each other, by their sort keys. */
+/**
+ * A query for all items of a bucket of any kind. All nodes return them in the same order, in which the items of one key
+ * are adjacent, and sorted by their sort keys.
+ */
 export interface ScanQuery extends PageQuery {
-  /** Only keys that begin like this. */
+  /** Returns only keys that begin with this prefix. */
   readonly prefix?: string | undefined;
   readonly segment?: Segment | undefined;
   readonly after?: ItemNames | undefined;
@@ -63,39 +75,52 @@ export interface IndexPlace extends ItemNames {
   readonly indexKey: readonly string[];
 }
 
-/** Items by their index keys, and those with equal index keys by their names. The bounds apply to the part that follows `equal`. */
+/**
+ * A query of a secondary index. Items are sorted by their index keys, which have several parts, and then by key and
+ * sort key. The bounds apply to the first part of the index key that `equal` does not fix.
+ */
 export interface IndexQuery extends PageQuery, Bounds {
   /** {@link IndexDefinition.id} */
   readonly index: string;
-  /** The first parts of the index key. Without any, the query is a scan of the index. */
+  /** The values that the first parts of the index key must have. If it is empty, the query scans the whole index. */
   readonly equal: readonly string[];
   readonly segment?: Segment | undefined;
   readonly after?: IndexPlace | undefined;
-  /** The key of all items that `equal` selects, as in a local index. Only its owners are asked then. */
+  /**
+   * Set if all items that `equal` selects have this key, as in a local index. Only that key's owners are asked then.
+   */
   readonly key?: string | undefined;
   /**
-   * Takes candidates only from this node's index, for work that every member does: those of the partitions whose first
-   * live owner it is, or those of the others. Without a candidate, the query reads no record and sends nothing.
+   * For background work that every member does: looks for matches only in this node's own index. `first` restricts them
+   * to the partitions whose first live owner is this node, and `others` to the remaining ones. If the index has no
+   * match, the query reads no record and sends no message.
    */
   readonly own?: "first" | "others" | undefined;
-  /** Leaves out the partitions that have too many owners down, and the items that can't be read, instead of failing. For work that is repeated anyway. */
+  /**
+   * If true, the query does not fail on partitions with too many owners down, or on items that cannot be read, but
+   * leaves them out. This suits background work that is repeated anyway.
+   */
   readonly skipsUnreached?: boolean | undefined;
 }
 
-/** A key or an item that has a value. Its fields are computed when they are used. */
+/**
+ * One result of a range query, scan or index query: a key or an item that has a value. Its fields are computed lazily.
+ */
 export interface PageItem extends ItemNames {
   readonly id: Uint8Array;
-  /** Undefined if there are siblings, also if one of them is a tombstone. */
+  /** The item's only value. Undefined if it has several siblings, even if one of them is a tombstone. */
   readonly value: Uint8Array | undefined;
-  /** What a read of this item would answer. */
+  /** The response that a GET of this item would return. */
   readonly got: Got;
-  /** The size of its id and its stored state. */
+  /** The size of the item's ID plus that of its stored state. */
   readonly bytes: number;
-  /** In the answer to an {@link IndexQuery}: where the item stands in the index. */
+  /** The item's position in the index. Set only in the results of an {@link IndexQuery}. */
   readonly position?: Uint8Array | undefined;
 }
 
-/** A page may be short, or even empty, although more follows: only a cursor of null says that nothing does. */
+/**
+ * A page of results. It may be short, or even empty, although more items follow. Only a `cursor` of null marks the end.
+ */
 export interface ItemPage {
   readonly items: readonly PageItem[];
   readonly cursor: string | null;
@@ -104,78 +129,116 @@ export interface ItemPage {
 type PageReply = (outcome: Outcome<ItemPage>) => void;
 
 /**
- * A page shows every write that was acknowledged before it was asked for, as a read with the same `r` does. In a
- * consistent bucket each item is linearizable. A page is no snapshot. Both calls check their input themselves.
+ * Range queries and scans. A page includes every write that was acknowledged before the page was requested, as a read
+ * with the same `r` does. In a strongly consistent bucket, each item is linearizable, but a page is not a snapshot of
+ * one moment. Both methods validate their input.
  */
 export interface RangeReads {
   range(query: RangeQuery, options: RequestOptions, reply: PageReply): void;
   scan(query: ScanQuery, options: RequestOptions, reply: PageReply): void;
 }
 
-/** In the order of the query. They may be too many, and may name an item twice. */
+/**
+ * A page of the items that may match an index query, in the query's order. It may include items that do not match, and
+ * may name an item twice.
+ */
 export interface KeyCandidates {
   readonly names: readonly ItemNames[];
   readonly cursor: string | null;
-  /** Whether the candidate with this number comes after the place. */
+  /** Whether the item `names[at]` comes after `place` in the query's order. */
   follows(at: number, place: IndexPlace): boolean;
 }
 
 export interface IndexReads {
-  /** Candidates of one key that lack no item which a consistent read would find. Undefined if its owners can't vouch for that now. */
+  /**
+   * Returns the possible matches among one key's items, without reading the items. They include every item that a
+   * strongly consistent read would find. The result is undefined if the key's owners cannot guarantee that right now.
+   */
   candidates(
     query: IndexQuery & { readonly key: string },
     options: RequestOptions,
     reply: (outcome: Outcome<KeyCandidates | undefined>) => void,
   ): void;
-  /** Each item is read from its owners, so none is deleted, uncommitted, or under an index key that its merged value lacks. */
+  /**
+   * Returns a page of the items that match an index query. Each item is read from its owners and checked, so the page
+   * has no deleted or uncommitted item, and none whose merged value no longer has that index key.
+   */
   query(query: IndexQuery, options: RequestOptions, reply: PageReply): void;
-  /** Whether enough members have built the index to answer for the whole bucket. It does not wait for them. */
+  /**
+   * Reports whether enough members have built the index to serve a query over the whole bucket. It does not wait for
+   * builds to finish.
+   */
   isReady(bucket: string, index: string, timeoutMs: number, reply: (outcome: Outcome<boolean>) => void): void;
-  /** This node's own entries, without a request and without reading a record. */
+  /** Access to this node's own index entries, which needs no request to other members and reads no record. */
   readonly own: OwnIndexEntries;
 }
 
 /** Lets background work find out that an index has nothing for it, and then wait until that may have changed. */
 export interface OwnIndexEntries {
-  /** The lowest index key from `start` on. Null if there is none, and undefined while the index is not built. */
+  /**
+   * Finds the lowest index key on this node that is at or after `start`. `done` gets null if there is none, and
+   * undefined while the index is not built.
+   */
   lowest(
     from: Pick<IndexQuery, "bucket" | "index" | "equal" | "start">,
     done: (indexKey: readonly string[] | null | undefined) => void,
   ): void;
-  /** Calls `hear` when a built index of a bucket may gain entries. Returns the function that ends this. */
+  /**
+   * Calls `hear` with the bucket's name whenever a built index of a bucket may gain entries. Returns a function that
+   * unsubscribes.
+   */
   watch(hear: (bucket: string) => void): () => void;
-  /** Grows when a full disk undoes writes. Removed entries then come back, and `watch` does not report them. */
+  /**
+   * Counts how often the store has rolled back writes because the disk was full. A rollback can bring removed index
+   * entries back, and `watch` does not report those.
+   */
   readonly retryReasons: number;
 }
 
-/** Of a node that builds its order: after an upgrade, a restore or damage, or for a new index. */
+/**
+ * The progress of a node that is building its sorted index: after an upgrade, a restore or damage, or for a new
+ * secondary index.
+ */
 export interface OrderProgress {
-  /** From 0 to 1. */
+  /** The fraction that is built, from 0 to 1. */
   readonly share: number;
-  /** False if only new indexes are left. */
+  /** Whether the node's readiness waits for this build. False if only newly defined indexes are left to build. */
   readonly isAwaited: boolean;
-  /** The build waits for space on the disk. */
+  /** Whether the build is waiting for free disk space. */
   readonly isOutOfRoom: boolean;
 }
 
 export type IndexedValue = Pick<Sibling, "value" | "contentType">;
 
 export interface IndexDefinition {
-  /** Unique in its bucket, and never used again for another function. */
+  /** Identifies the index within its bucket. An ID is never reused for an index that computes its keys differently. */
   readonly id: string;
-  /** Its name in queries and between members, if that is not `id`: members of two releases may index by different functions (I1015). */
+  /**
+   * The name of the index in queries and in messages between members, if that differs from `id`. During an upgrade,
+   * members of two releases may compute the same index differently, so their `id`s differ, but they must still refer to
+   * it by one name (I1015).
+   */
   readonly peerId?: string;
-  /** A node is ready without it: no client can query it yet, or its clients wait for the build. */
+  /**
+   * If true, the node's readiness does not wait until this index is built. That is right if no client can query the
+   * index yet, or if its clients wait for the build themselves.
+   */
   readonly isHidden?: boolean;
   /**
-   * The index keys of a value, each as its parts; none if the index leaves the value out. `key` is the item's, without its sort key.
-   * It calls `onCut` if it drops index keys because of a limit. It must be pure, and must not throw. All indexes of a bucket get the
-   * same object in a row, so that one can parse it for the others.
+   * Computes the index keys under which a value is listed, each as an array of its parts. The result is empty if the
+   * value does not belong in the index. `key` is the item's key, without its sort key.
+   *
+   * The function calls `onCut` if it drops index keys because of a limit. It must be pure, and must not throw. All
+   * indexes of a bucket are called one after another with the same `value` object, so the first can parse it and cache
+   * the result for the others.
    */
   keysOf(value: IndexedValue, key: string, onCut?: () => void): readonly (readonly string[])[];
   /**
-   * The value that readers make of several versions, if they merge them. Its index key may be that of none of them, as
-   * with a sum. Undefined if all have the same index keys. It is the same function for all indexes of a bucket, is pure, and must not throw.
+   * Computes the value that a reader gets by merging a key's concurrent versions. That value must be indexed too,
+   * because its index key may differ from those of all versions, as with a sum. It may return undefined if all versions
+   * have the same index keys.
+   *
+   * All indexes of a bucket have the same function here. It must be pure, and must not throw.
    */
   mergedOf?(hashing: Hashing, versions: readonly Sibling[]): IndexedValue | undefined;
 }
@@ -184,5 +247,8 @@ export function peerIdOf({ id, peerId }: IndexDefinition): string {
   return peerId ?? id;
 }
 
-/** Derives a bucket's indexes from its settings, which are gossiped facts. Each member asks it again and again. */
+/**
+ * Returns the definitions of a bucket's indexes, derived from the bucket's settings, which spread by gossip. Every
+ * member calls this function frequently.
+ */
 export type IndexesOf = (bucket: string) => readonly IndexDefinition[];

@@ -1,6 +1,7 @@
 /**
- * One client request, from its arrival to its answer. All steps use this object. It contains what is determined once
- * for a request (the key's owners, the deadline, the origin), and records what happens, for the request's trace.
+ * The object that represents one client request from its arrival to its response, and that all steps share. It contains
+ * what is determined once for a request (the key's owners, the deadline, the origin), and records what happens, for the
+ * request's trace.
  */
 import { assert } from "../../base/assert.js";
 import type { FailureCode } from "../../base/failure.js";
@@ -10,32 +11,35 @@ import type { Placement } from "../../ring/placement.js";
 import type { Trace, TracedAnswer, TracedHint, TracedQuestion } from "../../base/trace.js";
 
 /**
- * How the request arrived. `client`: at the peer port. `node`: this node itself needs the answer, for example for a list
- * of keys.
+ * The API through which a request arrived. `client` is a client on the peer port, and `member` another node that has
+ * forwarded the request. `node` means that this node made the request itself, for example to build a list of keys.
  */
 export type RequestSource = "http" | "dynamodb" | "client" | "websocket" | "embedded" | "member" | "node";
 
-/** Whether the request came in a frame of the peer protocol, and its answer is encoded at once. */
+/**
+ * Whether a request from this source arrived in a frame of the peer protocol, in which case its response is encoded as
+ * soon as it is ready.
+ */
 export function isInFrame(via: RequestSource): boolean {
   return via === "client" || via === "websocket" || via === "member";
 }
 
-/** Where a request comes from, and how it shall be answered. */
+/** Where a request comes from, how much time it has, and what its response should contain. */
 export interface RequestOptions {
   readonly via: RequestSource;
   /** How many milliseconds remain for the request. */
   readonly timeoutMs: number;
-  /** Whether the answer shall contain the request's {@link Trace}. */
+  /** Whether the response should contain the request's {@link Trace}. */
   readonly explain?: boolean;
-  /** The name of the request in the log. */
+  /** The ID under which the request appears in the log. */
   readonly requestId?: string | undefined;
-  /** Who has sent it, for the log: the name of a token, a program or a member. */
+  /** Who sent the request, for the log: the name of a token, a program or a member. */
   readonly caller?: string | undefined;
-  /** For a read: it stops when this happens. A write is always completed. */
+  /** Signals that the client has disconnected. A read is then canceled, but a write is always completed. */
   readonly hangup?: Hangup | undefined;
   /**
-   * For a transaction: whether an earlier request with its idempotency key may have committed. A client that repeats its
-   * own requests leaves this out, because it knows the effect of each.
+   * For a transaction: whether an earlier request with the same idempotency key may have committed. A client that does
+   * its own retries leaves this out, because it knows whether each of its attempts may have taken effect.
    */
   readonly maybeRetry?: boolean;
 }
@@ -47,39 +51,50 @@ export interface RequestOptions {
 export interface CallRecord {
   readonly member: string;
   readonly asked: TracedQuestion;
-  /** On the monotonic clock. */
+  /** When the call was sent, on the monotonic clock. */
   readonly askedAtMs: number;
-  /** When the member answered, or when this node stopped waiting; 0 before. */
+  /** When the member responded, or when this node stopped waiting for it; 0 until then. */
   endedAtMs: number;
   answer: TracedAnswer;
   /** Set if the reply counted towards a quorum. */
   isCounted?: true;
 }
 
-/** Is told of each read and write when it begins. It may return a function that gets the trace when the request has ended. */
+/**
+ * A function that is called at the start of each read and write. It may return a function, which gets the request's
+ * trace when the request has ended.
+ */
 export type RequestObserver = (request: Request) => ((trace: Trace) => void) | undefined;
 
 export class Request {
-  /** All calls to members, in their order. */
+  /** All calls that this request has made to members, in the order in which they were made. */
   readonly calls: CallRecord[] = [];
-  /** Set when the request is passed to the node. */
+  /** The kind of request. It is set when the request is passed to the node. */
   operation: "get" | "put" | "patch" | "delete" = "get";
-  /** False for a write whose answer has no place for a context. Then none need be sealed. */
+  /**
+   * False for a write whose response cannot include a causal context, so that the node can skip the work of encoding
+   * and authenticating one.
+   */
   wantsContext = true;
-  /** When the answer was known, on the monotonic clock; 0 before. */
+  /** When the response was ready, on the monotonic clock; 0 until then. */
   answeredAtMs = 0;
   failure: FailureCode | undefined;
   requestId: string | undefined;
   caller: string | undefined;
   hangup: Hangup | undefined;
   onTrace: ReturnType<RequestObserver>;
-  /** Owners that received a read repair, and hints that were stored; undefined if there were none. */
+  /**
+   * The owners that received a read repair; undefined if none did. Likewise, `hints` lists the hints that were stored.
+   */
   repaired: string[] | undefined;
   hints: TracedHint[] | undefined;
   /** If the request was forwarded: the trace that its coordinator returned. */
   passedOn: Trace | undefined;
 
-  /** The number of parts of the request that have not ended: the answer, and each read and write that it needs. */
+  /**
+   * How many parts of the request are still running. The response counts as one part, and so does each read or write
+   * that the request has started.
+   */
   #open = 1;
 
   constructor(
@@ -89,7 +104,7 @@ export class Request {
     readonly via: RequestSource,
     readonly startedAtMs: number,
     readonly deadlineAtMs: number,
-    /** If the request is not answered by this time, it counts as slow and is written to the log. */
+    /** If the request has no response by this time, it counts as slow and is written to the log. */
     readonly slowAtMs: number,
     readonly isExplained: boolean,
     /** Called once, when all parts of the request have ended. */
@@ -102,8 +117,9 @@ export class Request {
   }
 
   /**
-   * Notes whose replies formed a quorum, when it is complete. A delete and some writes have two: they read before they write. If a member was asked for its
-   * digest and then for its state, the later reply counted.
+   * Marks the responses of these members, for the trace, as those that formed a quorum. It is called when the quorum is
+   * complete, and so twice for a delete or a write that reads first. If a member was asked for its digest and then for
+   * its state, the later response is marked.
    */
   count(members: readonly string[]): void {
     for (const member of members) {
@@ -112,12 +128,15 @@ export class Request {
     }
   }
 
-  /** Whether this is a read whose client is gone. */
+  /** Whether this request is a read whose client has disconnected. */
   get isCancelled(): boolean {
     return this.hangup?.hasHappened === true;
   }
 
-  /** Begins a part of the request, which may last longer than the answer takes. */
+  /**
+   * Registers a part of the request, such as a read or a write, which may go on after the response has been sent. The
+   * request is over when each `enter` has had its `leave`.
+   */
   enter(): void {
     this.#open++;
   }

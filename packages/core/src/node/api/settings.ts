@@ -6,7 +6,7 @@ import type { MemoryGauge } from "../../ports/memory-gauge.js";
 
 /** The addresses (`host:port`) at which others reach a node. They may differ from those on which it listens. */
 export interface AdvertisedAddresses {
-  /** For members and clients of the peer protocol. */
+  /** The address of the peer protocol, which members and the TypeScript client use. */
   readonly address: string;
   readonly http: string;
   /** Whether other machines can use this node without tokens or TLS. Undefined in the simulator, which has neither. */
@@ -16,14 +16,14 @@ export interface AdvertisedAddresses {
 }
 
 export interface NodeSettings extends MemoryLimits {
-  /** Undefined in the simulator. */
+  /** Measures how much memory the process really uses. Undefined in the simulator. */
   readonly memoryGauge?: MemoryGauge | undefined;
   readonly zone: string;
-  /** Move this member to `zone` if it has joined in another. */
+  /** Whether to move this member to `zone` if it joined the cluster with another zone. */
   readonly changesZone?: boolean;
   /** How much of the ring this member gets, compared with the weights of the others. Undefined if none was given. */
   readonly weight?: number | undefined;
-  /** Give this member `weight` if it has joined with another. */
+  /** Whether to change this member's weight to `weight` if it joined the cluster with another one. */
   readonly changesWeight?: boolean;
   /** Peer addresses through which the node joins a cluster. It also gossips with them from time to time. */
   readonly seeds: readonly string[];
@@ -39,27 +39,41 @@ export interface NodeSettings extends MemoryLimits {
   /** Whether fallbacks store writes for unreachable owners, and hand them over later. */
   readonly hints: boolean;
   readonly handoffIntervalMs: number;
-  /** After this time a hint no longer waits for its member, and may be handed to any owner. */
+  /**
+   * After this time, a hint no longer waits for the member that it is meant for, and may be delivered to any owner of
+   * its key.
+   */
   readonly hintRedirectAfterMs: number;
-  /** Whether to compare hash trees at intervals. An operator can always request it. */
+  /**
+   * Whether to compare Merkle trees with other members periodically. An operator can request a comparison in any case.
+   */
   readonly antiEntropy: boolean;
   readonly antiEntropyIntervalMs: number;
   /** How often this node looks for tombstones that can be removed. */
   readonly reapIntervalMs: number;
   /**
-   * The longest time after which a message may still arrive that its sender has given up. Tombstones are not removed
-   * before.
+   * The longest time for which a message may still arrive after its sender has given up on it. Tombstones are kept at
+   * least this long, so that such a message cannot bring a deleted value back.
    */
   readonly messageLifeMs: number;
-  /** The least `keepDeletes` of a link. Only tests lower it. */
+  /**
+   * The lowest value allowed for a link's `keepDeletes`, the time for which tombstones are kept for the other site.
+   * Only tests lower it.
+   */
   readonly keepDeletesMinMs: number;
-  /** How long discarded candidates, and overwritten values of last-write-wins buckets, are kept; 0: not at all. */
+  /**
+   * How long the history keeps discarded conflicting values, and the overwritten values of last-write-wins buckets.
+   * With 0, they are not kept.
+   */
   readonly lwwHistoryMs: number;
-  /** How many receipts a register's state has. Only tests lower it. */
+  /** How many receipts a register keeps in its state, before older ones move to the journal. Only tests lower it. */
   readonly receiptsMax: number;
-  /** The journal of receipts on disk. */
+  /** The maximum size of the on-disk journal of receipts. */
   readonly journalBytesMax: number;
-  /** Off in tests, which show that both paths give the same results (decision 36), and in a chapter of the playground. */
+  /**
+   * Whether requests may take the fast path. It is turned off only in tests, which show that the general path gives the
+   * same results (decision 36), and in a chapter of the playground.
+   */
   readonly fastPath: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Streams of consistent buckets: every change of a value once, in order for each key, for a day (decision 77). */
+/**
+ * Change streams of strongly consistent buckets. A stream contains each change of a value exactly once, keeps the
+ * changes of each key in order, and retains them for a day (decision 77).
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { Recorder } from "../../consensus/round.js";
 
@@ -6,10 +9,13 @@ type Reply<T> = (outcome: Outcome<T>) => void;
 
 export type { Recorder };
 
-/** Where the changes of a key go now; undefined if its bucket has no stream. Every member must give the same answer. */
+/**
+ * Returns the recorder that turns a key's changes into stream records, or undefined if the key's bucket has no stream
+ * at present. It must return the same on every member.
+ */
 export type RecorderOf = (bucket: string, id: Uint8Array) => Recorder | undefined;
 
-/** A place in a shard. Later records have a higher page, or the same page and a higher offset. */
+/** A position in one shard of a stream. Later records have a higher page, or the same page and a higher offset. */
 export interface StreamPosition {
   readonly page: number;
   readonly offset: number;
@@ -17,7 +23,7 @@ export interface StreamPosition {
 
 export interface StreamRecord {
   readonly position: StreamPosition;
-  /** When it was appended, in milliseconds since the epoch. */
+  /** When the record was appended to the stream, in milliseconds since the epoch. */
   readonly atMs: number;
   readonly bytes: Uint8Array;
 }
@@ -26,7 +32,7 @@ export interface StreamQuery {
   readonly shard: string;
   readonly from: StreamPosition;
   readonly limit: number;
-  /** A single record may be larger. */
+  /** The most bytes of records to return. A single record that is larger is still returned. */
   readonly bytesMax: number;
 }
 
@@ -36,8 +42,11 @@ export interface StreamRead {
 }
 
 export interface StreamAccess {
-  /** Fails with `not-found` if the records at `from` have expired. */
+  /** Reads a shard's records, starting at `query.from`. Fails with `not-found` if the records there have expired. */
   read(query: StreamQuery, reply: Reply<StreamRead>): void;
-  /** The place of the first record from this time on. With Infinity, that of the next record to come. */
+  /**
+   * Finds the position of the shard's first record that was appended at or after `atMs`. For Infinity, it is the
+   * position that the next record will get.
+   */
   seek(shard: string, atMs: number, reply: Reply<StreamPosition>): void;
 }

@@ -1,31 +1,48 @@
-/** The buckets of tables. The node spreads a table's definition with the settings of its bucket, and does not read it. */
+/**
+ * The buckets that store the tables of the DynamoDB API. The node gossips a table's definition together with its
+ * bucket's settings, but does not interpret the definition.
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { BucketChange, Reply } from "./api.js";
 
 export interface TableBucket {
-  /** A name from `tableBucket`, which no other table has had. */
+  /** The bucket's name, as made by `tableBucket`. No other table has ever had the same one. */
   readonly bucket: string;
   readonly settings: BucketChange;
-  /** In Base64. */
+  /** The table's definition, encoded in Base64. */
   readonly definition: string;
-  /** The highest one is in force, in whichever order members publish them. */
+  /**
+   * The version number of the definition. The highest revision applies, regardless of the order in which members
+   * publish them.
+   */
   readonly revision: number;
 }
 
-/** `definition` is undefined when the bucket was deleted. */
+/**
+ * A callback that receives a table's current definition. `definition` is undefined if the table's bucket was deleted.
+ */
 export type DefinitionWatcher = (bucket: string, definition: string | undefined) => void;
 
 export interface TableBuckets {
-  /** Tells the watcher all definitions now, and then each change. */
+  /** Calls the watcher at once with each current definition, and later with each change. */
   follow(watcher: DefinitionWatcher): void;
-  /** Answers when the watchers have been told of each definition and deletion that a majority of the members has. */
+  /**
+   * Catches up with the cluster. Responds when the watchers have been told of every definition and deletion that a
+   * majority of the members has.
+   */
   learn(reply: Reply<unknown>): void;
-  /** A revision above `last`: a stamp of this node's clock. */
+  /** Returns a new revision number that is higher than `last`. It is a timestamp from this node's clock. */
   revisionAfter(last: number): number;
   /** Why {@link define} would be refused, as far as this node knows. */
   refusalOf(table: TableBucket): Outcome<never> | undefined;
-  /** Answers when a majority of the members has it on disk, and all that are up apply it. Repeating it does no harm. */
+  /**
+   * Publishes a table's definition. Responds when a majority of the members has it on disk, and all members that are up
+   * apply it. The call is idempotent.
+   */
   define(table: TableBucket, reply: Reply<unknown>): void;
-  /** Deletes the bucket with its keys, and all of its definitions up to `revision`, also those that are still to come. */
+  /**
+   * Deletes a table's bucket with its keys, and all its definitions up to `revision`, including those that have not
+   * reached this node yet.
+   */
   drop(bucket: string, revision: number, reply: Reply<unknown>): void;
 }

@@ -1,13 +1,19 @@
-/** What a node counts of transactions, since its start. */
+/** Counters of a node's work on transactions, since the node started. */
 export interface TransactionStats {
-  /** Transactions that this node has coordinated: with all conditions met, and with one that failed. */
+  /** Transactions that this node has coordinated and committed. `refused` counts those in which a condition failed. */
   committed: number;
   refused: number;
-  /** Transactions and single writes that waited for another transaction, and those that gave up at the end of their time. */
+  /**
+   * Transactions and single writes that had to wait for another transaction. `conflicts` counts those that gave up at
+   * their deadline.
+   */
   waits: number;
   conflicts: number;
-  /** Attempts that this node has aborted because an older transaction or write needed their keys. */
+  /**
+   * Transaction attempts that this node has aborted because an older transaction or write needed their keys
+   * (wound-wait).
+   */
   wounds: number;
-  /** Attempts that this node has aborted or finished because their coordinator was silent. */
+  /** Transaction attempts that this node has aborted or finished because their coordinator seemed dead. */
   takeovers: number;
 }

@@ -1,4 +1,7 @@
-/** Watching keys, as the APIs see it: they ask for one page after the other, each with the cursor of the last. */
+/**
+ * The interface through which the APIs watch keys. An API requests one page of changes after another, each with the
+ * cursor of the previous page.
+ */
 import type { Outcome } from "../../base/failure.js";
 import type { Hangup } from "../../ports/hangup.js";
 import type { ClientWatch, ClientWatched } from "../../wire/watch-messages.js";
@@ -7,8 +10,8 @@ export type WatchQuery = Omit<ClientWatch, "kind">;
 
 export interface WatchApi {
   /**
-   * Answers with the changes after the cursor, which any node may have given, as soon as there are some. Checks its input
-   * itself. After a failure the same cursor is still valid. `hangup` ends the wait.
+   * Responds with the changes after the query's cursor, as soon as there are any (long polling). The cursor may come
+   * from any node, and stays valid after a failure. `hangup` cancels the wait. The method validates its input.
    */
   watch(query: WatchQuery, reply: (outcome: Outcome<ClientWatched>) => void, hangup?: Hangup): void;
 }
@@ -16,7 +19,7 @@ export interface WatchApi {
 export interface WatchStats {
   /** Watchers that wait for a page from this node. */
   watchers: number;
-  /** The memory of this node's own notices, and of its copies of other members' notices. */
+  /** The memory used by this node's own change notifications, and by its copies of other members' notifications. */
   bufferBytes: number;
   changesSent: number;
   reads: number;

@@ -1,4 +1,7 @@
-/** An owner's side of consensus: it promises, reports what it has, and votes, by the rules of consensus/voting.ts. */
+/**
+ * The acceptor's role in consensus, which every owner of a partition has. It makes promises to candidates, reports the
+ * state that it stores for a key, and votes for proposed states, by the rules in consensus/voting.ts.
+ */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { MalformedError } from "../../base/bytes.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
@@ -40,14 +43,18 @@ const AGREED: OwnerSaid = { kind: "agreed" };
 const NOTHING: OwnerSaid = { kind: "nothing" };
 export const ABSTAINS: OwnerSaid = { kind: "abstains" };
 const NO_BODY = new Uint8Array();
-/** A reply takes no further state when it has this size. */
+/**
+ * Once the states in a response to `surveys` have reached this size, no further state is added. The requester is told
+ * to ask for the remaining keys again.
+ */
 const REPLY_BYTES_MAX = 4 * 1024 * 1024;
 
 export class Acceptor {
   readonly #options: AcceptorOptions;
   /**
-   * How many of a key's votes are not on disk yet. The store shows their states already. If two keys share a hash, a
-   * flushed vote is reported as a copy, which only costs its reader a round.
+   * For each key hash, how many of this node's votes are written to the store, but not yet fsynced. The store already
+   * returns such a state, but it must not be reported as a vote until it is durable. If two keys share a hash, a
+   * durable vote may be reported as a mere copy, which is safe, and only costs the reader a round.
    */
   readonly #unflushed = new BusyKeys<number>();
 
@@ -55,7 +62,12 @@ export class Acceptor {
     this.#options = options;
   }
 
-  /** Answers another member. @throws MalformedError */
+  /**
+   * Handles another member's request for a promise (`prepare`), for the states of keys (`surveys`), or for votes
+   * (`accepts`).
+   *
+   * @throws MalformedError if the message is invalid
+   */
   handle(message: Prepare | Surveys | Accepts, from: string, answer: (answers: readonly OwnerSaid[]) => void): void {
     const { environment, placements } = this.#options;
     const keyOf = (id: Uint8Array): KeyId => {
@@ -101,7 +113,10 @@ export class Acceptor {
     );
   }
 
-  /** `body` is `register`, encoded. */
+  /**
+   * Votes for a proposed state by storing it, unless the rules of consensus forbid that. `say` gets `agreed` once the
+   * vote is on disk, or the reason for a refusal. `body` is the encoded form of `register`.
+   */
   accept(key: KeyId, register: Register, { body, longResults }: Accept, proposer: string, say: Say): void {
     const { replica, buckets, deleted, promises } = this.#options;
     this.#options.answers.keep(key, longResults);
@@ -113,14 +128,16 @@ export class Acceptor {
       else this.#unflushed.set(hash, left);
       say(status === "durable" ? AGREED : status === "full" ? saidOf(status) : ABSTAINS);
     };
-    // Most votes need no new promise, and replace a record that lies in memory.
+    // The common case is handled synchronously: this node's promise for the term is already on disk, and the record
+    // that the vote replaces can be read from memory.
     const isPlain = promises.isOnDisk(partition, register.ballot) && !deleted.covers(key.id, register.stamp);
     const record = isPlain ? replica.glance(key) : undefined;
     if (record !== undefined) {
       const refusal = this.#vote(key, record === "absent" ? undefined : bodyIn(record), register, proposer);
       return refusal === undefined ? replica.writer.replaceByVote(key, record, body, stored) : say(refusal);
     }
-    // Only a proposer that has not heard of the drop asks. It must not get a majority (I484).
+    // The key's table was deleted, so this proposal comes from a proposer that does not know that yet. Abstain, so that
+    // it gets no majority (I484).
     if (buckets.isDropped(key.id)) return say(ABSTAINS);
     const decide = (held: Held): Decided => {
       const refusal = isDamaged(held) ? ABSTAINS : this.#vote(key, recordOf(held)?.body, register, proposer);
@@ -139,7 +156,11 @@ export class Acceptor {
     replica.modify(key, decide, stored);
   }
 
-  /** Undefined if this node votes for the state, which must then be stored in place of `before`. */
+  /**
+   * Decides whether this node votes for the proposed `register`, given its stored state `before`. Returns the refusal
+   * if it does not. Otherwise it returns undefined and counts the vote as not yet fsynced, and the caller must store
+   * the new state.
+   */
   #vote(key: KeyId, before: Uint8Array | undefined, register: Register, proposer: string): OwnerSaid | undefined {
     const { proposers } = this.#options;
     const { partition, hash } = key;
@@ -157,7 +178,9 @@ export class Acceptor {
     if (record === "absent") return say(this.#said(key, survey, undefined, false));
     if (record !== undefined)
       return say(this.#said(key, survey, bodyIn(record), votedIn(record) && this.isFlushed(key), true));
-    // The record that the disk returns is that of now. A vote may be flushed or undone until then.
+    // The record must be read from disk, and the read returns it as it is at this moment. Before the read completes, a
+    // vote may be fsynced or rolled back. So the record counts as a vote only if no vote was pending before or after
+    // the read.
     const wasFlushed = this.isFlushed(key);
     replica.readRaw(key, (held) => {
       const stored = recordOf(held);
@@ -166,12 +189,16 @@ export class Acceptor {
     });
   }
 
-  /** Whether all votes for the key are on disk. */
+  /** Whether all of this node's votes for the key are fsynced. */
   isFlushed(key: KeyId): boolean {
     return this.#unflushed.get(key.hash) === undefined;
   }
 
-  /** `isBorrowed`: the body is valid only until the store is used again. */
+  /**
+   * Builds the response to a survey from this node's stored state (`body`), as a vote or as a mere copy. The state's
+   * bytes are left out if the requester already has that ballot. `isBorrowed` says that `body` points into the store's
+   * memory, and must be copied before the store is used again.
+   */
   #said(
     { partition }: KeyId,
     { term, known }: Survey,
@@ -193,7 +220,10 @@ export class Acceptor {
     return { epoch: placements.of(partition).epoch, promise: promises.of(partition) };
   }
 
-  /** Undefined if this node agrees, and has the right to. */
+  /**
+   * Returns the refusal that this node must send, or undefined if it agrees. It agrees only if `verdict` is `agreed`,
+   * it owns the partition, and it has the given voting right (to promise, or to vote) there.
+   */
   #refusal(partition: number, verdict: Verdict, right: keyof VotingRights): OwnerSaid | undefined {
     const { placements, fence, promises, votingRights, proposers } = this.#options;
     if (verdict === "fenced") return fence.refusal(partition);

@@ -1,6 +1,7 @@
 /**
- * The results that are too long for a receipt. They travel with the proposal, and each owner writes them to its journal
- * ahead of its vote. So a retry gets its first attempt's result, also after restarts (I598).
+ * Stores the results of register operations that are too long to fit into a receipt. Such a result travels with the
+ * proposal, and each owner writes it to its journal before its vote. So a retry gets the result of its first attempt,
+ * even after restarts (I598).
  */
 import { CopyPool, startsWith, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -32,20 +33,28 @@ export class Answers {
     this.#options = options;
   }
 
-  /** The proposal need not be chosen: a ballot names one operation, and only a chosen receipt leads to it. */
+  /**
+   * Writes the long results of a proposal to this node's journal, each under its operation's ballot. It does no harm if
+   * the proposal is never chosen: a ballot identifies exactly one operation, and a result is looked up only through a
+   * receipt that was chosen.
+   */
   keep({ partition, hash }: KeyId, results: readonly LongResult[]): void {
-    // A full disk would refuse the vote together with them, even if that is for a delete (I488).
+    // Skip the results if the disk is full. They would share a batch with the vote, and the store would refuse both,
+    // even if the vote is for a delete that frees space (I488).
     if (results.length === 0 || this.#options.storage.isFull) return;
     const { journal } = this.#options;
     const entries = results.map((each) => ({ keyHash: hash, receipt: written(this.#writer, each) }));
     const added = journal.answer.add(partition, entries);
-    // They can be large, and must leave the reserve to deletes.
+    // Results can be large, so they may not use the disk space that is reserved for deletes.
     journal.records.storage.apply({ records: [{ ...added.write, reserve: undefined }] }, (error) =>
       added.settle(error),
     );
   }
 
-  /** Searches this node's journal. The result is empty if that lacks it. */
+  /**
+   * Looks in this node's journal for the result of the operation with this ballot. `done` gets an empty array if it is
+   * not there.
+   */
   find(key: KeyId, ballot: Ballot, done: (result: Uint8Array) => void): void {
     const head = written(this.#writer, { ballot, result: NONE });
     this.#options.journal.answer.find(key, head, (found) =>
@@ -53,7 +62,10 @@ export class Answers {
     );
   }
 
-  /** Asks all owners. The result is empty if none has it. */
+  /**
+   * Asks all owners of the key for the result of the operation with this ballot. `done` gets an empty array if none has
+   * it.
+   */
   recall(key: KeyId, ballot: Ballot, done: (result: Uint8Array) => void): void {
     const { environment, peers, placements } = this.#options;
     const others = placements.of(key.partition).all.filter((name) => name !== environment.self);
@@ -72,7 +84,10 @@ export class Answers {
   }
 }
 
-/** The journal finds an entry by its first eight bytes, so these have the parts of the ballot that differ most. */
+/**
+ * Encodes a result as a journal entry, with its ballot in front. The journal looks entries up by their first eight
+ * bytes, so those bytes hold the parts of the ballot that vary most.
+ */
 function written(writer: Writer, { ballot, result }: LongResult): Uint8Array {
   writer.reset();
   writer.u16(ballot.round & 0xffff);

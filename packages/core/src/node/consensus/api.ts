@@ -1,46 +1,89 @@
-/** What other parts of the node can ask of registers, and what registers ask of them. */
+/**
+ * The interfaces between consensus and the rest of the node: what other parts can do with registers, and what consensus
+ * needs from transactions, streams and the clock.
+ */
 import type { KeyId } from "../../base/key-id.js";
 import type { Answer, Operation, RegisterFunction, Seen } from "../../consensus/operation.js";
 import type { Recorder } from "../../consensus/round.js";
 import type { Outbox } from "../../consensus/streams/outbox.js";
 import type { Reply } from "../api/api.js";
 
-/** Works at any node, whether it owns the key or not. `deadlineAtMs` is on the monotonic clock. */
+/**
+ * Reads and changes registers. It works on any node, whether or not that node owns the key. `deadlineAtMs` is on the
+ * monotonic clock.
+ */
 export interface RegisterAccess {
-  /** Lets other members run the function here. Call it while the node is composed. */
+  /**
+   * Registers a function by its name, so that this node can run it as a proposer for other members. Call it while the
+   * node's parts are being wired together.
+   */
   define<Argument>(registerFunction: RegisterFunction<Argument>): void;
-  /** Runs the operation in the key's queue at the proposer. It tries until the deadline. */
+  /**
+   * Sends the operation to the partition's proposer, which runs it in the key's queue. Failed attempts are retried
+   * until the deadline.
+   */
   run<Argument>(id: Uint8Array, operation: Operation<Argument>, deadlineAtMs: number, done: Reply<Answer>): void;
-  /** A linearizable read, with the intent. A value that has expired is deleted first. */
+  /**
+   * Reads a register linearizably. The result includes a transaction's intent (pending write), if there is one. If the
+   * value has expired, it is deleted before the read returns.
+   */
   read(id: Uint8Array, deadlineAtMs: number, done: Reply<Seen>): void;
 }
 
-/** What clients' reads and writes do when they meet a transaction's intent. */
+/** Handles clients' reads and writes that find an intent on their key: the pending write or lock of a transaction. */
 export interface Intents {
-  /** Resolves the intent, or fails with a conflict. After a success the write runs again. `sinceMs`: the wall time when it met its first intent. */
+  /**
+   * Waits for the intent's transaction to be decided, and has the intent resolved, or fails with
+   * `transaction-conflict`. After a success, the caller runs its write again. `sinceMs` is the wall-clock time at which
+   * that write first met an intent.
+   */
   clear(id: Uint8Array, seen: Seen, sinceMs: number, deadlineAtMs: number, done: Reply<void>): void;
-  /** What a reader is shown of a register with an intent. */
+  /**
+   * Returns what a reader should see of a register that has an intent: the old value until the transaction has
+   * committed, and the new one afterwards.
+   */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void;
 }
 
-/** What a proposer needs of streams. */
+/**
+ * What a proposer needs from change streams. A register's *outbox* holds the records of its changes until they are
+ * appended to the stream.
+ */
 export interface Outboxes {
   recorderOf(id: Uint8Array): Recorder | undefined;
-  /** A length that the shard has had a moment ago, if this node knows one. */
+  /**
+   * Returns how long the stream shard was a moment ago, or undefined if this node has no recent figure. A new change is
+   * stored with that length, as a lower bound of the position at which it can appear in the shard.
+   */
   readonly floorOf: (shard: string) => number | undefined;
-  /** Takes an outbox that is chosen. `done` is called when its last change is in the stream, or after a short time. */
+  /**
+   * Appends the changes in an outbox to their stream. The outbox must be part of a chosen state. `done` is called when
+   * its last change is in the stream, or after a short timeout.
+   */
   publish(key: KeyId, outbox: Outbox, done?: () => void): void;
 }
 
-/** Whether this node's copies of a partition count. An owner that may have lost votes or promises must abstain. */
+/**
+ * Says whether this node may take part in consensus for a partition. An owner that may have lost votes or promises must
+ * abstain.
+ */
 export interface VotingRights {
-  /** Whether it may promise, answer read rounds, and report that it has no record. */
+  /**
+   * Whether this node may make promises for the partition, respond to a proposer's read round, and report that it has
+   * no record of a key.
+   */
   mayPromise(partition: number): boolean;
-  /** Whether it may vote, and report its votes. A new owner may while it is being filled. */
+  /**
+   * Whether this node may vote in the partition, and report its votes. A new owner may do that even while it is still
+   * receiving the partition's data.
+   */
   mayVote(partition: number): boolean;
 }
 
-/** The earliest and the latest that the time can be, in milliseconds since the epoch. They differ while a clock is in doubt. */
+/**
+ * A lower and an upper bound of the current time, in milliseconds since the epoch. They differ while this node suspects
+ * that a clock is wrong.
+ */
 export interface TimeBounds {
   readonly earliestMs: number;
   readonly latestMs: number;

@@ -1,7 +1,10 @@
 /**
- * Finds the receipts that have left a register's state (I597). A majority of the owners has each of them, and the proposer
- * itself has all of its own term. A job that needs the other owners leaves the key's queue until they have answered, so
- * that the key's other writes go on.
+ * Finds out whether an operation on a register has already run, when its receipt may have moved from the register's
+ * state to the owners' journals (I597).
+ *
+ * Each such receipt is in the journals of a majority of the owners, and the proposer's own journal has all receipts
+ * from its current term. If the other owners must be asked, the operation leaves the key's queue until they have
+ * responded, so that it does not hold up other writes to the key.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -33,21 +36,30 @@ export interface BallotSearchOptions {
   readonly receiptService: { find(question: FindReceipts, answer: (reply: Message) => void): void };
 }
 
-/** What a majority has answered. */
+/**
+ * What a majority of the owners has found in its journals. An owner that has dropped old receipts also reports a
+ * *horizon*: the time up to which its journal may be incomplete.
+ */
 interface Replies {
   readonly receipts: readonly Receipt[];
   readonly horizons: readonly MadeBy[];
 }
 
-/** They hold until the term ends, because all that leaves the state later is in the proposer's own journal. */
+/**
+ * The results of a completed search for an operation's receipts. They stay valid until the proposer's term (`tenure`)
+ * ends, because every receipt that leaves the register's state later in that term is in the proposer's own journal.
+ */
 interface Findings extends Replies {
   readonly tenure: Tenure;
   readonly askedAtMs: number;
-  /** The pages of that journal which were read from the disk. */
+  /** The pages of the proposer's own journal that the search has read from disk. */
   readonly pages: readonly Page[];
 }
 
-/** How long after its retry a first attempt is still expected. */
+/**
+ * The network can delay a first attempt until after its own retry has run. This is how long after the retry such an
+ * attempt is assumed to be able to arrive.
+ */
 const OVERTAKEN_MS = 60_000;
 const NOTHING: Replies = { receipts: [], horizons: [] };
 
@@ -59,7 +71,10 @@ export class BallotSearch {
     this.#options = options;
   }
 
-  /** What is known of the attempt's receipts without waiting. Undefined if the owners must be asked. */
+  /**
+   * Returns the attempt's receipts, as far as they are known from memory and from an earlier search. Returns undefined
+   * if that is not enough, so that the owners' journals must be searched first.
+   */
   atHand(key: KeyId, tenure: Tenure, round: Round, attempt: Attempt): Searched | undefined {
     const volume = this.#options.journal.ballot;
     const findings = this.#findingsOf(attempt, tenure);
@@ -77,7 +92,11 @@ export class BallotSearch {
     return { receipts: own.length === 0 ? receipts : [...own.map(fromJournal), ...receipts], isComplete };
   }
 
-  /** Returns the jobs that stay in the queue. The others are ended, or given to `resubmit`, in a later turn. */
+  /**
+   * Takes the jobs that need a search for their receipts out of a key's queue, and returns the jobs that stay. The
+   * search begins in a later turn of the event loop. Each job that was taken out is then passed to `resubmit`, or fails
+   * if the search does.
+   */
   divert(key: KeyId, tenure: Tenure, round: Round, waiting: Job[], resubmit: (job: Job) => void): Job[] {
     if (round.base.spans.length === 0) return waiting;
     const leaving: Job[] = [];
@@ -92,12 +111,14 @@ export class BallotSearch {
     if (leaving.length === 0) return waiting;
     const { environment, buckets } = this.#options;
     const floor = buckets.floorOf(key.id);
-    // If the bucket is deleted meanwhile, only the job's sender knows whether it means the next one of that name (I233).
+    // If the bucket was deleted during the search, the job must not run in a new bucket of the same name. It goes back
+    // to the node that sent it, which alone knows whether the request began before the deletion (I233).
     const goOn = (job: Job): void =>
       buckets.floorOf(key.id) === floor
         ? resubmit(job)
         : job.end(ownRetryReason(environment.self, { kind: "outranked" }));
-    // After the round is computed, because a search may push pages out of the cache that the other jobs count on.
+    // Search only after the caller has computed the round. A search may evict journal pages from the cache, and the
+    // jobs that stay in the round rely on those pages.
     environment.clock.after(0, () => {
       while (leaving.length > 0) this.#search(key, tenure, round, leaving.splice(0, limits.roundOperationsMax), goOn);
     });
@@ -128,7 +149,11 @@ export class BallotSearch {
     this.#ask(tenure, { kind: "find-receipts", id: key.id, of: "ballot", ids }, settles, end);
   }
 
-  /** Waits for this node and a majority. Unless that `settles` it, it also waits for the other owners that seem alive. */
+  /**
+   * Asks the owners for the receipts in their journals, and waits for a majority that includes this node. If `settles`
+   * says that their responses leave it unknown whether an operation has run, it also waits for the other owners that
+   * seem alive.
+   */
   #ask(
     { electorate }: Tenure,
     question: FindReceipts,
@@ -156,7 +181,8 @@ export class BallotSearch {
       const received = whole + horizons.length;
       if (open.has(self) || (received < needed && open.size > 0)) return;
       if (received < needed) return done(retryReasonOf(refusals, { needed, received }));
-      // Any majority will do, so the one counts that has lost least.
+      // Any majority is enough, so count the owners whose journals reach back furthest: first those that have dropped
+      // nothing, and then those with the earliest horizons.
       const earliest = horizons.sort((a, b) => a.atMs - b.atMs).slice(0, Math.max(0, needed - whole));
       const replies = { receipts, horizons: earliest };
       if (!settles(replies) && [...open].some((other) => owners.seemsAlive(other))) return;
@@ -175,8 +201,11 @@ function idOf({ operation }: Attempt): Uint8Array {
 }
 
 /**
- * Whether an attempt may have run in an earlier term, of which this node may have missed rounds. Even a first attempt
- * may have: the network can hold it back until its retry is done. So it asks too, while this term is young.
+ * Whether the operation may have run in an earlier term, so that its receipt may be only in the journals of other
+ * owners: this node may have missed rounds of that term.
+ *
+ * That is possible even for a first attempt, because the network can delay it until its own retry has run. So during
+ * the first `OVERTAKEN_MS` of this node's term, the result can be true for first attempts too.
  */
 function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attempt): boolean {
   let last: Place | undefined;
@@ -186,7 +215,11 @@ function mayBeElsewhere(tenure: Tenure, { base, setting }: Round, attempt: Attem
   return !isFresh(attempt, setting) || !isLaterThan(end, attempt, base.content, setting);
 }
 
-/** A member's horizon is for all its registers. Of this one, it can have lost only what has left the state. */
+/**
+ * Whether none of the receipts that the owners have dropped from their journals can belong to this operation. Each
+ * horizon is the time up to which one owner may have dropped receipts, of any register. For this register the bound can
+ * be tightened, because no dropped receipt is newer than the last one that left its state.
+ */
 function areHarmless(horizons: readonly MadeBy[], { base, setting }: Round, attempt: Attempt): boolean {
   if (horizons.length === 0) return true;
   const { ballot, atSeconds: lastSeconds } = (base.spans as readonly Place[]).reduce(latest);

@@ -1,4 +1,4 @@
-/** Carries an operation to the proposer on another node, and its answer back. */
+/** Forwards an operation on a register to the proposer on another node, and brings its response back. */
 import { CopyPool, MalformedError, Reader, Writer } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
@@ -38,13 +38,22 @@ export interface ForwardingOptions {
   readonly stalls: Stalls;
 }
 
-/** `elsewhere`: the member has done nothing, because it takes `proposer` for the proposer. */
+/**
+ * The outcome of forwarding an operation: its result, the reason to try again, or a redirect. `elsewhere` means that
+ * the member has done nothing, because it believes that the member named there is the proposer.
+ */
 export type Forwarded = Answer | RetryReason | { readonly elsewhere: string };
 
-/** The proposer gets a little less than the remaining time, so that its reason for a failure still arrives. */
+/**
+ * The fraction of a request's remaining time that the proposer gets. It is below 1, so that if the proposer times out,
+ * its reason still reaches the sender before the sender's own deadline.
+ */
 const PROPOSER_SHARE = 0.9;
 const NOT_SEEN = new Uint8Array();
-/** As after a higher term, the sender pauses and then asks the same owner again. */
+/**
+ * The response of a proposer that has not yet received the table's latest definition. Its kind is `outranked`, because
+ * that makes the sender pause and then try the same owner again, rather than another one.
+ */
 const BEHIND: Ending = {
   kind: "outranked",
   failure: fail("overloaded", "the item's replica has not received the table's last change yet").failure,
@@ -67,9 +76,12 @@ export class Forwarding {
   }
 
   /**
-   * Calls `done` once. A failed attempt's effect tells whether the member may have proposed the operation.
-   * A member that has answered no operation for too long is given up, but not one that is only slow with some keys.
-   * `patience` stretches that time.
+   * Sends the operation to `member`, and calls `done` once. If the attempt fails, the failure's `effect` says whether
+   * the member may have proposed the operation.
+   *
+   * This node stops waiting when the member has responded to none of its operations for too long. So a member that is
+   * slow only for some keys is not abandoned. `how.patience` multiplies that timeout, and `how.insists` forbids the
+   * member to redirect the operation.
    */
   send(
     member: string,
@@ -114,7 +126,11 @@ export class Forwarding {
     const requestId = peers.ask(member, message, (deadlineAtMs - sentAtMs) * PROPOSER_SHARE, take);
   }
 
-  /** @throws MalformedError */
+  /**
+   * Runs an operation that another member has forwarded, with this node as the proposer, or redirects it.
+   *
+   * @throws MalformedError if the message is invalid
+   */
   serve(message: Propose, from: string, leftMs: number, reply: (message: Message) => void): void {
     const answer = (ending: Ending): void => reply({ kind: "proposed", ending });
     const { environment, deadlines, placements, fence, proposers, proposer, stalls } = this.#options;
@@ -131,7 +147,8 @@ export class Forwarding {
     const operation = { function: known, argument: known.read(reader), name: message.name };
     reader.finish();
     const key = placements.keyOf(message.id);
-    // A member that owns nothing of the partition may have missed any number of its changes.
+    // This node does not own the partition, so it may have missed any number of changes to the assignment. Respond with
+    // the assignment that it knows, so that the node which is behind can catch up.
     if (!placements.of(key.partition).reads.includes(self)) return reply(fence.refusal(key.partition));
     const other = message.insists ? undefined : proposers.nameOf(key.partition);
     if (other !== undefined && other !== self && proposers.isFit(key.partition, other, [from]))
@@ -165,7 +182,10 @@ export class Forwarding {
     return buckets.definitions.revisionOf(buckets.nameOf(id));
   }
 
-  /** A proposer with an older definition may not know the stream, and would make a change without its record (I477). */
+  /**
+   * Whether this node's definition of the key's table is older than the sender's `revision`. It must not propose then:
+   * it may not know that the table has a stream, and would make a change without its stream record (I477).
+   */
   #isBehind(id: Uint8Array, revision: number): boolean {
     const { buckets } = this.#options;
     return buckets.definitions.revisionOf(buckets.nameOf(id)) < revision && !buckets.isDropped(id);
@@ -182,7 +202,10 @@ export class Forwarding {
     return { ...result, seen: seen ?? NOT_SEEN };
   }
 
-  /** A buffer for each message would cost more than the copy. */
+  /**
+   * Encodes a value with a shared writer, and returns a copy of the bytes. That is cheaper than allocating a new buffer
+   * for each message.
+   */
   #encoded(write: (writer: Writer) => void): Uint8Array {
     this.#writer.reset();
     write(this.#writer);

@@ -1,6 +1,7 @@
 /**
- * Whom this node takes for the proposer of each partition. A wrong guess costs time, but no safety. All nodes fall back
- * on the same order of owners, so that they seldom make two of them compete.
+ * Tracks which member this node believes to be the proposer of each partition. A wrong guess costs time, but never
+ * safety. When the proposer is unknown or has failed, all nodes try the owners in the same order, so that two owners
+ * seldom compete for the role.
  */
 import { compareTerms, type Term } from "../../consensus/ballot.js";
 import type { Environment } from "../environment.js";
@@ -23,7 +24,10 @@ interface Known {
   readonly sinceMs: number;
 }
 
-/** After this time the first owner takes a partition back, because clients send their requests to it. */
+/**
+ * When another owner has been a partition's proposer for this long, the partition's first owner takes the role back,
+ * because that is where clients send their requests.
+ */
 const RECLAIM_AFTER_MS = 5_000;
 const NOBODY: readonly string[] = [];
 
@@ -35,7 +39,10 @@ export class KnownProposers {
     this.#options = options;
   }
 
-  /** `name` has asked for this term, or proposes in it. */
+  /**
+   * Records that the member `name` has asked for this term, or has proposed in it. It becomes the presumed proposer,
+   * unless a higher term is already known.
+   */
   saw(partition: number, name: string, term: Term): void {
     const known = this.#known.get(partition);
     const order = known === undefined ? 1 : compareTerms(term, known.term);
@@ -43,20 +50,26 @@ export class KnownProposers {
     this.#known.set(partition, { name, term, sinceMs: this.#options.environment.clock.monotonicMs() });
   }
 
-  /** `name` has run an operation for this node. */
+  /** Records that the member `name` has just run an operation for this node, and so is the partition's proposer. */
   served(partition: number, name: string): void {
     const { epoch } = this.#options.placements.of(partition);
     const known = this.#known.get(partition)?.term;
     this.saw(partition, name, known !== undefined && known.epoch >= epoch ? known : { epoch, round: 0 });
   }
 
-  /** The member that was last seen to propose in the present epoch. */
+  /**
+   * The member that was last seen as the partition's proposer, or undefined if none was seen since the partition's
+   * owners last changed.
+   */
   nameOf(partition: number): string | undefined {
     const known = this.#known.get(partition);
     return known?.term.epoch === this.#options.placements.of(partition).epoch ? known.name : undefined;
   }
 
-  /** Whom to give an operation. `passed`: members that have failed with it. Undefined if all owners have. */
+  /**
+   * Chooses the member to which an operation on this partition is sent. `passed` lists the members that have already
+   * failed to run it. Returns undefined if no owner is left to try.
+   */
   choose(partition: number, passed: readonly string[] = NOBODY): string | undefined {
     const { self, clock } = this.#options.environment;
     const { reads } = this.#options.placements.of(partition);
@@ -70,13 +83,19 @@ export class KnownProposers {
     const fit =
       reads.find((each) => this.isFit(partition, each, passed)) ??
       (name === undefined ? reads : [name, ...reads]).find((each) => this.#isAble(partition, each, passed));
-    // An owner has asked those that seem down for their promise. Sending them the operation would only make its outcome unknown.
+    // As a last resort, try an owner that did not qualify above. But if this node is an owner itself, it skips those
+    // that seem down: it has already asked them for a promise in vain, and sending them the operation would only make
+    // its outcome unknown.
     const mayTry = (each: string): boolean =>
       !reads.includes(self) || (each !== self && this.#options.membership.seemsAlive(each));
     return fit ?? reads.find((each) => !passed.includes(each) && mayTry(each));
   }
 
-  /** A slow owner proposes only if no prompt one can. Any other takes its partitions over, with the first operation for each. */
+  /**
+   * Whether the member is a good choice as the partition's proposer: a reachable owner that is not in `passed`, and is
+   * not slow. A slow owner proposes only if no other can. Otherwise another owner takes over each of its partitions,
+   * with the first operation on that partition.
+   */
   isFit(partition: number, name: string, passed: readonly string[]): boolean {
     return this.#isAble(partition, name, passed) && !this.#options.slowMembers.isSlow(name);
   }

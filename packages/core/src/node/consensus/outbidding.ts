@@ -1,8 +1,10 @@
 /**
- * Ends all terms in which this node may have given a vote that it has lost (I361). Copying the states of the others is
- * not enough: a proposal that it has voted for may still be on its way to one of them, and would be chosen behind its
- * back. So it asks every other owner for its promise, and has all of them store a higher one. What they hold from then
- * on includes everything that the lost votes can have chosen.
+ * Lets an owner that has lost data end all terms in which it may have voted (I361). This is called *outbidding*.
+ *
+ * Copying the other owners' states is not enough. A proposal for which this node voted before the loss may still be on
+ * its way to another owner. It could be chosen after the copy, and this node would lack it. So the node asks every
+ * other owner for its promise, and makes all of them store a higher one, after which they reject such a proposal. From
+ * then on, their states include everything that the lost votes can have helped to choose.
  */
 import { fail } from "../../base/failure.js";
 import { compareTerms, NO_BALLOT, termAfter, type Term } from "../../consensus/ballot.js";
@@ -18,9 +20,11 @@ import type { Peers } from "../rpc/peers.js";
 import type { Promises } from "./promises.js";
 
 /**
- * - `outbid`: the terms have ended. States that were merged before may be out of date.
- * - `needless`: no owner had promised anything, so there were no votes.
- * - `failed`: an owner did not answer, or has another assignment.
+ * The result of an attempt to end all earlier terms of a partition, by making every owner store a higher promise:
+ *
+ * - `outbid`: the terms have ended. States that this node copied before that may be out of date.
+ * - `needless`: no owner had promised anything, so there cannot have been any votes.
+ * - `failed`: an owner did not respond, or has a different assignment.
  */
 export type Outbidden = "outbid" | "needless" | "failed";
 
@@ -37,7 +41,11 @@ export interface OutbiddingOptions {
 const ANSWER_TIMEOUT_MS = 2_000;
 const YEAR_2020_MS = 1_577_836_800_000;
 
-/** Terms begin much less often than once a second, so this is above all rounds so far. A wrong clock leaves room for more. */
+/**
+ * Derives the round number of a term from the clock: the seconds since 2020. New terms begin much less often than once
+ * a second, so this is higher than every round used so far. It is capped, so that a clock that is far ahead still
+ * leaves room for later rounds.
+ */
 export function roundAt(wallMs: number): number {
   return Math.min(2 ** 31, Math.max(0, Math.floor((wallMs - YEAR_2020_MS) / 1000)));
 }
@@ -49,7 +57,10 @@ export class Outbidding {
     this.#options = options;
   }
 
-  /** `others`: the owners from which this node merges what it has lost. */
+  /**
+   * Ends all earlier terms of a partition: asks each owner for its promise, and then makes all of them store a higher
+   * one. `others` are the other owners, from which this node copies the data that it has lost.
+   */
   run(partition: number, others: readonly string[], done: (result: Outbidden) => void): void {
     const { environment, placements, buckets } = this.#options;
     const { epoch } = placements.of(partition);
@@ -58,7 +69,8 @@ export class Outbidding {
       if (highest === undefined || highest.epoch > epoch) return done("failed");
       const result = compareTerms(highest, NO_BALLOT) === 0 ? "needless" : "outbid";
       if (result === "needless" && !buckets.hasConsistent) return done(result);
-      // If most owners have lost their disks, none knows the last term. Versions and lock tokens should rise all the same.
+      // If most owners have lost their disks, none may remember the last term. The new round is therefore also derived
+      // from the clock, so that versions and the fencing tokens of locks keep increasing.
       const round = Math.max(termAfter(highest, epoch).round, roundAt(environment.clock.wallMs()));
       const raise: Outbid = { kind: "outbid", partition, epoch, round };
       this.#askAll(owners, raise, (raised) => {
@@ -69,7 +81,11 @@ export class Outbidding {
     });
   }
 
-  /** A start with an empty folder asks for no consent. So the operator is told afterwards what it may have cost (I485). */
+  /**
+   * Reports a fault if most of a partition's owners, including this node, have lost their data, so that acknowledged
+   * writes may be gone. A node that starts with an empty data directory does not ask for the operator's consent, so the
+   * operator is told afterwards (I485).
+   */
   #reportLoss(partition: number, emptied: readonly string[]): void {
     const { environment, memberTable, placements, buckets } = this.#options;
     const owners = placements.of(partition).named.reads;
@@ -79,7 +95,11 @@ export class Outbidding {
     environment.faults.report("majority-lost", event, { partition, owners: lost });
   }
 
-  /** Answers an owner. `instance`: the asking one. An owner that knows it as a member refuses the instance that it has replaced. */
+  /**
+   * Handles another owner's request to report this node's promise (`round` is 0), or to raise it. `instance` identifies
+   * the requester's data directory. The request is refused until this node knows that instance as a member, because
+   * only then does it reject the older instance that the requester has replaced.
+   */
   handle({ partition, epoch, round }: Outbid, instance: number, answer: (message: Message) => void): void {
     const { memberTable, fence, promises, placements } = this.#options;
     const refuse = (detail: string): void => answer({ kind: "failed", failure: fail("overloaded", detail).failure });
@@ -93,7 +113,10 @@ export class Outbidding {
     });
   }
 
-  /** `done` gets the highest of their promises, or undefined unless all have told theirs; and the owners that are emptied. */
+  /**
+   * Sends an `outbid` message to all `owners`. `done` gets the highest of their promises, or undefined unless every
+   * owner has reported one. It also gets the names of the owners that say they have lost their data for the partition.
+   */
   #askAll(
     owners: readonly string[],
     message: Outbid,

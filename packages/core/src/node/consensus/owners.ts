@@ -1,6 +1,7 @@
 /**
- * Puts a prepare, a survey or an accept to the owners of a partition, this node included. The surveys of one turn of
- * the event loop share one message to each owner, and so do the accepts.
+ * Sends the requests of consensus to a partition's owners, including this node: a *prepare* asks for a promise, a
+ * *survey* for a key's state, and an *accept* for a vote. All surveys from one turn of the event loop share one message
+ * to each owner, and so do all accepts.
  */
 import { MalformedError } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -33,24 +34,29 @@ export interface OwnersOptions {
   readonly pace: Pace;
 }
 
-/** `silent`: it could not be reached, or did not answer in time. */
+/**
+ * An owner's response to a consensus request, or `silent` if the owner could not be reached or did not respond in time.
+ */
 export type Heard = OwnerSaid | { readonly kind: "silent" };
 
 export interface Listener {
   /** Called once for each member that was asked. */
   hear(member: string, heard: Heard): void;
-  /** Called if a member has not answered in the time that most replies need, and in the time that a healthy one needs. */
+  /**
+   * `slow` is called if a member has not responded within the time that most responses take. `late` is called if it has
+   * not responded within the longer time that a healthy member needs at most.
+   */
   slow?(): void;
   late?(): void;
 }
 
-/** How long an owner is waited for. */
+/** How long this node waits for an owner's response to a consensus request. */
 export const PATIENCE_MS = 2_000;
-/** For how long the address and the liveness of a member are not looked up again. */
+/** How long a member's address and liveness are cached before they are looked up again. */
 const VALID_MS = 50;
 export const SILENT: Heard = { kind: "silent" };
 
-/** One key's part of a shared message. */
+/** The request for one key within a message that several keys share. */
 class KeyRequest<Item> implements Asker<OwnerSaid> {
   isRepeated = false;
 
@@ -70,7 +76,7 @@ class KeyRequest<Item> implements Asker<OwnerSaid> {
   }
 }
 
-/** The shared messages of one kind. */
+/** Batches the requests of one kind, either surveys or accepts, into shared messages. `take` handles each response. */
 interface Channel<Item> {
   readonly calls: SharedCalls<KeyRequest<Item>, OwnerSaid>;
   readonly take: KeyRequest<Item>["take"];
@@ -96,7 +102,10 @@ export class Owners {
     );
   }
 
-  /** How long a promise is waited for. Usually less than a vote, so that a request has the time to try further owners. */
+  /**
+   * How long a candidate waits for an owner's promise. That is usually shorter than the wait for a vote, so that a
+   * client's request has time left to try other owners.
+   */
   get prepareMs(): number {
     return Math.min(PATIENCE_MS, Math.max(PATIENCE_MS / 2, this.#options.pace.patienceMs));
   }
@@ -115,7 +124,11 @@ export class Owners {
     return name === this.#options.environment.self || this.#memberOf(name).isAlive;
   }
 
-  /** Sorts other members. So the surveys of one turn share a message, and an owner that pauses delays few of them. */
+  /**
+   * Sorts other members by how busy they are with this node's surveys, the least busy first. Readers in the same turn
+   * of the event loop thereby choose the same owner and share one message, and an owner that has stalled delays only a
+   * few of them.
+   */
   leastSurveyedFirst(members: string[]): string[] {
     const { calls } = this.#surveys;
     return members.sort((a, b) => calls.loadOf(this.#memberOf(a)) - calls.loadOf(this.#memberOf(b)));
@@ -181,7 +194,10 @@ export class Owners {
     };
   }
 
-  /** An owner with another assignment is asked `again` when both have the same. */
+  /**
+   * Passes an owner's response to the listener. If the owner refused because it has a different assignment for the
+   * partition, the two nodes first agree on the newer one, and then `again` repeats the request.
+   */
   #take(
     member: string,
     partition: number,

@@ -1,14 +1,22 @@
 /**
- * How long this node waits for a proposer before it asks another owner. Where all disks or processors are slow, another
- * owner is no faster: it needs a term first, and outranks the rounds that were about to end. With a fixed limit, the
- * owners would displace each other for as long as the load lasts. So the limit follows the time that rounds have needed.
+ * Adapts how long this node waits for a proposer before it tries another owner.
+ *
+ * If all disks or CPUs are slow, another owner is no faster. It must first win a term, and thereby aborts the old
+ * proposer's rounds that were about to finish. With a fixed timeout, the owners would keep displacing each other for as
+ * long as the load lasts. So the timeout grows with the time that recent rounds have taken.
  */
 import type { Clock } from "../../ports/clock.js";
 import type { Stalls } from "./stalls.js";
 
-/** An operation may wait for a running round, a read round and its own. */
+/**
+ * How many round trips an operation may have to wait for at the proposer: the round that is already running for its
+ * key, a read of the key from a majority, and its own round.
+ */
 const ROUNDS = 3;
-/** The lower limit leaves time to replace a dead proposer within two seconds. It holds again 12 s after the last slow round. */
+/**
+ * The bounds of the time for which a node waits for a proposer. The minimum is short enough to replace a dead proposer
+ * within two seconds. After a slow round the time decays, and is back at the minimum within 12 s.
+ */
 const PATIENCE_MS = { min: 700, max: 5_600 };
 const HALF_LIFE_MS = 4_000;
 
@@ -27,12 +35,15 @@ export class Pace {
     return Math.max(PATIENCE_MS.min, this.#raisedMs / 2 ** halvings);
   }
 
-  /** An owner has ended work that began at `sinceMs`. Silence does not count: it may mean that the owner is dead. */
+  /**
+   * Records that an owner has finished work that began at `sinceMs`, and raises the timeout for proposers if that took
+   * long. Do not call it for a request that got no response, because that owner may be dead rather than slow.
+   */
   worked(sinceMs: number): void {
     const nowMs = this.clock.monotonicMs();
     const neededMs = Math.min(PATIENCE_MS.max, ROUNDS * (nowMs - sinceMs));
     if (neededMs <= PATIENCE_MS.min || neededMs <= this.patienceMs) return;
-    // The work has waited for this process, which says nothing about the owners.
+    // If this process itself was just stalled, the delay says nothing about the speed of the owners.
     if (this.stalls.stalledMs(nowMs) > 0) return;
     this.#raisedMs = neededMs;
     this.#raisedAtMs = nowMs;

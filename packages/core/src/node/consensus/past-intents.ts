@@ -1,4 +1,7 @@
-/** Clients' reads and writes of one register. Neither ever shows its client a transaction's intent. */
+/**
+ * Runs clients' reads and writes of a single register. Both deal with a transaction's intent (pending write) on the
+ * key, so that the client never sees one.
+ */
 import { fail, ok, type Failure } from "../../base/failure.js";
 import type { Answer, Seen } from "../../consensus/operation.js";
 import type { Reply } from "../api/api.js";
@@ -8,10 +11,16 @@ import type { Registers } from "./registers.js";
 
 export type Done = Extract<Answer, { kind: "done" }>;
 
-/** Unlike a refusal, this never leaves a receipt, so the caller may try another argument under the same name. */
+/**
+ * The failure for an operation whose function only returned the register's content (`shown`), and did not apply. Unlike
+ * a refusal, this leaves no receipt, so the caller may try another argument with the same idempotency key.
+ */
 const DECLINED = fail("condition-failed", "the key is not as this operation expects it");
 
-/** A linearizable read of what is committed. */
+/**
+ * Reads a register linearizably. If a transaction has an intent on it, the result is the old value until that
+ * transaction has committed, and the new value afterwards.
+ */
 export function readCommitted(registers: Registers, request: Request, reply: Reply<Seen>): void {
   const { key, deadlineAtMs } = request;
   registers.readKey(key, deadlineAtMs, callsOf(request), (outcome) => {
@@ -20,7 +29,10 @@ export function readCommitted(registers: Registers, request: Request, reply: Rep
   });
 }
 
-/** A write that meets an intent has it resolved, and runs again. */
+/**
+ * Runs a write on a register. If a transaction's intent blocks it, this waits until the intent is resolved, and runs
+ * the write again. `blockedAtMs` is the time at which the write was first blocked.
+ */
 export function runPastIntents(
   registers: Registers,
   pending: PendingOperation,
@@ -38,7 +50,8 @@ export function runPastIntents(
       const { code } = answer.failure;
       if (code === "exists" || code === "condition-failed") stats.conditionsFailed++;
       if (code === "outcome-unknown") stats.unsettled++;
-      // This refusal has left no receipt, so another attempt may still run.
+      // A `clock-skew` refusal leaves no receipt, so another attempt of this write may still take effect.
+      // `pending.failed` reports the effect as unknown in that case.
       return failed(code === "clock-skew" ? pending.failed(answer.failure) : answer.failure);
     }
     const sinceMs = blockedAtMs ?? pending.parts.environment.clock.wallMs();
@@ -49,7 +62,10 @@ export function runPastIntents(
   });
 }
 
-/** Noting every call would slow all requests down. */
+/**
+ * The list in which the request's calls to other members are recorded, or undefined if nobody wants its trace.
+ * Recording the calls of every request would slow all of them down.
+ */
 export function callsOf(request: Request): CallRecord[] | undefined {
   return request.isExplained || request.onTrace !== undefined ? request.calls : undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * One operation at the node that took it in. It goes to the proposer, and after a failed attempt to the next likely one, until
- * it is answered or its time is over. From the first attempt that may have been proposed, it is a retry.
+ * Drives one operation on a register, on the node that received it. The operation is sent to the presumed proposer, and
+ * after a failure to the next most likely one, until it has a result or its deadline passes. Once an attempt may have
+ * been proposed, all later attempts are flagged as retries, so that the operation is not applied twice.
  */
 import { ok, type Failure } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -38,10 +39,16 @@ export interface PendingOperationParts {
   readonly hasLeft: () => boolean;
 }
 
-/** The longest random pause after the first failed attempt. It doubles with each further one, so that duels end. */
+/**
+ * The longest random pause after an operation's first failed attempt. It doubles with each further failure, so that
+ * competing proposers stop displacing each other.
+ */
 const PAUSE_MS = 10;
 const PAUSE_MS_MAX = 200;
-/** More than what a proposer leaves when it answers that its time is over (forwarding.ts). */
+/**
+ * After a failed attempt, another owner is tried only if at least this fraction of the attempt's time is left. It is
+ * more than the tenth that is left when a proposer reports its own timeout (forwarding.ts).
+ */
 const TAKEOVER_SHARE = 1 / 5;
 const NOBODY: readonly string[] = [];
 
@@ -51,10 +58,13 @@ export class PendingOperation implements Job {
   calls: CallRecord[] | undefined;
   #done: Reply<Answer> | undefined;
   #deadline: Deadline | undefined;
-  /** The members that have failed with it since all were last tried. */
+  /** The members that have failed to run this operation. The list is cleared when all owners have been tried. */
   #passed = NOBODY;
   #retryReasons = 0;
-  /** How often a proposer was given up that may still be at work. Each time, the next one gets longer. */
+  /**
+   * How many attempts were abandoned while their proposer may still have been working on them. Each one doubles the
+   * time for which the next proposer is waited for.
+   */
   #losses = 0;
   #failure = TOO_LATE.failure;
   #givenAtMs = 0;
@@ -71,7 +81,10 @@ export class PendingOperation implements Job {
     this.#deletionsHeard = parts.buckets.deletionsHeard;
   }
 
-  /** May be called again after a `blocked` answer. */
+  /**
+   * Runs the operation until it has a result or its deadline passes. If the result is `blocked` by a transaction's
+   * intent, the caller may call this again.
+   */
   run(done: Reply<Answer>): void {
     this.#done = done;
     this.isGivenUp = false;
@@ -79,13 +92,16 @@ export class PendingOperation implements Job {
     this.#route();
   }
 
-  /** A failure that is not the operation's own answer leaves open what another attempt does. */
+  /**
+   * Corrects the `effect` of a failure that did not come from the operation's own function. If any attempt of this
+   * write may have been proposed, it can still take effect, so the effect is `unknown`.
+   */
   failed(failure: Failure): Failure {
     const mayHaveRun = (this.isRetry || this.isProposed) && this.operation.function !== READ;
     return { ...failure, effect: mayHaveRun ? "unknown" : failure.effect };
   }
 
-  /** The answer of this node's own proposer. */
+  /** Receives the outcome of an attempt for which this node itself was the proposer. */
   end(result: Answer | RetryReason): void {
     if (this.isGivenUp) return;
     if (!("kind" in result)) this.isRetry ||= this.isProposed;
@@ -105,13 +121,18 @@ export class PendingOperation implements Job {
     const isOther = member !== undefined && member !== this.parts.environment.self;
     if (isOther && this.parts.slowMembers.defers(member, true, () => this.#route())) return;
     if (member !== undefined) return this.#give(member, 0);
-    // Every owner has failed. While too few seem alive, the client need not wait for its deadline to hear that.
+    // Every owner has been tried. Fail now, rather than at the client's deadline, if too few owners seem alive for a
+    // majority, or if their disks are full. Otherwise pause, and start over.
     if (!this.#seemsPossible() || this.#failure.code === "storage-full") return this.#giveUp();
     this.#passed = NOBODY;
     this.#pause();
   }
 
-  /** `redirects`: how many members have named another proposer since the last failed attempt. */
+  /**
+   * Sends the operation to `member` as the presumed proposer. `redirects` counts how often a member has named another
+   * proposer since the last failed attempt. Only the first redirect is followed. After that, the member is told to run
+   * the operation itself.
+   */
   #give(member: string, redirects: number): void {
     const { environment, proposers, proposer, forwarding } = this.parts;
     const { self, clock } = environment;
@@ -175,7 +196,11 @@ export class PendingOperation implements Job {
     clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#retryReasons++), () => this.#route());
   }
 
-  /** Only clients' writes have names. Other operations go on after a deletion, so that transactions can be finished. */
+  /**
+   * Whether this is a client's write whose bucket was deleted after the write began. Only clients' writes have an
+   * idempotency key (`operation.name`). Other operations continue after a deletion, so that transactions can be
+   * finished.
+   */
   #hasLostBucket(): boolean {
     return this.parts.buckets.isDeletedSince(this.key.id, this.#deletionsHeard) && this.operation.name !== undefined;
   }
@@ -204,7 +229,10 @@ export class PendingOperation implements Job {
   }
 }
 
-/** Whether a failure says more than that one member was of no use. */
+/**
+ * Whether a failure tells the client something useful, such as a specific error or how many owners responded. A
+ * `quorum-not-met` without counts only says that one member did not help.
+ */
 function isTelling({ code, needed }: Failure): boolean {
   return code !== "quorum-not-met" || needed !== undefined;
 }

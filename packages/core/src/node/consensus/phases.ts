@@ -1,4 +1,7 @@
-/** The two things that a proposer asks of a key's owners: their states, and their votes. If one fails, its term ends. */
+/**
+ * The two requests that a proposer makes to a key's owners: `survey` reads their states, and `accept` collects their
+ * votes for a new state. If either gets no majority, the proposer's term ends.
+ */
 import { CopyPool, Writer } from "../../base/bytes.js";
 import type { KeyId } from "../../base/key-id.js";
 import { compareBallots } from "../../consensus/ballot.js";
@@ -23,7 +26,10 @@ export interface PhasesOptions {
   readonly owners: Owners;
 }
 
-/** Whom a phase is for. */
+/**
+ * What a read round or a proposal is about: the proposer's term, the key, and the operations whose traces record the
+ * calls.
+ */
 export interface Subject {
   readonly tenure: Tenure;
   readonly key: KeyId;
@@ -40,7 +46,11 @@ export class Phases {
     this.#writer = new Writer(options.environment.primitives.text, 4096);
   }
 
-  /** The read round: finds the highest state among a majority that has promised the term, and no higher one. `hasLaggard`: one of them has not voted for `own`. */
+  /**
+   * The read round: finds the key's state with the highest ballot, among a majority of owners that have promised this
+   * term and no higher one. `own` is this node's state. `done` also gets `hasLaggard`, which says that one of the
+   * responding owners has not voted for `own`.
+   */
   survey(
     { tenure, key, jobs }: Subject,
     own: Register,
@@ -72,9 +82,9 @@ export class Phases {
   }
 
   /**
-   * Proposes a state. `decided` is called when a majority has voted for it, or cannot. `done` waits for this node's own
-   * vote too, because the next round builds on this node's record. If that vote fails, the term ends: the others may
-   * have chosen what this node lacks.
+   * Proposes a new state to all owners. `decided` is called as soon as a majority has voted for it, or no longer can.
+   * `done` also waits for this node's own vote, because the key's next round starts from this node's record. If this
+   * node's vote fails, its term ends, because the others may have chosen a state that it lacks.
    */
   accept(
     { tenure, key, jobs }: Subject,

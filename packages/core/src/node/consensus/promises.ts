@@ -1,4 +1,7 @@
-/** This node's promise for each partition: the highest term that it has seen. A promise only rises, and counts once it is on disk. */
+/**
+ * Stores this node's consensus promise for each partition: the highest term that it has seen, below which it rejects
+ * all proposals. A promise never decreases, and may be reported to others only once it is on disk.
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import { noText } from "../../base/no-text.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -13,7 +16,10 @@ export class Promises {
   readonly #terms = new Map<number, Term>();
   /** Partitions whose promise is not known to be on disk. */
   readonly #unflushed = new Set<number>();
-  /** Partitions whose stored promise could not be read. This node must not vote in them before they are refilled. */
+  /**
+   * Partitions whose stored promise could not be read. This node must not vote in them until it has fetched them again
+   * from the other owners.
+   */
   readonly unreadable: number[] = [];
 
   private constructor(
@@ -36,7 +42,7 @@ export class Promises {
     return this.#terms.get(partition) ?? NO_BALLOT;
   }
 
-  /** Whether the promise is `term` or higher, and flushed. */
+  /** Whether this node's promise for the partition is at least `term`, and is fsynced. */
   isOnDisk(partition: number, term: Term): boolean {
     return compareTerms(term, this.of(partition)) <= 0 && !this.#unflushed.has(partition);
   }
@@ -55,7 +61,10 @@ export class Promises {
     });
   }
 
-  /** Raises the promise for a state of `term` that is about to be stored. The result belongs in the state's batch. */
+  /**
+   * Raises the promise to `term`, because a state of that term is about to be stored. Returns the metadata writes that
+   * the caller must put into the same batch as the state, so that the state is never on disk without the promise.
+   */
   raiseWith(partition: number, term: Term): readonly MetaWrite[] {
     if (this.isOnDisk(partition, term)) return NO_META;
     this.raise(partition, term, () => {});

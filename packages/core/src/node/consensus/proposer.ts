@@ -1,6 +1,7 @@
 /**
- * Runs operations on registers as their proposer. One round runs for each key, and the operations that arrive meanwhile
- * share the next one. A round that fails is not repeated here: its operations go back to the nodes that took them in.
+ * Runs operations on registers, with this node as the proposer. Each key has at most one round running, and the
+ * operations that arrive meanwhile share the next round. A failed round is not repeated here: its operations go back to
+ * the nodes that received them, which retry.
  */
 import { CopyPool } from "../../base/bytes.js";
 import { compute, isOffloaded } from "../../base/computation.js";
@@ -45,7 +46,10 @@ export interface ProposerOptions {
 
 type Line = KeyLine<Job>;
 
-/** The work of a line's first job, which was done elsewhere on the value `on`. */
+/**
+ * The result of an expensive computation, such as a large patch, that a worker has done for the first job in a key's
+ * queue. It is valid only while the register's value is still `on`.
+ */
 interface Ahead {
   readonly job: Job;
   readonly on: Value | undefined;
@@ -68,11 +72,15 @@ export class Proposer {
     if (this.#queue.submit(key, job)) this.#options.stats.contended++;
   }
 
-  /** Ends the writes that wait for a round in a bucket that was deleted. That round's stamp would be above the deletion's (I233). */
+  /**
+   * Fails the clients' writes that are queued for keys of a bucket that has just been deleted. Their round would get a
+   * later timestamp than the deletion, so they would survive it (I233).
+   */
   dismissWrites(bucket: string): void {
     const { environment, buckets } = this.#options;
     if (isTableBucket(bucket)) return;
-    // If the bucket exists again, this node has heard late. Only a write's sender knows then which bucket it means.
+    // If a consistent bucket of this name exists again, this node has learned of the deletion late, and a queued write
+    // may be meant for either bucket. Only the node that sent the write knows which, so it is told to retry.
     const isBack = isConsistentKind(buckets.kindOf(bucket));
     const why = isBack ? ownRetryReason(environment.self, { kind: "outranked" }) : BUCKET_DELETED;
     const isWrite = ({ operation }: Job): boolean => operation.name !== undefined;
@@ -91,13 +99,16 @@ export class Proposer {
     });
   }
 
-  /** Ends the line, and all its jobs. */
+  /** Closes a key's queue, and ends all jobs in it with the result `why`. */
   #fail(line: Line, why: Answer | RetryReason): void {
     this.#queue.close(line);
     for (const job of line.waiting) job.end(why);
   }
 
-  /** Reads this node's record in the key's turn at the replica, and so after its last vote. */
+  /**
+   * Reads this node's own record of the key. If the record is not readily available, the read goes through the
+   * replica's queue for the key, so that it sees this node's last vote.
+   */
   #readOwn(line: Line, tenure: Tenure): void {
     const { environment, replica } = this.#options;
     const record = replica.glance(line.key);
@@ -114,7 +125,11 @@ export class Proposer {
     );
   }
 
-  /** Finds the highest state. A proposal on an older one would outrank a chosen value. */
+  /**
+   * Finds the key's latest state, on which the next proposal must build: a proposal built on an older state would
+   * overwrite a chosen value. This node's own state (`body`) is the latest if the node has caught up on the partition,
+   * or proposed that state in this term. Otherwise a majority of the owners is read.
+   */
   #findBase(line: Line, tenure: Tenure, body: Uint8Array | undefined): void {
     const { environment, terms, phases } = this.#options;
     const own = body === undefined ? NO_REGISTER : decodeRegister(environment.primitives.text, body);
@@ -134,13 +149,15 @@ export class Proposer {
     const round = this.#roundOn(key, tenure, found);
     line.waiting = search.divert(key, tenure, round, line.waiting, (job) => this.submit(key, job));
     const first = line.waiting.find(({ isGivenUp }) => !isGivenUp);
-    // While the work was done, its job may have been given up, or the value may have expired or lost its bucket.
+    // `ahead` is the result of a computation in a worker. Use it only if it still applies: in the meantime its job may
+    // have been abandoned, the value may have expired, or the bucket may have been deleted.
     const on = hasExpired(round.base.content, round.setting.earliestMs) ? undefined : round.base.content.value;
     const computed = ahead?.job === first && ahead?.on === on ? ahead?.outcome : undefined;
     const work = computed === undefined ? first && round.workOf(first) : undefined;
     if (first !== undefined && work !== undefined && isOffloaded(environment.primitives, weightOf(work))) {
       return void compute(environment.primitives, work.computation, work.input, (outcome) => {
-        // A refusal would leave a receipt, and refuse every retry too.
+        // Make the senders try again later. Treating the overload as the operation's own refusal would store a receipt,
+        // and every retry would then be refused too.
         if (!outcome.ok && outcome.failure.code === "overloaded")
           this.#fail(line, { failure: outcome.failure, isOutranked: true });
         else this.#propose(line, tenure, found, { job: first, on, outcome });
@@ -153,7 +170,8 @@ export class Proposer {
       jobs.forEach((job, at) => job.end(retryReason ?? (answers[at] as Answer | RetryReason)));
     const decided = (retryReason?: RetryReason): void => {
       if (retryReason !== undefined || round.outbox.length === 0) return answer(retryReason);
-      // Writers wait for their records, so that they find them in the stream, and cannot outrun it.
+      // If this round has added stream records, its writers get their responses only after those are published. So a
+      // writer finds its change in the stream, and cannot write faster than the stream is filled.
       this.#options.outboxes().publish(key, round.outbox, round.hasRecorded ? answer : undefined);
       if (!round.hasRecorded) answer();
     };
@@ -169,9 +187,10 @@ export class Proposer {
       phases.accept(subject, round, decided, goOn);
     };
     if (!round.isIdle || !tenure.hasProposed(round.base)) return accept();
-    // This term's last proposal for the key is chosen, or the term would have ended. So a round that has nothing to store
-    // only needs to know that no higher term has begun. Writing again would make other readers miss their majority, and
-    // is only worth it if an owner lacks its vote.
+    // The round has nothing to store, and builds on this term's last proposal for the key. That proposal is chosen, or
+    // the term would have ended. So it is enough to confirm with a majority that no higher term has begun. Proposing
+    // the state again would change its ballot, so that concurrent readers would find no majority that agrees. That is
+    // worthwhile only if an owner lacks the vote.
     phases.survey(subject, found, (highest, hasLaggard) => {
       if ("failure" in highest) end(highest);
       else if (hasLaggard && terms.of(key.partition) === tenure) accept();
@@ -183,13 +202,15 @@ export class Proposer {
     const { environment, membership, buckets, deleted, search, time } = this.#options;
     const { clock, settings, primitives } = environment;
     const floor = buckets.floorOf(key.id);
-    // An owner that has not heard of the deletion of the bucket may still have the key.
+    // The state may come from an owner that has not yet learned that the bucket was deleted. A state from before the
+    // deletion counts as absent.
     const base = deleted.covers(key.id, found.stamp) ? NO_REGISTER : found;
     const wallMs = clock.wallMs();
     const outboxes = this.#options.outboxes();
     const { earliestMs, latestMs } = time(wallMs);
     const isAgeInDoubt = membership.ageDoubtMs > 0;
-    // A transaction's record is its receipt.
+    // A transaction's record is what lets its retries be recognized. While clocks may disagree about its age, it is not
+    // treated as expired.
     const isKept = isAgeInDoubt && hasExpired(base.content, earliestMs) && isRecordId(primitives, key.id);
     return new Round(base, {
       wallMs,
@@ -215,7 +236,10 @@ function weightOf(work: Work | undefined): number {
   return work?.computation.weightOf(work.input) ?? 0;
 }
 
-/** Takes as many jobs from the line as fit into the round. `computed`: the work of the first. */
+/**
+ * Applies as many of the queued jobs as fit into one round, removes them from the queue, and returns them with their
+ * results. `computed` is the result that a worker has already computed for the first job, if any.
+ */
 function applyWaiting(
   line: Line,
   round: Round,
@@ -238,7 +262,8 @@ function applyWaiting(
     weights += weight;
     const answer = round.apply(job, isFirst ? computed : undefined);
     job.isProposed = answer.kind === "done";
-    // As after a higher term, the pending operation pauses and then asks the same owner again.
+    // If the job was refused only for lack of room, it should wait rather than fail. `isOutranked` makes its sender
+    // pause and then try this same proposer again.
     const mustWait = answer.kind === "refused" && isForLackOfRoom(answer.failure);
     answers.push(mustWait ? { failure: answer.failure, isOutranked: true } : answer);
     if ("seen" in answer) bytes += answer.seen?.content.value?.bytes.length ?? 0;

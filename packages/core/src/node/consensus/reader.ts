@@ -1,6 +1,7 @@
 /**
- * Reads a register at any node, if the owners' votes show what is chosen (consensus/reading.ts). Usually any majority agrees,
- * so the other owners are asked only if the first ones differ, fail or are slow.
+ * Reads a register from any node without involving the proposer. That works if the owners' votes show which state is
+ * chosen (consensus/reading.ts). Usually any majority agrees, so only a majority is asked at first. The other owners
+ * are asked if those disagree, fail or are slow.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { compareBallots, NO_BALLOT, type Ballot } from "../../consensus/ballot.js";
@@ -33,7 +34,10 @@ export class Reader implements Listener {
   #unanswered = 0;
   #isSlow = false;
 
-  /** `done` gets undefined if only the proposer can tell. */
+  /**
+   * `done` gets the register's chosen state, or undefined if the owners' responses do not show it, so that the read
+   * must go to the proposer.
+   */
   constructor(
     readonly parts: ReaderParts,
     readonly key: KeyId,
@@ -43,7 +47,10 @@ export class Reader implements Listener {
     this.#done = done;
   }
 
-  /** An owner looks at its own record first, so that the others need not send the same state. */
+  /**
+   * Starts the read. If this node is an owner, it reads its own record first, and tells the others that ballot, so that
+   * they need not send the same state.
+   */
   start(calls: CallRecord[] | undefined): void {
     const { environment, placements, owners } = this.parts;
     const { self, clock } = environment;
@@ -94,7 +101,8 @@ export class Reader implements Listener {
     if (this.#done === undefined) return;
     this.#isSlow = true;
     if (this.#unasked.length > 0) return this.#askOthers();
-    // The proposer needs only a majority, so it is faster than waiting for the last owner.
+    // A majority of the owners is accounted for, and the result is still unclear. Hand the read to the proposer: it
+    // needs only a majority, so that is faster than waiting for the slow owner.
     const { readers } = this.#electorate;
     if (readers.filter((member) => this.#reports.has(member)).length > readers.length / 2) this.#end(undefined);
   }

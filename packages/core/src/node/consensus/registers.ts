@@ -1,4 +1,7 @@
-/** Consistent keys, as the rest of the node sees them: linearizable reads and operations, from any node (decision 68). */
+/**
+ * The entry point to strongly consistent keys for the rest of the node. It offers linearizable reads and operations,
+ * from any node (decision 68).
+ */
 import { unreachable } from "../../base/assert.js";
 import { ok } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -64,7 +67,7 @@ export class Registers implements RegisterAccess {
     repeats: 0,
     unsettled: 0,
   };
-  /** Set when the node is composed. */
+  /** Set after construction, like `outboxes`, because transactions and streams are themselves built on registers. */
   intents!: Intents;
   outboxes!: Outboxes;
   readonly answers: Answers;
@@ -126,12 +129,18 @@ export class Registers implements RegisterAccess {
     this.readKey(this.#options.placements.keyOf(id), deadlineAtMs, undefined, done);
   }
 
-  /** The member that this node takes for the partition's proposer, other than those `passed`. */
+  /**
+   * The member that this node believes to be the partition's proposer, leaving out the members in `passed`, which the
+   * caller has already tried.
+   */
   proposerOf(partition: number, passed: readonly string[]): string | undefined {
     return this.#parts.proposers.choose(partition, passed);
   }
 
-  /** `ageMs`: of a retry, how long ago its first attempt began. */
+  /**
+   * Creates the object that drives one operation, without starting it. `ageMs` is undefined for a first attempt. For a
+   * retry, it says how long ago the first attempt began.
+   */
   pending(key: KeyId, operation: Operation, ageMs: number | undefined, deadlineAtMs: number): PendingOperation {
     const nowMs = this.#options.environment.clock.monotonicMs();
     return new PendingOperation(
@@ -144,7 +153,10 @@ export class Registers implements RegisterAccess {
     );
   }
 
-  /** `calls` receives the calls to other members, for a trace. */
+  /**
+   * Reads a register linearizably: directly from the owners if their votes show the chosen state, and otherwise through
+   * the proposer. If `calls` is given, the calls to other members are recorded in it, for a trace.
+   */
   readKey(key: KeyId, deadlineAtMs: number, calls: CallRecord[] | undefined, done: Reply<Seen>): void {
     const reader = new Reader(this.#parts, key, (register) => {
       deadline.cancel();
@@ -159,7 +171,7 @@ export class Registers implements RegisterAccess {
         done(answer.kind === "refused" ? { ok: false, failure: answer.failure } : ok(answer.seen ?? NO_REGISTER));
       });
     });
-    // This node's own disk may be the one that does not answer.
+    // The reader needs a timeout of its own, because it also waits for this node's own disk, which may hang.
     const { deadlines, environment } = this.#options;
     const deadline = deadlines.at(
       Math.min(deadlineAtMs, environment.clock.monotonicMs() + limits.fallbackAfterMs),
@@ -168,7 +180,11 @@ export class Registers implements RegisterAccess {
     reader.start(calls);
   }
 
-  /** @throws MalformedError */
+  /**
+   * Handles a consensus message from another member.
+   *
+   * @throws MalformedError if the message is invalid
+   */
   handle(
     message: Prepare | Surveys | Accepts | Propose | AskResult,
     from: string,
@@ -179,7 +195,8 @@ export class Registers implements RegisterAccess {
       case "prepare":
       case "surveys":
       case "accepts": {
-        // The time of its own votes tells this node that rounds are slow, before one of its operations has waited.
+        // Measure how long this node takes to respond as an acceptor. If that is slow, it raises its timeout for
+        // proposers before any of its own operations has run into it.
         const askedAtMs = this.#options.environment.clock.monotonicMs();
         return this.#acceptor.handle(message, from, (answers) => {
           this.#parts.pace.worked(askedAtMs);
@@ -207,17 +224,26 @@ export class Registers implements RegisterAccess {
     return this.#acceptor.isFlushed(key);
   }
 
-  /** Must be called when this node hears of the bucket's deletion. */
+  /**
+   * Fails the writes that are queued at this proposer for a deleted bucket. It must be called when this node learns of
+   * the deletion.
+   */
   dismissWrites(bucket: string): void {
     this.#parts.proposer.dismissWrites(bucket);
   }
 
-  /** Must be called at each round of gossip. */
+  /**
+   * Must be called at each round of gossip, so that a long gap between two calls reveals that the process was stalled.
+   */
   tick(): void {
     this.#stalls.tick();
   }
 
-  /** Undefined if the value may have expired. No reader is told that before a round has deleted it: clocks differ. */
+  /**
+   * Returns what a reader may be shown of a chosen state, or undefined if its value may have expired. The read must
+   * then go to the proposer, which deletes the value in a round. Clocks differ, so if an expired value were only
+   * hidden, a node with a slower clock could show it again.
+   */
   #shown(key: KeyId, register: Register): Seen | undefined {
     const { environment, deleted, time } = this.#options;
     if (deleted.covers(key.id, register.stamp)) return NO_REGISTER;

@@ -1,10 +1,16 @@
-/** Why a proposer could not answer an operation, in words for the client if no later attempt succeeds. */
+/**
+ * Describes why a proposer could not run an operation. The operation is then retried, and the client sees this
+ * description only if no later attempt succeeds.
+ */
 import { fail, type Failure } from "../../base/failure.js";
 import type { Heard } from "./owners.js";
 
 export interface RetryReason {
   readonly failure: Failure;
-  /** A higher term was in the way. After any other failed attempt, another owner should be tried. */
+  /**
+   * Whether an owner had promised a higher term. If so, the operation is retried after a pause, possibly at the same
+   * member. After any other failure, another owner should be tried.
+   */
   readonly isOutranked: boolean;
 }
 
@@ -17,7 +23,10 @@ const REASONS: Partial<Record<Heard["kind"], string>> = {
   outranked: "follows another proposer",
 };
 
-/** `refusals`: by member, what it has answered instead of agreeing. */
+/**
+ * Builds the failure for a consensus request that got no majority. `refusals` lists each member that did not agree,
+ * with the kind of its response.
+ */
 export function retryReasonOf(
   refusals: readonly (readonly [string, Heard["kind"]])[],
   count?: Pick<Failure, "needed" | "received">,
@@ -28,12 +37,18 @@ export function retryReasonOf(
   return { failure, isOutranked: refusals.some(([, kind]) => kind === "outranked") };
 }
 
-/** This member cannot propose, because of what it has answered as an owner. */
+/**
+ * Builds the failure for a member that cannot act as the proposer, because it has itself refused or not responded.
+ * `kind` says which.
+ */
 export function ownRetryReason(member: string, { kind }: Pick<Heard, "kind">): RetryReason {
   return retryReasonOf([[member, kind]]);
 }
 
-/** No other proposer is tried after it: the write would land in the next bucket of that name (I233). */
+/**
+ * The failure for a write whose bucket was deleted while it waited. The write is not retried at another proposer,
+ * because it could end up in a new bucket of the same name (I233).
+ */
 export const BUCKET_DELETED: RetryReason = {
   failure: fail("kind-fixed", "the bucket was deleted while the request was waiting").failure,
   isOutranked: false,

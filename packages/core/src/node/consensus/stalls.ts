@@ -1,7 +1,10 @@
 /** Notices that this process was stalled, by a gap between two rounds of gossip. */
 import type { Clock } from "../../ports/clock.js";
 
-/** For how long after a stall the messages that arrive may have waited through it. */
+/**
+ * For this long after a stall of the process, an incoming message may have been waiting in a buffer during the whole
+ * stall.
+ */
 const AFTER_STALL_MS = 1_000;
 
 export class Stalls {
@@ -15,14 +18,17 @@ export class Stalls {
     this.#roundAtMs = clock.monotonicMs();
   }
 
-  /** Must be called at each round of gossip. */
+  /** Must be called at each round of gossip. A long gap between two calls shows that the process was stalled. */
   tick(): void {
     const nowMs = this.clock.monotonicMs();
     this.stalledMs(nowMs);
     this.#roundAtMs = nowMs;
   }
 
-  /** For how long the process may just have been stalled. A message that is read now may be that much older than it seems. */
+  /**
+   * The length of the stall that this process has just had, or 0 if it has had none. A message that is read now may be
+   * that much older than it seems.
+   */
   stalledMs(nowMs: number): number {
     const gapMs = nowMs - this.#roundAtMs;
     if (gapMs > 2 * this.gossipIntervalMs) this.#last = { ms: gapMs, untilMs: nowMs + AFTER_STALL_MS };

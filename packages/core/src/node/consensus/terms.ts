@@ -36,25 +36,37 @@ export interface TermsOptions {
   readonly pace: Pace;
   readonly stats: ConsensusStats;
   readonly boot: { readonly isFirst: boolean };
-  /** Its end also ends this node's terms. */
+  /**
+   * The scope in which this node catches up on partitions in the background. When the scope is stopped, all of this
+   * node's terms end.
+   */
   readonly scope: Scope;
-  /** Merges a partition from a member, and gives whether that has succeeded. */
+  /** Merges another member's copy of a partition into this node's, and returns whether that succeeded. */
   readonly mergeFrom: (partition: number, member: string) => Task<boolean>;
 }
 
-/** A catch-up compares the whole partition. It is worth that if a term needs this many read rounds. */
+/**
+ * After this many read rounds in one term, the proposer catches up: it merges the whole partition from the other
+ * owners, after which it needs no more read rounds. That compares all keys, so it is not worth doing for fewer.
+ */
 const CATCH_UP_AFTER = 3;
 const CATCH_UP_PAUSE_MS = 5_000;
 
-/** A term that this node has won. */
+/** A term that this node has won: while it lasts, this node is the partition's proposer. */
 export class Tenure {
   #n = 0;
-  /** The readers that are known to have promised the term. */
+  /** The owners, among `electorate.readers`, that are known to have promised this term. */
   readonly promised = new Set<string>();
-  /** Whether this node has merged the partition from every other reader, each after its promise. It needs no read rounds then. */
+  /**
+   * Whether this node has merged the partition from every other owner, each after that owner had promised this term.
+   * This node then has the latest state of every key, and need not read a majority before it proposes.
+   */
   isCaughtUp = false;
   readRounds = 0;
-  /** Before this time no catch-up begins. */
+  /**
+   * The earliest time, on the monotonic clock, at which this node may begin to merge the partition from the other
+   * owners. It is Infinity once that has begun, and is set to a later time after a failure.
+   */
   catchUpAtMs = 0;
   stopCatchUp: Cancel | undefined;
 
@@ -62,7 +74,7 @@ export class Tenure {
     readonly partition: number,
     readonly term: Term,
     readonly electorate: Electorate,
-    /** On the monotonic clock. */
+    /** When this node began to ask for the term, on the monotonic clock. */
     readonly beganAtMs: number,
   ) {}
 
@@ -79,11 +91,17 @@ export class Terms {
   readonly #options: TermsOptions;
   readonly #tenures = new Map<number, Tenure>();
   readonly #candidacies = new Map<number, Waiter[]>();
-  /** The highest promise that other owners have answered with. */
+  /**
+   * For each partition, the highest promise with which another owner has refused this node. This node's next term must
+   * be higher.
+   */
   readonly #highest = new Map<number, Term>();
   /**
-   * If all disks were put back, an owner that has not started yet may hold votes of terms that no other knows. They must
-   * not outrank newer writes. A node cannot tell that case from a restart, so it goes by the clock after both (I1534).
+   * The lowest round that this node uses for a new term. After any start but the first, it is derived from the clock.
+   *
+   * This matters when all members are restored from disk snapshots. An owner that has not started yet may then hold
+   * votes from terms that no other owner knows, and those must not outrank newer writes. A node cannot tell such a
+   * restore from an ordinary restart, so it uses the clock after both (I1534).
    */
   readonly #lowestRound: number;
 
@@ -93,7 +111,10 @@ export class Terms {
     options.scope.onStop(() => this.#tenures.forEach((tenure) => this.end(tenure)));
   }
 
-  /** Undefined unless this node is the partition's proposer. */
+  /**
+   * Returns this node's term for the partition, or undefined if it is not the proposer. A term that is no longer valid
+   * is ended here.
+   */
   of(partition: number): Tenure | undefined {
     const { placements, promises, votingRights } = this.#options;
     const tenure = this.#tenures.get(partition);
@@ -105,7 +126,9 @@ export class Terms {
     return undefined;
   }
 
-  /** `outrankedBy`: the promise of an owner that has refused it. */
+  /**
+   * Ends a term of this node. If the cause is that an owner has promised a higher term, `outrankedBy` is that promise.
+   */
   end(tenure: Tenure, outrankedBy?: Term): void {
     const { partition } = tenure;
     tenure.stopCatchUp?.();
@@ -130,7 +153,10 @@ export class Terms {
     });
   }
 
-  /** The tenure needs a read round. Enough of them start a catch-up. */
+  /**
+   * Records that the proposer had to read a key from a majority before proposing. After `CATCH_UP_AFTER` such reads in
+   * one term, it starts to merge the whole partition from the other owners, which makes further reads unnecessary.
+   */
   neededReadRound(tenure: Tenure): void {
     const { environment, placements, stats } = this.#options;
     stats.readRounds++;
@@ -152,7 +178,10 @@ export class Terms {
     tenure.isCaughtUp = true;
   }
 
-  /** The candidate's own promise is on its disk before it asks for others. Else it could use a term again after a crash. */
+  /**
+   * Runs for proposer of the partition, with a new term. This node writes its own promise to disk before it asks for
+   * those of the others. Otherwise it could use the same term again after a crash.
+   */
   #stand(partition: number, done: Waiter): void {
     const { environment, deadlines, placements, promises, proposers, owners, pace } = this.#options;
     const { self, clock } = environment;

@@ -1,4 +1,4 @@
-/** Notes the owners' answers in the traces of the requests that wait for them. */
+/** Records the owners' responses to consensus requests in the traces of the client requests that wait for them. */
 import type { TracedAnswer, TracedQuestion } from "../../base/trace.js";
 import type { Clock } from "../../ports/clock.js";
 import type { CallRecord } from "../api/request.js";
@@ -22,7 +22,10 @@ export interface Traceable {
   readonly calls: CallRecord[] | undefined;
 }
 
-/** `listener` itself if no request wants a trace. */
+/**
+ * Wraps a listener so that each owner's response is also recorded in the traces of `requests`. Returns `listener`
+ * itself if none of them wants a trace.
+ */
 export function traced(
   listener: Listener,
   requests: readonly Traceable[],

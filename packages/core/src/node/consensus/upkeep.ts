@@ -1,6 +1,7 @@
 /**
- * Attends to registers that no client asks for: has expired values deleted, so that they can be reaped, reports
- * intents that stay, so that their transactions are finished, and has the proposer publish outboxes that stay.
+ * Background work on registers that no client is using. It deletes expired values, so that their tombstones can be
+ * removed. It reports intents that linger, so that their transactions are finished. And it makes the proposer publish
+ * the stream records that linger in a register's outbox.
  */
 import { limits } from "../../base/limits.js";
 import type { Scope } from "../../base/scope.js";
@@ -33,15 +34,19 @@ export interface UpkeepOptions {
 
 interface Unfinished {
   readonly entry: Uint8Array;
-  /** For how many looks it was there. */
+  /** How many of the periodic checks have found this entry still there. */
   looks: number;
 }
 
 const LOOK_MS = 2_000;
-/** An owner leaves an intent to each live one before it for so many looks. It may be the only one that has it. */
+/**
+ * Staggers the owners' work on an unfinished intent or outbox. Each owner waits this many periodic checks for every
+ * live owner that precedes it in the preference list. It does act in the end, because it may be the only owner that has
+ * the intent.
+ */
 const LOOKS_FOR_EACH_OWNER = 5;
 const READS_AT_ONCE = 64;
-/** Further registers are found again later. */
+/** The most registers that are queued for a read. Any further ones are dropped, and a later check finds them again. */
 const WAITING_MAX = 65_536;
 const UNFINISHED_MAX = 16_384;
 
@@ -50,16 +55,23 @@ export class Upkeep {
   /** The ids of the registers to read, by hash. */
   readonly #waiting = new Map<bigint, Uint8Array>();
   /**
-   * The entries of intents and outboxes, as writes tell them. Most last for milliseconds, and a walk at each look would
-   * have to pass all their removals.
+   * The sorted index's entries for registers that have an intent or an outbox, kept in memory and updated by each
+   * write. Most such entries last only milliseconds, so scanning the sorted index at each check would have to skip all
+   * their deletion markers.
    */
   readonly #unfinished = new Map<string, Unfinished>();
-  /** The order of which that map has all such entries, if any. */
+  /**
+   * The build of the sorted index from which `#unfinished` was completely loaded. Undefined if that map may lack
+   * entries, so that the next check must scan the sorted index.
+   */
   #loaded: Build | undefined;
   readonly #scope: Scope;
   readonly #pacing: Pacing;
   #reading = 0;
-  /** Gets a register that has an intent, again and again while it has. */
+  /**
+   * Called for each register that is found to have an intent, and again at later checks for as long as the intent is
+   * there.
+   */
   onIntent: (id: Uint8Array, seen: Seen) => void = () => {};
 
   constructor(options: UpkeepOptions, scope: Scope) {
@@ -77,25 +89,34 @@ export class Upkeep {
     this.#scope.start(this.#run());
   }
 
-  /** Reads the register soon. That deletes a value which has expired, by a round like any other delete (I365). */
+  /**
+   * Queues a read of the register through the proposer. If the value has expired, that read deletes it in a consensus
+   * round, like any other delete (I365).
+   */
   visit(id: Uint8Array): void {
     if (this.#waiting.size < WAITING_MAX) this.#waiting.set(this.#options.placements.keyOf(id).hash, id.slice());
-    // Later, because the caller may be in the middle of a scan.
+    // Start the reads from a timer, because the caller may be in the middle of a scan of the store.
     if (this.#waiting.size === 1) this.#scope.after(0, () => this.#readOn());
   }
 
-  /** The register's value has just expired. If the first live owner fails to delete it now, the reaper finds it. */
+  /**
+   * Called when a register's value has just expired. Only the first live owner has it deleted right away. If that
+   * fails, the garbage collection of tombstones finds the value later.
+   */
   expired(id: Uint8Array): void {
     const { environment, placements } = this.#options;
     if (this.#placeIn(placements.keyOf(id).partition) === 0 && !isRecordId(environment.primitives, id)) this.visit(id);
   }
 
-  /** Entries have changed without a write. */
+  /**
+   * Makes the next check reload the unfinished intents and outboxes from the sorted index. Call it when those entries
+   * may have changed without a write that reported them.
+   */
   reload(): void {
     this.#loaded = undefined;
   }
 
-  /** Among the live owners; -1 if this node is not an owner. */
+  /** This node's position among the partition's live owners, counted from 0; -1 if it is not an owner. */
   #placeIn(partition: number): number {
     const { environment, membership, placements } = this.#options;
     const { all } = placements.of(partition);
@@ -112,12 +133,15 @@ export class Upkeep {
     for (;;) {
       yield* this.#pacing.rest(LOOK_MS, IDLE);
       yield* this.#load();
-      // A copy, because entries that appear during this look belong to the next one.
+      // Iterate over a copy, because entries that appear during this check belong to the next one.
       for (const each of Array.from(this.#unfinished.values())) yield* this.#attendTo(each);
     }
   }
 
-  /** Reads the entries of intents and outboxes from the order, unless writes have told all of them. */
+  /**
+   * Loads the entries of intents and outboxes from the sorted index into `#unfinished`, unless that map is already
+   * complete.
+   */
   *#load(): Task {
     const { storage, entries } = this.#options;
     const { base } = entries.builds;
@@ -141,7 +165,8 @@ export class Upkeep {
     if (place < 0 || unfinished.looks++ <= place * LOOKS_FOR_EACH_OWNER) return;
     this.visit(id);
     if (unfinished.looks % LOOKS_FOR_EACH_OWNER !== 0) return;
-    // Visits have not helped, so the entry may be stale, or gone without a write.
+    // Several reads of the register have not made the entry go away. It may be stale, or it may have left the sorted
+    // index without a write that reported it.
     yield* entryCheck.removeIfStale(placements.keyOf(id), entry);
     const found = yield* wait<readonly Uint8Array[] | undefined>((done) => storage.range(spanAt(entry), 1, done));
     if (found?.length === 0 && this.#unfinished.delete(entryText(entry))) this.reload();
@@ -155,7 +180,8 @@ export class Upkeep {
       if (this.#reading >= READS_AT_ONCE) return;
       this.#waiting.delete(hash);
       this.#reading++;
-      // By a round: what this node has may never have been chosen, and a plain read would leave it here.
+      // Read through the proposer, so that a round runs. The state on this node may never have been chosen, and a read
+      // without a round would not replace it.
       registers.run(
         id,
         { function: READ, argument: undefined },
@@ -163,7 +189,8 @@ export class Upkeep {
         (outcome) => {
           const seen = outcome.ok && outcome.value.kind === "shown" ? outcome.value.seen : undefined;
           if (seen?.content.intent !== undefined) this.onIntent(id, seen);
-          // Later, because a read may end at once, and the stack would grow with each.
+          // Continue from a timer, because a read may complete synchronously, and the stack would then grow with each
+          // one.
           this.#scope.after(0, () => {
             this.#reading--;
             this.#readOn();

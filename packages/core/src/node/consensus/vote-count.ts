@@ -1,4 +1,7 @@
-/** Collects the owners' answers to one prepare, read round or accept, until a majority has agreed or none can. */
+/**
+ * Counts the owners' responses to one prepare, read round or accept, until a majority has agreed or no majority is
+ * possible any more.
+ */
 import { NO_BALLOT, compareBallots, compareTerms, type Ballot, type Term } from "../../consensus/ballot.js";
 import { Poll } from "../../consensus/majorities.js";
 import type { Heard, Listener } from "./owners.js";
@@ -7,18 +10,24 @@ import { retryReasonOf, type RetryReason } from "./retry-reason.js";
 export class VoteCount implements Listener {
   readonly #poll: Poll;
   #done: ((voteCount: VoteCount) => void) | undefined;
-  /** Why members have not agreed. */
+  /** For each member that has not agreed, the kind of its response. */
   #refusals: Map<string, Heard["kind"]> | undefined;
-  /** The highest promise that an owner has answered with. */
+  /** The highest promise with which an owner has refused the request. */
   outrankedBy: Term | undefined;
-  /** The highest state that an owner has reported. Its body is empty if the asker has it. */
+  /**
+   * The state with the highest ballot that an owner has reported. Its `body` is empty if the requester already has that
+   * state.
+   */
   highest: { readonly ballot: Ballot; readonly body?: Uint8Array } = { ballot: NO_BALLOT };
-  /** Whether an owner has reported anything but a vote for the state that the asker has. */
+  /** Whether some owner has reported anything other than a vote for the state that the requester has. */
   hasLaggard = false;
-  /** Is told of each member that agrees, also after the end. */
+  /** Called for each member that agrees, even after the outcome is decided. */
   onAgreed: ((member: string) => void) | undefined;
 
-  /** `done` is called once, when the poll is decided. */
+  /**
+   * `sets` are the groups of owners that must each have a majority. `done` is called once, when they all have one, or
+   * when that has become impossible.
+   */
   constructor(sets: readonly (readonly string[])[], done: (voteCount: VoteCount) => void) {
     this.#poll = new Poll(sets);
     this.#done = done;

@@ -1,4 +1,7 @@
-/** Says in which partitions this node's promises and votes count: only where it can have lost none of them (I360). */
+/**
+ * Decides in which partitions this node may make promises and vote: only in those where it cannot have lost an earlier
+ * promise or vote (I360).
+ */
 import { COPYING } from "../../ring/assignment.js";
 import type { Environment } from "../environment.js";
 import type { Placements } from "../membership/placement/placements.js";
@@ -7,7 +10,7 @@ import type { VotingRights } from "./api.js";
 export interface OwnVotingRightsOptions {
   readonly environment: Pick<Environment, "self">;
   readonly placements: Pick<Placements, "of" | "isOwner" | "isSyncing">;
-  /** Whether other members have confirmed that the data folder is not an old copy. */
+  /** Whether other members have confirmed that this node's data directory is not an old copy. */
   readonly isFolderConfirmed: () => boolean;
 }
 
@@ -23,7 +26,11 @@ export class OwnVotingRights implements VotingRights {
     return !placements.isSyncing(partition) && this.#isTrustedOwner(partition);
   }
 
-  /** A new owner has lost nothing. Until it is filled it is no reader, so every vote needs a majority of the old owners too. */
+  /**
+   * Whether this node may vote in the partition. Besides an owner that may promise, a new owner may vote while it is
+   * still receiving the data, because it has no earlier votes to lose. That is safe: during the transfer, a state is
+   * chosen only if a majority of the old owners votes for it too.
+   */
   mayVote(partition: number): boolean {
     if (this.mayPromise(partition)) return true;
     const { environment, placements } = this.#options;

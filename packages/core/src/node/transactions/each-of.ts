@@ -1,7 +1,10 @@
-/** Runs a step for each key of a transaction, some at a time. */
+/** Runs an asynchronous step for each key of a transaction, with limited concurrency. */
 import { limits } from "../../base/limits.js";
 
-/** `step` calls its second argument when it has ended, perhaps at once. With `false`, no further step begins. */
+/**
+ * Calls `step` for each item, at most `limits.transactionKeysAtOnceMax` at a time, and then `done`. Each step must call
+ * `ended` when it has finished, which may be synchronously. If it passes false, no further step is started.
+ */
 export function eachOf<T>(
   items: readonly T[],
   step: (item: T, index: number, ended: (goesOn: boolean) => void) => void,
@@ -19,7 +22,8 @@ export function eachOf<T>(
       if (--running === 0) done();
     });
   };
-  // Counts as a step, so that `done` is not called before the first ones have all begun.
+  // This loop counts as a running step, so that steps which finish synchronously cannot trigger `done` before the loop
+  // has ended.
   running++;
   for (let lane = 0; lane < limits.transactionKeysAtOnceMax; lane++) begin();
   if (--running === 0) done();

@@ -1,4 +1,8 @@
-/** Runs the APIs' own functions: on one key of either kind, or on registers as a transaction. Each call passes the intake like any request. */
+/**
+ * Runs the functions that an API has defined: on a single key, eventually or strongly consistent, or on several
+ * registers as a transaction. Like any request, each call goes through `Intake`, which refuses it while the node is
+ * stopping or overloaded.
+ */
 import { ANY_ATTEMPT } from "../../base/call-check.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { NO_BALLOT } from "../../consensus/ballot.js";
@@ -48,14 +52,23 @@ type Values = readonly (Uint8Array | undefined)[];
 
 const GET: KeyOperation = { op: "get", condition: { match: undefined, noneMatch: undefined }, value: undefined };
 const NO_BYTES = new Uint8Array();
-/** Beside its value, what a read has found has a version, a content type and a writer. */
+/**
+ * The room allowed for the metadata in one read's result, in addition to its value: the version, the content type and
+ * the writer.
+ */
 const FOUND_BYTES = 1024;
-/** A refusal may show its key's value, and is kept on the heap until all steps have ended. */
+/**
+ * The most bytes that the results of a transaction's steps may have together. They can be large, because a refusal may
+ * include its key's value, and all are kept in memory until the last step has ended.
+ */
 const REFUSALS_BYTES_MAX = 40 * 1024 * 1024;
 
 export class FunctionCalls implements Functions {
   readonly #options: FunctionCallsOptions;
-  /** Of the transactions without a token. */
+  /**
+   * The record names generated for transactions that have no idempotency token, keyed by the transaction object. A
+   * further attempt with the same object thereby uses the same record.
+   */
   readonly #names = new WeakMap<object, Uint8Array>();
 
   constructor(options: FunctionCallsOptions) {
@@ -87,7 +100,11 @@ export class FunctionCalls implements Functions {
     intake.take(request, reply, (answer) => coordinator.readVersions(request, answer), bytesOfVersions);
   }
 
-  /** Runs what another member has forwarded. @throws MalformedError */
+  /**
+   * Runs a function call that another member has forwarded to this node.
+   *
+   * @throws MalformedError if the message is invalid
+   */
   serve(request: Request, message: RunFunction, reply: Reply<FunctionReply>): void {
     const { intake, coordinator } = this.#options;
     const operation = coordinator.functions.parse(message);
@@ -158,7 +175,10 @@ export class FunctionCalls implements Functions {
     this.#options.intake.takeValues(options, reply, begin, bytesOfValues);
   }
 
-  /** Writers could come between the reads of a snapshot for ever. Intents keep them out. */
+  /**
+   * Reads several registers atomically by locking them with intents, in a two-phase commit that writes nothing. This is
+   * the fallback for lock-free snapshot reads, which concurrent writers could make fail indefinitely.
+   */
   #readClaimed(reads: readonly KeyRead[], bytesMax: number, deadlineAtMs: number, reply: Reply<Findings>): void {
     const { intents } = this.#options;
     const { environment } = intents;
@@ -230,7 +250,11 @@ function isOnVersions<A>(operation: Operation<A> | VersionsOperation<A>): operat
   return "run" in operation.function;
 }
 
-/** Reading ends early only when the values are too large already. A read has no condition that could fail. */
+/**
+ * Extracts the values that an atomic read has found, or fails if they exceed `bytesMax`. The cast is safe, because
+ * plain reads have no condition that could fail. Findings are missing only if the values read so far were already too
+ * large.
+ */
 function valuesIn(findings: Findings, bytesMax: number): Outcome<Values> {
   const values = (findings as readonly Found[]).map((found) => found?.value?.bytes);
   const bytes = values.reduce((sum, value) => sum + (value?.length ?? 0), 0);

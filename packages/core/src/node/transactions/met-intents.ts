@@ -1,4 +1,8 @@
-/** What reads, writes, other transactions and the background do when they meet an intent. Only its transaction's record can tell what it means. */
+/**
+ * Handles reads, writes, transactions and background jobs that find an *intent* on a key: a transaction's pending
+ * write, which also locks the key. The intent does not say whether its transaction has committed, so they must look
+ * that up in the transaction's record.
+ */
 import { ok } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
 import { namesOf } from "../../base/key-id.js";
@@ -21,24 +25,39 @@ import type { Records } from "./records.js";
 /** A write or a transaction that needs a key which has an intent. */
 export interface Waiter {
   readonly deadlineAtMs: number;
-  /** Without it, the waiter aborts no transaction that is alive. */
+  /**
+   * The waiter's age, by which it may abort a younger transaction that is in its way (wound-wait). If this is absent,
+   * the waiter aborts only transactions whose coordinator seems dead.
+   */
   readonly seniority?: Seniority;
-  /** False once its transaction cannot commit any more. */
+  /** Returns false once the waiter's own transaction can no longer commit, so that it need not keep waiting. */
   readonly isWanted?: () => boolean;
 }
 
-/** A waiter asks the record again after a random pause, which doubles up to the second. */
+/**
+ * A waiter polls the blocking transaction's record. The random pause between two polls starts at up to
+ * `PAUSE_FIRST_MS`, and doubles until it reaches `PAUSE_MAX_MS`.
+ */
 const PAUSE_FIRST_MS = 2;
 const PAUSE_MAX_MS = 40;
-/** With less time left, a waiter gives up, so that its client is told of the conflict and not of a timeout. */
+/**
+ * A waiter gives up when less than this time is left until its deadline, so that its client gets `transaction-conflict`
+ * rather than a timeout.
+ */
 export const LEFT_MIN_MS = 100;
-/** How many intents the background resolves at once. The next search finds the others again. */
+/**
+ * The most intents that background work resolves concurrently. It skips any further ones, and finds them again at its
+ * next check.
+ */
 const TIDYING_MAX = 256;
 
 export class MetIntents implements Intents {
   readonly lines: KeyLines;
   #tidying = 0;
-  /** Gets the key of a register that has a mark. */
+  /**
+   * Called with the key of a system register that `WRITE_MARKED` has flagged as having unfinished work
+   * (consensus/marks.ts).
+   */
   onMark: (key: string) => void = () => {};
 
   constructor(
@@ -49,7 +68,11 @@ export class MetIntents implements Intents {
     this.lines = new KeyLines(environment.clock, environment.primitives, stats);
   }
 
-  /** Until the commit a reader gets the old value, and then the new one (I372). It waits only if that has expired. */
+  /**
+   * Returns what a reader sees of a register that may have an intent: the old value until the transaction has
+   * committed, and the new value afterwards (I372). The reader does not wait for the transaction, unless the value to
+   * be shown has expired.
+   */
   view(id: Uint8Array, seen: Seen, deadlineAtMs: number, done: Reply<Seen>): void {
     if (seen.content.intent === undefined || this.#markedKeyOf(id) !== undefined) return done(ok(seen));
     const intent = this.#intentIn(seen.content) as Intent;
@@ -61,14 +84,18 @@ export class MetIntents implements Intents {
       if (fate === "over") return this.#dropIfStill(id, intent, deadlineAtMs, done);
       const shown = seenResolved(seen, intent, verdict.applies);
       if (!hasExpired(shown.content, this.environment.clock.wallMs())) return done(ok(shown));
-      // Only a round may delete it, and none does while the intent is there.
+      // The value has expired. It may be reported as absent only after a consensus round has deleted it, and no round
+      // does that while the intent is there. So wait for the transaction, resolve the intent, and read again.
       this.waitFor(id, seen.content, { deadlineAtMs }, (decided) =>
         decided.ok ? this.records.resolve(id, decided.value, deadlineAtMs, readAgain) : done(decided),
       );
     });
   }
 
-  /** A linearizable read of the committed content. */
+  /**
+   * Reads a register linearizably, and returns its committed content: an intent counts only if its transaction has
+   * committed.
+   */
   read(id: Uint8Array, deadlineAtMs: number, done: Reply<Seen>): void {
     this.records.registers.read(id, deadlineAtMs, (read) =>
       read.ok ? this.view(id, read.value, deadlineAtMs, done) : done(read),
@@ -91,13 +118,18 @@ export class MetIntents implements Intents {
     this.waitFor(id, content, { deadlineAtMs, seniority: keyless({ name: id, firstAtMs: sinceMs }) }, (decided) => {
       if (!decided.ok && decided.failure.code === "transaction-conflict") this.stats.conflicts++;
       if (!decided.ok) return done(decided);
-      // The write follows at once, and so is next in the key's queue. After a round of its own, a transaction would have come between.
+      // Do not wait until the intent is resolved. The caller repeats its write at once, which puts it directly behind
+      // the resolution in the key's queue. If it waited, another transaction could lock the key in between.
       this.records.resolve(id, decided.value, deadlineAtMs, () => {});
       done(ok(undefined));
     });
   }
 
-  /** Waits until the intent's attempt is decided. Aborts it if the waiter is older, or if its coordinator seems dead. Failures have no effect. */
+  /**
+   * Waits until the transaction attempt that wrote the intent has committed or aborted, and passes that outcome to
+   * `done`. It aborts the attempt if the waiter is older (wound-wait), or if the attempt's coordinator seems dead. A
+   * failure is always reported with the effect `none`.
+   */
   waitFor(id: Uint8Array, content: Content, waiter: Waiter, done: Reply<Verdict>): void {
     const { clock, rng } = this.environment;
     const { deadlineAtMs, seniority, isWanted } = waiter;
@@ -112,11 +144,13 @@ export class MetIntents implements Intents {
       const fate = fateOf(record, id, intent);
       if (fate !== "pending" || record === undefined) return done(ok(verdictOf(fate, intent)));
       if (isWanted?.() === false) return done(CONFLICT);
-      // An attempt may have waited long for this key. Its coordinator was alive when it got it.
+      // Measure the coordinator's silence from its last sign of life. The attempt may have waited long for this key,
+      // but its coordinator was still alive when it wrote the intent.
       const aliveAtMs = Math.max(record.begunAtMs, stampMs(intent.stamp));
       const ageMs = Math.max(clock.monotonicMs() - sinceMs, clock.wallMs() - aliveAtMs);
       if (ageMs >= patienceMsOf(record)) return abort(record, "takeovers");
-      // Not at the first look: most transactions end sooner than an abort would.
+      // An older waiter aborts the transaction, but not at the first poll: most transactions finish sooner than an
+      // abort would.
       const isOlder = seniority !== undefined && isSenior(seniority, { firstAtMs: record.firstAtMs, name });
       if (isOlder && looks > 0) return abort(record, "wounds");
       if (!this.hasTimeUntil(deadlineAtMs)) return done(CONFLICT);
@@ -135,7 +169,13 @@ export class MetIntents implements Intents {
     return deadlineAtMs - this.environment.clock.monotonicMs() >= LEFT_MIN_MS;
   }
 
-  /** For each register with an intent that the background has read: a record that is not finished, a mark, or a key. */
+  /**
+   * Cleans up a register in which background work has found the `intent` field set. There are three cases:
+   *
+   * - A system register is flagged as having unfinished work, which is passed to `onMark`.
+   * - A transaction's record is unfinished. If it is old enough, this node finishes the transaction.
+   * - An ordinary key has an intent. It is resolved if its transaction is decided.
+   */
   tidy(id: Uint8Array, content: Content): void {
     const marked = this.#markedKeyOf(id);
     if (marked !== undefined) return this.onMark(marked);
@@ -156,7 +196,8 @@ export class MetIntents implements Intents {
   #takeOver(name: Uint8Array, content: Content, done: () => void): void {
     const { clock, primitives } = this.environment;
     const record = recordIn(primitives.text, content);
-    // In both directions, so that a clock that was wrong cannot keep a record for long.
+    // Leave a recent transaction to its coordinator. The age is an absolute value, so that a record which a wrong clock
+    // has dated in the future is not left alone for long.
     if (record === undefined || Math.abs(clock.wallMs() - record.begunAtMs) < limits.transactionPatienceMaxMs)
       return done();
     this.records.finish(name, record, (isFinished) => {
@@ -165,7 +206,10 @@ export class MetIntents implements Intents {
     });
   }
 
-  /** The key of a register that has marks (consensus/marks.ts) instead of intents; undefined for any other. */
+  /**
+   * Returns the register's key if it is a system register other than a transaction's record, and otherwise undefined.
+   * In such a register, the `intent` field holds no intent, but a flag for unfinished work (consensus/marks.ts).
+   */
   #markedKeyOf(id: Uint8Array): string | undefined {
     const { primitives } = this.environment;
     const { bucket, key } = namesOf(primitives, id);

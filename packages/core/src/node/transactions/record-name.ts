@@ -1,4 +1,7 @@
-/** Names the record of a transaction. The name decides which members hold it. */
+/**
+ * Generates the name of a transaction's record, the hidden register that stores its outcome. Like any key, the name
+ * determines which members store the record.
+ */
 import { Writer } from "../../base/bytes.js";
 import { partitionOf } from "../../base/key-id.js";
 import { TRANSACTION_NAME_BYTES } from "../../consensus/transactions/intent.js";
@@ -9,10 +12,16 @@ import type { Placements } from "../membership/placement/placements.js";
 
 const NO_KEY = new Uint8Array();
 const HEX = "0123456789abcdef";
-/** Enough to hit a single one of 1,024 partitions. Small clusters need few tries, because many partitions have the same owners. */
+/**
+ * The most names that are tried in the search for one whose record has the wanted owners. It is enough to hit one
+ * particular partition out of 1,024. Small clusters need few tries, because many partitions have the same owners.
+ */
 const TRIES_MAX = 8_192;
 
-/** The same idempotency key gives the same name at every node, and another one for each use. Without one, the name is new. */
+/**
+ * Returns the name of a transaction's record. With an idempotency key, every node derives the same name, which differs
+ * for each `use`. Without one, the name is random.
+ */
 export function recordNameOf(
   { primitives, identity, clock, rng }: Environment,
   idempotencyKey: string | undefined,
@@ -25,8 +34,10 @@ export function recordNameOf(
 }
 
 /**
- * A new name whose record has the owners of the key `beside`, so that the transaction needs no further member (I553). Only for a
- * transaction without an idempotency key: with one, a request for other keys must find the same record (I373).
+ * Generates a random record name such that the record has the same owners as the key `beside`, so that the transaction
+ * involves no additional member (I553). This is only for transactions without an idempotency key. With one, the name
+ * must not depend on the keys, because a different request that reuses the idempotency key must find the same record
+ * (I373).
  */
 export function recordNameBeside(
   environment: Environment,
@@ -40,7 +51,8 @@ export function recordNameBeside(
   for (let count = 0; count < TRIES_MAX; count++) {
     const { all } = placements.of(partitionOf(primitives.hash64(id), identity.partitions));
     if (all.length === wanted.length && all.every((owner) => wanted.includes(owner))) break;
-    // The name ends with the count. Making its id anew would cost far more than hashing it.
+    // Try the next name by writing the count into its last two bytes, and patch the four matching hex digits of its ID
+    // in place. Building the ID from scratch would cost far more than hashing it.
     name.set([count >> 8, count & 0xff], name.length - 2);
     for (let digit = 0; digit < 4; digit++) id[id.length - 1 - digit] = HEX.charCodeAt((count >> (4 * digit)) & 0xf);
   }

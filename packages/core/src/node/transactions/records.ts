@@ -1,4 +1,7 @@
-/** The records of transactions, as any node reaches them: it begins and decides attempts, and finishes them, also those of other nodes. */
+/**
+ * Operations on transaction records, the hidden registers that store each transaction's state and outcome. Any node can
+ * begin, decide and finish an attempt of a transaction, even one that another node coordinates.
+ */
 import { equalBytes } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -18,16 +21,21 @@ import type { BackupPauses } from "../backups/backup-pauses.js";
 import type { RegisterAccess } from "../consensus/api.js";
 import { eachOf } from "./each-of.js";
 
-/** A record after a step, and whether the step has changed it. */
+/**
+ * The result of an operation on a transaction's record: the record afterwards, and whether the operation changed it.
+ */
 export interface Stepped {
   readonly record: TransactionRecord | undefined;
   readonly isChanged: boolean;
-  /** The version of the record's register, if the step has only shown it. */
+  /** The version of the register that stores the record. Set only if the operation did not change the record. */
   readonly version?: Ballot;
 }
 
 export class Records {
-  /** How many attempts of this node's own clients are being finished. An orderly stop waits briefly for them. */
+  /**
+   * How many transaction attempts that this node has coordinated are still resolving their intents in the background. A
+   * graceful stop waits briefly for them.
+   */
   finishing = 0;
 
   constructor(
@@ -68,7 +76,10 @@ export class Records {
     );
   }
 
-  /** `pending`: the record as the caller knows it. */
+  /**
+   * Stores the outcome of an attempt in the transaction's record, unless another decision came first. `pending` is the
+   * undecided record as the caller knows it, which identifies the attempt.
+   */
   decide(
     name: Uint8Array,
     pending: TransactionRecord,
@@ -86,7 +97,10 @@ export class Records {
     this.registers.run(this.#idOf(name), { function: REOPEN, argument: answer }, deadlineAtMs, done);
   }
 
-  /** Deletes a finished record, so that its name is free again. It does nothing if the register has another version by now. */
+  /**
+   * Deletes a finished transaction's record, so that its name can be used again. Nothing happens if the record's
+   * register no longer has this `version`.
+   */
   forget(name: Uint8Array, version: Ballot, deadlineAtMs: number, done: Reply<unknown>): void {
     const argument = { condition: { match: [version], noneMatch: undefined }, value: undefined };
     this.registers.run(this.#idOf(name), { function: WRITE, argument }, deadlineAtMs, done);
@@ -97,8 +111,11 @@ export class Records {
   }
 
   /**
-   * Ends an attempt in the background: aborts it if it is pending, resolves its intents at `record.keys`, and notes that in a
-   * committed record. The search for intents finds what this leaves (I374). `onResolved` is called before the note, when each key has been tried.
+   * Completes a transaction attempt in the background. It aborts the attempt if that is still pending, resolves its
+   * intents at `record.keys`, and, if it committed, marks the record as finished. Whatever fails here is picked up
+   * later by the periodic search for intents (I374).
+   *
+   * `onResolved` is called when every key has been tried, before the record is marked.
    */
   finish(
     name: Uint8Array,
@@ -130,11 +147,16 @@ export class Records {
     });
   }
 
-  /** A snapshot that was taken before the intents were resolved needs a record that still lists them (I487). */
+  /**
+   * Marks a committed transaction's record as finished, which removes its list of keys. This waits while a backup
+   * pauses the node: one member's snapshot may still contain the intents, and restoring those needs a record that lists
+   * them (I487).
+   */
   #noteFinished(attempt: Attempt, done: (isFinished: boolean) => void): void {
     this.backupPauses.run((ended) => {
       const deadlineAtMs = this.clock.monotonicMs() + limits.requestTimeoutMs;
-      // Its intents were resolved before any pause that begins now, so that pause need not wait for it.
+      // A backup's pause that begins from now on need not wait for this write, because the intents are already
+      // resolved.
       ended();
       this.registers.run(this.#idOf(attempt.name), { function: FINISH, argument: attempt }, deadlineAtMs, (noted) =>
         done(noted.ok),
@@ -147,7 +169,11 @@ export class Records {
     this.finish(name, record, () => this.finishing--, onResolved);
   }
 
-  /** Ends a reservation, so that those who wait for it go on. `takenOver`: the keys at which a commit has replaced its intents. */
+  /**
+   * Ends a reservation, a pending transaction that only locks keys for a client, so that the requests which wait for
+   * those keys can continue. `takenOver` lists the keys at which the client's commit has already replaced the
+   * reservation's intents.
+   */
   release(name: Uint8Array, takenOver: readonly Uint8Array[]): void {
     this.read(name, this.clock.monotonicMs() + limits.requestTimeoutMs, (read) => {
       if (!read.ok || read.value === undefined) return;

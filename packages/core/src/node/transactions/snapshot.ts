@@ -1,6 +1,6 @@
 /**
- * Reads several keys at one moment without writing anything: it reads them twice, and a version that is the same both
- * times was there all along (a double collect: Afek et al., 1993).
+ * Reads several keys atomically without writing anything. It reads all of them twice. If each has the same version both
+ * times, they all had those versions at one moment between the two passes (a double collect: Afek et al., 1993).
  */
 import { ok, type Failure } from "../../base/failure.js";
 import { compareBallots, type Ballot } from "../../consensus/ballot.js";
@@ -12,7 +12,7 @@ import type { Reply } from "../api/api.js";
 import { eachOf } from "./each-of.js";
 import type { MetIntents } from "./met-intents.js";
 
-/** How often a snapshot is tried before its keys are claimed. */
+/** How often a lock-free snapshot read is tried before the reader falls back to locking the keys with intents. */
 export const SNAPSHOTS_MAX = 3;
 
 export interface KeyRead {
@@ -20,10 +20,16 @@ export interface KeyRead {
   readonly argument: KeyOperation;
 }
 
-/** What each operation has found. It lacks some if their values are too large together. */
+/**
+ * What each read of a transaction has found, or "failed" if its condition did not hold. If the values are too large
+ * together, reading stops early, and the remaining entries are undefined.
+ */
 export type Findings = readonly (Found | "failed")[];
 
-/** `done` gets undefined if a key has changed in between, unless a condition has failed anyway. */
+/**
+ * Reads the keys twice, to get their values at one moment. `done` gets undefined if a key changed between the two
+ * reads, so that the caller must try again. But if a condition has failed, the findings are returned in any case.
+ */
 export function readSnapshot(
   { intents, epochs }: { readonly intents: MetIntents; readonly epochs: Pick<InFlightEpochs, "enter" | "leave"> },
   reads: readonly KeyRead[],
@@ -31,7 +37,8 @@ export function readSnapshot(
   deadlineAtMs: number,
   done: Reply<Findings | undefined>,
 ): void {
-  // Meanwhile no new tombstone is reaped. So a key that has no record both times was not written and deleted in between.
+  // While this epoch is open, no new tombstone is removed. So if a key has no record in both reads, it cannot have been
+  // written and deleted in between.
   const epoch = epochs.enter();
   const findings: (Found | "failed")[] = reads.map(() => undefined);
   const versions = new Map<KeyRead, Ballot>();
@@ -67,11 +74,12 @@ export function readSnapshot(
     );
   };
 
-  // A version that the client names was there before its request, which stands for the first read.
+  // A check for one specific version needs only the second read. The client saw that version before it sent the
+  // request, which serves as the first read.
   const named = reads.filter(
     ({ argument }) => argument.op === "check" && onlyVersion(argument.condition) !== undefined,
   );
   const others = reads.filter((read) => !named.includes(read));
-  // A key that is read alone gives the moment itself.
+  // If only one key needs a first read, it needs no second: the moment of that read is the moment of the snapshot.
   collect(others, () => (goesOn() ? collect(others.length === 1 ? named : reads, end) : end()));
 }

@@ -1,4 +1,7 @@
-/** Takes a client's transaction (decision 70): checks it, runs it as a snapshot or by two-phase commit, and makes its answer. */
+/**
+ * Runs a client's transaction (decision 70): validates it, executes it as a snapshot read or by two-phase commit, and
+ * builds its response.
+ */
 import { Reader, Writer } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
@@ -46,9 +49,12 @@ export interface TransactionsOptions {
 }
 
 const NO_BYTES = new Uint8Array();
-/** Beside its value, the result of a step has a version, an expiry, a content type and a writer. */
+/**
+ * The room allowed for the metadata in one operation's result, in addition to its value: the version, the expiry, the
+ * content type and the writer.
+ */
 const RESULT_BYTES_BESIDE_VALUE = 1024;
-/** So long a transaction tries to begin at owners that seem down. */
+/** How long a transaction tries to create its record when most of that record's owners seem down, before it fails. */
 const AWAY_RECORD_MS = 250;
 const TOO_MUCH_READ = fail(
   "too-large",
@@ -82,13 +88,18 @@ export class Transactions {
     const planned = this.#refusalOf(command) ?? this.#stepsOf(command);
     if (!planned.ok) return reply(planned);
     const deadlineAtMs = environment.clock.monotonicMs() + timeoutMs;
-    // Only a record can give a retry the same answer.
+    // A read-only transaction needs no record, unless it has an idempotency key: only a stored record can give a retry
+    // the same response.
     if (idempotencyKey === undefined && !operations.some(isWrite))
       this.#read(command, planned.value, SNAPSHOTS_MAX, deadlineAtMs, reply);
     else this.#commit(command, planned.value, maybeRetry, deadlineAtMs, reply);
   }
 
-  /** Tries so many snapshots. Writers could come between the reads for ever, so then intents keep them out. */
+  /**
+   * Runs a read-only transaction. It tries up to `snapshots` lock-free reads, each of which fails if a key changes
+   * meanwhile. Writers could make them fail indefinitely, so after that it locks the keys with intents, in a two-phase
+   * commit.
+   */
   #read(
     command: Transact,
     steps: readonly KeyStep<KeyOperation>[],
@@ -159,7 +170,7 @@ export class Transactions {
           : ok(operation.expiresAtMs);
       if (!expiry.ok) return expiry;
       const value = bytes && { bytes, contentType, expiresAtMs: expiry.value, writer };
-      // A text that is no version of this cluster matches nothing.
+      // An `ifVersion` that is not a valid version of this cluster becomes an empty list, which matches nothing.
       const versions = ifVersion === undefined ? undefined : [registers.versions.parse(ifVersion) ?? []].flat();
       const condition: Condition = {
         match: ifVersion === "*" ? "any" : versions,
@@ -185,14 +196,18 @@ export class Transactions {
     const reserved = reservation === "use" ? recordNameOf(environment, idempotencyKey, "reservation") : undefined;
     const isReservation = reservation === "make" || reservation === "remake";
     const isNamed = idempotencyKey !== undefined;
-    /** Without an idempotency key no other node asks for the answer, so it is not stored. */
+    /**
+     * The response as this node has computed it. Without an idempotency key, no retry can ask for it, so it is kept
+     * only here, and not in the transaction's record.
+     */
     let own: Outcome<Transacted> = TOO_MUCH_READ;
     const name = isNamed
       ? recordNameOf(environment, idempotencyKey, isReservation ? "reservation" : "transaction")
       : recordNameBeside(environment, placements, (steps[0] as KeyStep<KeyOperation>).id);
     const plan: Plan<KeyOperation> = {
       name,
-      // A client that sends its first attempt can draw another idempotency key, if it hears soon enough.
+      // If the record's owners seem down but those of the keys do not, fail quickly. On a first attempt, the client can
+      // then generate another idempotency key, whose record has other owners.
       beginMs: isNamed && !maybeRetry && this.#isOnlyRecordAway(name, steps) ? AWAY_RECORD_MS : undefined,
       isNamed,
       isReservation,
@@ -206,7 +221,8 @@ export class Transactions {
         isWrite(operations[at] as Operation) ? stampMs(buckets.recentDeletionOf(id)) : [],
       ),
       resultBytesMax: limits.transactionBytesMax + steps.length * RESULT_BYTES_BESIDE_VALUE,
-      // A claim that has waited may have been stored after the deletion, and would show in the next bucket of that name (I233).
+      // Do not commit if a key's bucket was deleted meanwhile. An intent that had to wait may have been stored after
+      // the deletion, and its value would appear in a new bucket of the same name (I233).
       obstacle: () => (steps.some(({ id }) => buckets.isDeletedSince(id, heard)) ? BUCKET_DELETED.failure : undefined),
       isRefusal: ({ code }) => code === "condition-failed" || code === "exists",
       answerOf: (outcomes) => {
@@ -216,7 +232,8 @@ export class Transactions {
         return { answer: isNamed && own.ok ? this.#encode(own.value) : NO_BYTES, commits: isCommitted(own) };
       },
     };
-    // A request without writes only gives its reservation up, which must not get its turn meanwhile.
+    // A request that uses a reservation but writes nothing only gives that reservation up. Remove it from the keys'
+    // queues now, so that it cannot start while this request runs.
     if (reserved !== undefined && !operations.some(isWrite)) this.intents.lines.release(reserved);
     new TwoPhaseCommit(this.intents, plan, deadlineAtMs, (outcome) => {
       const answer = outcome.ok ? (isNamed ? this.#decode(outcome.value) : own) : outcome;
@@ -265,7 +282,10 @@ export class Transactions {
     return writer.view();
   }
 
-  /** An empty answer stands for the one failure that a record keeps. */
+  /**
+   * Decodes the response that is stored in a transaction's record. An empty one stands for `TOO_MUCH_READ`, the only
+   * failure that is stored there.
+   */
   #decode(answer: Uint8Array): Outcome<Transacted> {
     if (answer.length === 0) return TOO_MUCH_READ;
     const reader = new Reader(this.#options.environment.primitives.text, answer);
@@ -273,7 +293,11 @@ export class Transactions {
   }
 }
 
-/** Its condition would be outdated at the end of a line. And such writes form no crowd: the first commit refuses all others. */
+/**
+ * Whether the operation writes only if the key is absent, or has one specific version. Such operations skip the key's
+ * queue. Their condition would be outdated by the time they reached its front, and they cause no lasting contention,
+ * because the first one to commit makes all the others fail.
+ */
 function isCompareAndSet({ op, condition }: KeyOperation): boolean {
   if (op === "put" && condition.noneMatch === "any") return true;
   return (op === "put" || op === "delete") && onlyVersion(condition) !== undefined;

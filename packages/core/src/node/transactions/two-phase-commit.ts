@@ -1,6 +1,8 @@
 /**
- * Coordinates one transaction: begins an attempt in its record, claims all keys, and decides. Any number of nodes may do
- * this for the same transaction at once. They share the pending attempt, and all give the answer of its first decision (I373).
+ * Coordinates one transaction. It begins an attempt in the transaction's record, *claims* each key by storing an intent
+ * there, and then stores the decision in the record. Any number of nodes may coordinate the same transaction at once,
+ * for example after a retry. They share the pending attempt, and all return the response of whichever decision is
+ * stored first (I373).
  */
 import { compareBytes } from "../../base/bytes.js";
 import { fail, ok, type Failure, type Outcome } from "../../base/failure.js";
@@ -17,47 +19,74 @@ import { CONFLICT, type Turn } from "../updates/key-lines.js";
 import { LEFT_MIN_MS, type MetIntents, type Waiter } from "./met-intents.js";
 import type { Stepped } from "./records.js";
 
-/** What a transaction does at one key. `function` comes from `claiming`. */
+/**
+ * What a transaction does at one key. `function` must have been wrapped by `claiming`, so that it stores its change as
+ * an intent instead of applying it.
+ */
 export interface KeyStep<Argument> {
   readonly id: Uint8Array;
   readonly function: RegisterFunction<Claim<Argument>>;
   readonly argument: Argument;
 }
 
-/** The result of a step's function, or why it has refused. Undefined for a step that was given up after another one had refused. */
+/**
+ * The result of one step's function, or its refusal. Undefined for a step that was abandoned because another step had
+ * refused.
+ */
 export type StepOutcome = Outcome<Uint8Array> | undefined;
 
 export interface Plan<Argument> {
-  /** Of the record. */
+  /** The name of the transaction's record. */
   readonly name: Uint8Array;
-  /** Whether the name follows from an idempotency key. */
+  /** Whether the record's name is derived from an idempotency key, rather than random. */
   readonly isNamed?: boolean;
-  /** How long its record may take to begin an attempt; by default until the deadline. */
+  /** How long to try to begin an attempt in the transaction's record. By default, until the request's deadline. */
   readonly beginMs?: number | undefined;
-  /** A hash of the request. */
+  /** A hash of the request, by which a different request with the same idempotency key is detected. */
   readonly request: bigint;
   readonly steps: readonly KeyStep<Argument>[];
-  /** It never commits: it answers while it is pending, so that its keys stay claimed. */
+  /**
+   * Whether this is a reservation: a transaction that only reads and locks its keys, and never commits. It responds
+   * while it is still pending, so that the keys stay locked until the client sends its writes.
+   */
   readonly isReservation: boolean;
-  /** It goes to the head of its lines. */
+  /** Whether the transaction goes to the front of this node's queues for its keys. */
   readonly isUrgent?: boolean;
-  /** The steps at whose keys it waits for this node's earlier transactions; by default all. */
+  /** The steps at whose keys the transaction queues behind earlier transactions on this node. By default, all steps. */
   readonly queued?: readonly KeyStep<Argument>[];
-  /** Whether an earlier request may have committed it. Only its record can tell. */
+  /**
+   * Whether an earlier request with the same idempotency key may have committed this transaction. Only the
+   * transaction's record can tell whether it did.
+   */
   readonly mayHaveCommitted?: boolean;
-  /** On the reservation whose keys it takes over. */
+  /**
+   * Set if the transaction takes over the keys of the client's reservation. It is sent along with each claim, and drops
+   * the reservation's intent at that key.
+   */
   readonly verdict: Verdict | undefined;
-  /** When the results are larger, no further step begins, and the transaction is refused. */
+  /** If the steps' results together exceed this size, no further step begins, and the transaction is refused. */
   readonly resultBytesMax: number;
-  /** Whether a key's bucket has a stream. */
+  /** Whether the bucket of any of the keys has a change stream. */
   readonly isStreamed?: boolean;
-  /** For each bucket that it writes: when that was last deleted, in milliseconds since the epoch, or 0. */
+  /**
+   * For each key that the transaction writes, the time at which its bucket was last deleted, in milliseconds since the
+   * epoch, or 0.
+   */
   readonly deletedAtMs?: readonly number[];
-  /** Why it must not be decided after all. It is asked when the keys are claimed. */
+  /**
+   * A last check, which is called after the keys have been claimed. If it returns a failure, the transaction is aborted
+   * with it.
+   */
   obstacle?(): Failure | undefined;
-  /** Whether a step's function has said this. Other failures, such as `clock-skew`, decide nothing. */
+  /**
+   * Whether a failure is a refusal by a step's own function, such as a failed condition, which becomes the
+   * transaction's final outcome. Other failures, such as `clock-skew`, only end this attempt.
+   */
   isRefusal(failure: Failure): boolean;
-  /** The answer that the record keeps for retries. It is called before each decision. */
+  /**
+   * Computes the transaction's response from the outcomes of its steps, and whether it may commit. The response is
+   * stored in the record, for retries. This is called once for each attempt, before the decision.
+   */
   answerOf(outcomes: readonly StepOutcome[]): { readonly answer: Uint8Array; readonly commits: boolean };
 }
 
@@ -78,26 +107,32 @@ const FORGOTTEN = fail(
 
 const RECORD = "the transaction's record";
 
-/** How an attempt ends: with the client's answer, or so that another attempt must follow. */
+/** How an attempt ends: with the response for the client, or with "again" if another attempt must follow. */
 type Ending = Outcome<Uint8Array> | "again";
 
-/** What the steps of one attempt have given so far, by their index. */
+/** The results that the steps of one attempt have produced so far. The arrays are indexed like the steps. */
 interface Claims {
   readonly outcomes: StepOutcome[];
   readonly ballots: Ballot[];
   resultBytes: number;
-  /** A step's function has refused, or the results are too large. */
+  /** Whether the transaction must be refused, because a step's function has refused, or the results are too large. */
   isRefused: boolean;
-  /** The first failure that decides nothing. */
+  /**
+   * The first failure that is not a step's refusal, such as a missed quorum. It ends the attempt without giving the
+   * transaction a final outcome.
+   */
   failure: Failure | undefined;
 }
 
 export class TwoPhaseCommit<Argument> {
-  /** Whether a commit may be on its way, from this node or another. Until then a failure has had no effect. */
+  /**
+   * Whether this or another node may already have sent a commit of the transaction. While it is false, a failure is
+   * reported with the effect `none`, and afterwards with `unknown`.
+   */
   #mayCommit: boolean;
   #turn: Turn | undefined;
 
-  /** `done` gets the answer that the record has. */
+  /** `done` gets the response that is stored in the transaction's record, which may come from an earlier request. */
   constructor(
     readonly intents: MetIntents,
     readonly plan: Plan<Argument>,
@@ -107,7 +142,11 @@ export class TwoPhaseCommit<Argument> {
     this.#mayCommit = plan.mayHaveCommitted === true;
   }
 
-  /** A retry of a transaction that has got through neither waits in line nor is told of a conflict there (I373). */
+  /**
+   * Starts the transaction, after it has waited in this node's queues for its keys. If it has to wait, the record is
+   * read meanwhile. A retry of a transaction that has already begun then skips the queues, so that it gets the first
+   * outcome rather than `transaction-conflict` (I373).
+   */
   begin(): void {
     const { name, isReservation, isUrgent = false, steps, queued = steps } = this.plan;
     const wish = { ids: queued.map(({ id }) => id), name, isReservation, isUrgent };
@@ -120,7 +159,8 @@ export class TwoPhaseCommit<Argument> {
     if (turn.ok) this.#turn = turn.value;
     else if (this.plan.isReservation) return this.#fail(turn.failure);
     else {
-      // It has got no turn. But if another request has begun it, that may commit, so this one must find the answer.
+      // The transaction did not get to the front of its queues. But if an earlier request has begun it, it may still
+      // commit, so this request must go on and find the outcome.
       const begun = yield* this.#hasBegun();
       if (!begun.ok) return this.#failAtRecord(begun.failure);
       if (!begun.value) {
@@ -136,11 +176,14 @@ export class TwoPhaseCommit<Argument> {
 
   *#attempt(): Task<Ending> {
     const { plan } = this;
-    // The record comes first, so that a request which meets an intent can ask it, and abort the attempt there.
+    // Write the record before any intent, so that a request which finds an intent can look the attempt up there, and
+    // abort it.
     const begun = yield* this.#beginAtRecord();
     if (!begun.ok) return this.#failAtRecord(begun.failure);
     const record = begun.value.record as TransactionRecord;
-    // An earlier request with this name may have left the record. Its decision stands, unless all that it wrote is gone.
+    // The record may be from an earlier request with the same idempotency key. Its decision stands, unless buckets that
+    // it wrote have been deleted since. If all of them have, the transaction runs again, and if only some, it is
+    // rejected.
     const { version, isChanged } = begun.value;
     const deleted = plan.deletedAtMs?.filter((atMs) => atMs > record.begunAtMs).length ?? 0;
     if (version !== undefined && record.state !== "pending" && deleted > 0)
@@ -168,7 +211,10 @@ export class TwoPhaseCommit<Argument> {
     return waitFor(RECORD, (done) => this.intents.records.read(this.plan.name, this.deadlineAtMs, done));
   }
 
-  /** Whether another request has begun an attempt that is pending or answered. */
+  /**
+   * Whether an earlier request has already begun this transaction: its record exists, and is pending, committed or
+   * refused.
+   */
   *#hasBegun(): Task<Outcome<boolean>> {
     const read = yield* this.#readRecord();
     return read.ok ? ok(read.value !== undefined && read.value.state !== "aborted") : read;
@@ -181,7 +227,11 @@ export class TwoPhaseCommit<Argument> {
     return waitFor(RECORD, (done) => this.intents.records.begin(name, proposal, untilMs, done));
   }
 
-  /** All that the record's transaction has written went with its buckets, and so did its idempotency key (I1145). */
+  /**
+   * Deletes the record of an earlier transaction with this name, so that the request can run as a new one. All buckets
+   * that the earlier transaction wrote have been deleted, and its idempotency key ends with them (I1145). If it still
+   * has intents, those are resolved first.
+   */
   *#forget(record: TransactionRecord, version: Ballot): Task<Ending> {
     const { records } = this.intents;
     const { name } = this.plan;
@@ -198,8 +248,9 @@ export class TwoPhaseCommit<Argument> {
   // ── Phase one ──
 
   /**
-   * A transaction claims its keys together. But if it has met others, it claims the least key before the others: transactions over
-   * the same keys then meet only at that one. Otherwise each holds some keys, and they abort each other until none ends in time.
+   * Claims all keys of the transaction, normally in parallel. But if the transaction has already met contention, it
+   * claims its smallest key first, and only then the others. Transactions over the same keys then compete only for that
+   * one. Otherwise each would hold some of the keys, and they would abort each other until none finished in time.
    */
   *#claimAll(record: TransactionRecord): Task<Claims> {
     const { name, steps, resultBytesMax } = this.plan;
@@ -219,7 +270,7 @@ export class TwoPhaseCommit<Argument> {
     function* take(step: KeyStep<Argument>, index: number): Task {
       if (!goesOn) return;
       note(claims, index, yield* claim(step), resultBytesMax);
-      // After a refusal the other steps still run, so that the answer names each condition that fails.
+      // After a refusal the other steps still run, so that the response names every condition that fails.
       goesOn &&= claims.resultBytes <= resultBytesMax && (claims.isRefused || claims.failure === undefined);
     }
     if (least !== undefined) yield* take(least, steps.indexOf(least));
@@ -228,7 +279,10 @@ export class TwoPhaseCommit<Argument> {
     return claims;
   }
 
-  /** The inner outcome is that of the step's function. */
+  /**
+   * Runs one step and stores its intent, after waiting for any other transaction that has locked the key. The outer
+   * outcome fails if the step could not be run. The inner outcome is the result or refusal of the step's function.
+   */
   *#claim(record: TransactionRecord, step: KeyStep<Argument>, waiter: Waiter): Task<Outcome<Outcome<Claimed>>> {
     const { intents, deadlineAtMs } = this;
     const attempt = { name: this.plan.name, begun: record.begun };
@@ -247,10 +301,11 @@ export class TwoPhaseCommit<Argument> {
       if (answer.kind === "done") {
         const claimed = decodeClaimed(intents.environment.primitives.text, answer.result);
         if (claimed !== undefined) return ok(ok(claimed));
-        // The round has only resolved the intent that was in the way.
+        // This round has only resolved the other transaction's intent, and has not claimed the key. Claim it again.
         verdict = undefined;
       } else {
-        // Another transaction has the key. The next round brings its decision along.
+        // Another transaction has locked the key. Wait for its outcome, and send that along with the next claim, which
+        // resolves its intent.
         const decided = yield* waitFor<Outcome<Verdict>>("another transaction", (done) =>
           intents.waitFor(step.id, answer.seen.content, waiter, done),
         );
@@ -262,13 +317,20 @@ export class TwoPhaseCommit<Argument> {
 
   // ── Phase two ──
 
-  /** A key whose step has refused needs no cleaning, unless an earlier attempt has left an intent there. */
+  /**
+   * Stores the decision that the transaction is refused. A key whose own step refused has no intent, so it is left out
+   * of the cleanup, unless an earlier attempt may have left one there.
+   */
   #refuse(pending: TransactionRecord, outcomes: readonly StepOutcome[], answer: Uint8Array): Task<Ending> {
     const keys = pending.keys.filter((_, at) => pending.attempts > 1 || outcomes[at]?.ok !== false);
     return this.#decide({ ...pending, keys }, { state: "refused", intents: [], answer });
   }
 
-  /** If the attempt is still pending, it has held all its keys at one moment, so its results show that moment. One key needs no such proof. */
+  /**
+   * Responds to a reservation, and leaves its attempt pending, so that its keys stay locked. With several keys, the
+   * record is read first. If the attempt is still pending, it held all its keys at the same moment, so the values that
+   * it read are a consistent snapshot. A single key needs no such check.
+   */
   *#keep(pending: TransactionRecord, answer: Uint8Array): Task<Ending> {
     const { name, steps } = this.plan;
     if (steps.length !== 1) {
@@ -282,7 +344,10 @@ export class TwoPhaseCommit<Argument> {
     return ok(answer);
   }
 
-  /** A commit between the snapshots of a backup could have intents that the earlier ones lack (I487). */
+  /**
+   * Stores the decision to commit, after waiting for any backup that is pausing this node. A commit between the
+   * snapshots of two members could refer to intents that the earlier snapshot lacks (I487).
+   */
   *#commit(pending: TransactionRecord, decision: Decision): Task<Ending> {
     const allowed = yield* waitFor<Outcome<() => void>>("a backup", (done) => {
       const giveUp = (failure: Failure): void => done({ ok: false, failure });
@@ -296,7 +361,10 @@ export class TwoPhaseCommit<Argument> {
     return yield* this.#decide(pending, decision, allowed.value);
   }
 
-  /** Another node may have decided first, or aborted the attempt. What the record says afterwards counts. */
+  /**
+   * Tries to store the decision in the transaction's record. Another node may have decided first, or aborted the
+   * attempt, so the result depends on what the record says afterwards.
+   */
   *#decide(pending: TransactionRecord, decision: Decision, onStored?: () => void): Task<Ending> {
     const { records, stats } = this.intents;
     const { name } = this.plan;
@@ -307,10 +375,12 @@ export class TwoPhaseCommit<Argument> {
     if (!outcome.ok) return this.#giveUp(pending, outcome.failure);
     const { record, isChanged } = outcome.value;
     if (isChanged) stats[decision.state === "committed" ? "committed" : "refused"]++;
-    // The record has expired, so this node was away for minutes. It cannot know what has happened.
+    // The record has expired, which means that this node was stalled or cut off for minutes. It cannot know whether the
+    // transaction took effect.
     if (record === undefined || record.request !== pending.request) return this.#fail(FORGOTTEN);
     if (record.state === "committed" || record.state === "refused") {
-      // If another node has finished the attempt, intents of this node may have come after that. None of them is listed.
+      // If another node has already finished the attempt, the record lists no keys any more. But this node's claims may
+      // have arrived after that, so it cleans up all the keys again.
       const isLate = isOfAttempt(record, { name, begun: pending.begun }) && record.keys.length === 0;
       return yield* this.#answer(isLate ? { ...record, keys: pending.keys } : record);
     }
@@ -320,13 +390,17 @@ export class TwoPhaseCommit<Argument> {
 
   // ── Endings ──
 
-  /** The client need not wait for the intents to be resolved: a request that meets one asks the record. */
+  /**
+   * Returns the response of a decided transaction, and resolves its intents in the background. The client need not wait
+   * for that, because a request that finds an intent looks the outcome up in the record.
+   */
   *#answer(record: TransactionRecord): Task<Ending> {
     const { records, environment } = this.intents;
     const { name, isStreamed = false } = this.plan;
     this.#turn?.end(record.state === "refused" ? "refused" : "done");
     if (isStreamed && record.state === "committed" && record.keys.length > 0) {
-      // But a change is recorded when its intent is resolved, and a client that has its answer may disable the stream at once (I477).
+      // With a change stream, the client does wait for the intents. A change enters the stream only when its intent is
+      // resolved, and a client that has its response may disable the stream at once (I477).
       const { clock } = environment;
       yield* first(
         sleep(clock, Math.max(0, this.deadlineAtMs - clock.monotonicMs()), "the deadline"),
@@ -336,7 +410,11 @@ export class TwoPhaseCommit<Argument> {
     return ok(record.answer);
   }
 
-  /** The next attempt takes over the intents of the aborted one, and a request that meets them before may drop them. */
+  /**
+   * Decides whether another attempt follows an aborted one, and gives up if there is no time left. The aborted
+   * attempt's intents need no cleanup before a retry: the next attempt takes them over, and any request that finds one
+   * earlier may drop it.
+   */
   #again(aborted: TransactionRecord): Ending {
     const mayGoOn = this.intents.hasTimeUntil(this.deadlineAtMs) && this.#turn?.isReleased() !== true;
     return mayGoOn ? "again" : this.#giveUp(aborted, CONFLICT.failure);
@@ -347,7 +425,11 @@ export class TwoPhaseCommit<Argument> {
     return this.#fail(failure);
   }
 
-  /** Says that the owners which the failure names are not those of a key. */
+  /**
+   * Fails the transaction because its record could not be read or written. With an idempotency key, the record may have
+   * other owners than the transaction's keys. So a `quorum-not-met` message is prefixed, to say that the members which
+   * it names are the record's owners.
+   */
   #failAtRecord(failure: Failure): Outcome<never> {
     const isElsewhere = this.plan.isNamed === true && failure.code === "quorum-not-met";
     return this.#fail(isElsewhere ? { ...failure, detail: `${AT_RECORD}: ${failure.detail}` } : failure);
