@@ -1,7 +1,10 @@
 /**
- * For commands and members of 0.2.0, which know no cuts (cuts.ts).
- * Members take their snapshots at slightly different moments. Meanwhile each holds back the steps that tie several registers
- * together, so that the snapshots fit: commits, the finishing of records, new pages of streams, and changes of tables (I487, decision 14).
+ * The way to take a consistent backup when the backup command or a member runs release 0.2.0, which does not support
+ * consistent cuts (cuts.ts).
+ *
+ * Members take their snapshots at slightly different moments. Meanwhile, each member pauses the writes that tie several
+ * registers together, so that the snapshots are consistent with each other. These are the commits of transactions, the
+ * finishing of their records, new pages of streams, and changes to tables (I487, decision 14).
  */
 import { fail } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -15,12 +18,18 @@ const PAUSED = fail("overloaded", "a backup held the request back until its time
 }).failure;
 
 export class BackupPauses implements BackupPauseApi {
-  /** Cancels each pause's own end, by its name. Backups may overlap. */
+  /**
+   * The active pauses by name, each with the function that cancels its timeout. There can be several, because backups
+   * may overlap.
+   */
   readonly #pauses = new Map<string, () => void>();
-  /** What lets each held step go on, and how long its request may wait. */
+  /**
+   * The steps that wait for the pause to end: for each, the function that resumes it, and how long its request can
+   * wait.
+   */
   readonly #held = new Map<() => void, Patience | undefined>();
   #running = 0;
-  /** Those who wait for the running steps to end. */
+  /** The callbacks of `begin` calls that wait for the steps which are already running to end. */
   #beginning: (() => void)[] = [];
 
   constructor(
@@ -30,7 +39,10 @@ export class BackupPauses implements BackupPauseApi {
     scope.onStop(() => this.#giveUp());
   }
 
-  /** A stopped node begins no held step. Their requests are refused, and the backup learns from {@link end} that its pause is over. */
+  /**
+   * Abandons all pauses when the node stops. The waiting steps never run, and their requests are refused. The backup
+   * learns from {@link end} that its pause had already ended.
+   */
   #giveUp(): void {
     const held = [...this.#held.values()];
     this.#held.clear();

@@ -1,11 +1,13 @@
 /**
- * A consistent cut (Chandy and Lamport, 1985): snapshots of all members that one power cut could have left (I501, decision 14).
- * Any member leads three rounds:
+ * Takes a consistent cut (Chandy and Lamport, 1985): snapshots of all members that together show a state which a
+ * simultaneous power failure could have left (I501, decision 14). Any member can lead its three rounds:
  *
- * 1. `prepare`: each member begins to note from whom it hears.
- * 2. `take`: each takes its snapshot, unless a marker has made it do so. From then on it sends a marker ahead on every
- *    connection, so nothing from after its snapshot gets into another. Messages on their way count as lost.
- * 3. `end`: each tells from whom it has heard. Only a process that answers all three rounds is sure to have sent markers.
+ * 1. `prepare`: each member starts to record from which members it receives messages.
+ * 2. `take`: each member takes its snapshot, unless a *marker* from another member has already made it do so. From then
+ *    on it sends a marker before any other message on every connection, so nothing that happened after its snapshot
+ *    gets into another's. Messages in transit count as lost.
+ * 3. `end`: each member reports from whom it received messages before its snapshot. Only a process that responded in
+ *    all three rounds is certain to have sent markers.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -28,7 +30,7 @@ export interface CutsOptions {
 
 interface OpenCut {
   readonly heard: Set<number>;
-  /** The members that this node knew at its snapshot; undefined before it. */
+  /** The members that this node knew when it took its snapshot. Undefined until it has taken it. */
   members: readonly string[] | undefined;
   readonly cancelExpiry: () => void;
 }
@@ -37,9 +39,15 @@ const DONE: CutReply = { kind: "cut-reply", heard: [], members: [] };
 const REFUSED: Message = { kind: "failed", failure: fail("overloaded", "this member is not in that cut").failure };
 
 export class Cuts implements CutApi {
-  /** Must fix the contents of the snapshot before it returns: at least what is durable, and nothing that is written later. */
+  /**
+   * Called to take this node's snapshot. It must determine the snapshot's contents before it returns: at least
+   * everything that is durable, and nothing that is written later.
+   */
   onSnapshot = (_id: number): void => {};
-  /** See `NetworkHandler.markers`. */
+  /**
+   * The messages that the network must send on each connection before any other, one for each open cut whose snapshot
+   * this node has taken. See `NetworkHandler.markers`.
+   */
   markers: readonly Cut[] | undefined;
   readonly #options: CutsOptions;
   readonly #scope: Scope;
@@ -66,7 +74,8 @@ export class Cuts implements CutApi {
     const ended = yield* this.#round(id, "end", taken.keys());
     if (ended.size === 0) return fail("overloaded", "too many backups are beginning; try again");
 
-    // A message from a member that sent no markers may be from after that member's snapshot.
+    // The cut is consistent only if everyone who was heard took part in all rounds. Any other process sent no markers,
+    // so its messages may carry data from after a snapshot.
     const members = [...ended.keys()];
     const replies = [...ended.values()];
     const marking = new Set(members.map((name) => instances.get(name)));
@@ -75,7 +84,10 @@ export class Cuts implements CutApi {
     return ok({ id, members, missing, consistent });
   }
 
-  /** Called before any other message of a member is handled. */
+  /**
+   * Records, for each cut whose snapshot is still to be taken, that this member has sent a message. It must be called
+   * before any message other than `cut` is handled.
+   */
   hear(instance: number): void {
     if (this.#open.size === 0) return;
     for (const { heard, members } of this.#open.values()) if (members === undefined) heard.add(instance);
@@ -110,7 +122,7 @@ export class Cuts implements CutApi {
     this.markers = markers?.length === 0 ? undefined : markers;
   }
 
-  /** Gives the replies of the members that have done the step in time. */
+  /** Sends one round of a cut to the named members, and returns the responses of those that completed it in time. */
   *#round(id: number, step: Cut["step"], names: Iterable<string>): Task<ReadonlyMap<string, CutReply>> {
     const { environment, peers } = this.#options;
     const message: Cut = { kind: "cut", cutId: id, step };

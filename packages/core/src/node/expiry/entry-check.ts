@@ -1,4 +1,4 @@
-/** Compares a record with the order, and has the order mended only if they differ (I573). */
+/** Compares a record with its entries in the sorted index, and repairs the index only if they differ (I573). */
 import { BucketNames, keyIdOfBytes, type KeyId } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { IDLE, run, Signal, wait, type Task } from "../../base/task.js";
@@ -21,11 +21,17 @@ export interface EntryCheckOptions {
   readonly deleted: DeletedBuckets;
   readonly order: OwnOrder;
   readonly entries: EntryWriter;
-  /** Entries that are counted have changed. */
+  /**
+   * Called when a repair has changed entries from which expired keys and conflicts are counted, so that they must be
+   * counted again.
+   */
   readonly onMended: () => void;
 }
 
-/** A search waits for further keys, and the longer the more entries the last one has passed. */
+/**
+ * Limits for the search for stale entries. Before a search, the job waits `delayMs` to collect more keys, and
+ * `msForEntry` longer for each entry that the previous search scanned. One search covers at most `keysMax` keys.
+ */
 const SEARCH = { delayMs: 1_000, msForEntry: 0.05, keysMax: 65_536 };
 
 export class EntryCheck {
@@ -33,11 +39,14 @@ export class EntryCheck {
   readonly #names: BucketNames;
   readonly #scope: Scope;
   readonly #pacing: Pacing;
-  /** The hashes for the next search. */
+  /** The hashes of the keys whose stale entries the next search looks for. */
   #sought = new Set<bigint>();
   readonly #hasSought = new Signal();
 
-  /** Works from now on, because a write may replace a damaged record before the node has started. */
+  /**
+   * Starts the background task right away, because a write may replace a damaged record even before the node has
+   * started.
+   */
   constructor(options: EntryCheckOptions, scope: Scope) {
     this.#options = options;
     this.#scope = scope;
@@ -46,23 +55,29 @@ export class EntryCheck {
     scope.start(this.#runSearches());
   }
 
-  /** Soon removes the counted entries of a damaged record that was replaced. Their times are unknown, so only a walk finds them. */
+  /**
+   * Schedules the removal of the expiry and conflict entries of a damaged record that was replaced. Those entries are
+   * sorted by times that can no longer be read from the record, so only a scan of all such entries finds them.
+   */
   search({ hash }: KeyId): void {
     if (this.#sought.size < SEARCH.keysMax) this.#sought.add(hash);
     this.#hasSought.wake();
   }
 
-  /** {@link removeIfStale} for callers that are no tasks. */
+  /** Runs {@link removeIfStale} in the background, for callers that are not generator tasks. */
   suspect(key: KeyId, entry: Uint8Array, done: () => void = () => {}): void {
     this.#scope.start(this.removeIfStale(key, entry), done);
   }
 
-  /** Removes an entry that the key's record does not have. Such entries stay behind when a damaged record is replaced. */
+  /**
+   * Removes an entry from the sorted index if the key's record should not have it. Such entries stay behind when a
+   * damaged record is replaced.
+   */
   *removeIfStale(key: KeyId, entry: Uint8Array): Task {
     yield* this.#check(key, entry);
   }
 
-  /** Adds the entries that the key's record lacks, and gives whether there were any. */
+  /** Adds the entries that the sorted index lacks for the key's record, and returns whether there were any. */
   complete(key: KeyId): Task<boolean> {
     return this.#check(key, undefined);
   }
@@ -87,7 +102,8 @@ export class EntryCheck {
         pauseMs += SEARCH.msForEntry;
         if (sought.has(key.hash)) yield* this.removeIfStale(key, entry);
       }
-    // Entries that the old and the new record share were counted twice.
+    // Always count again, because entries that the damaged record and its replacement have in common were counted
+    // twice.
     onMended();
     yield* this.#pacing.rest(Math.round(pauseMs), "further keys to search for");
   }
@@ -97,7 +113,8 @@ export class EntryCheck {
     const wrong = yield* wait<Uint8Array[]>((done) =>
       replica.hold(key, (held, release) => {
         const { base } = order;
-        // No scope owns the comparison, so it always ends and releases the record, also after a stop.
+        // Run the comparison outside any scope, so that it completes and releases the record even if the node is
+        // stopped.
         run(this.#wrongEntries(key, held, suspect), (found) => {
           release();
           done(order.base === base ? found : []);
@@ -110,7 +127,10 @@ export class EntryCheck {
     return true;
   }
 
-  /** The suspect, if only the order has it. Without a suspect: the record's entries that the order lacks. */
+  /**
+   * Finds the entries on which the sorted index and the key's record disagree. With a `suspect`, the result is that
+   * entry if the index has it but should not. Without one, it is the entries that the index lacks.
+   */
   *#wrongEntries(key: KeyId, held: Held, suspect: Uint8Array | undefined): Task<Uint8Array[]> {
     const { storage, deleted, order, entries } = this.#options;
     const record = recordOf(held);

@@ -1,4 +1,7 @@
-/** Counts what the store's index does not tell: expired keys and conflicts. It sums the entries that its cursor has passed (I568). */
+/**
+ * Counts expired keys and conflicts, which the store's own key index does not know. It adds up their entries in the
+ * sorted index as their times pass, without reading any record (I568).
+ */
 import { BucketNames } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { sleep, type Task } from "../../base/task.js";
@@ -11,7 +14,7 @@ import { ExpiryCursor, type CursorParts } from "./expiry-cursor.js";
 
 export interface EntryCountOptions extends CursorParts {
   readonly stats: PartitionStats;
-  /** Gets each register when its value expires. */
+  /** Called with a register's ID when its value expires. */
   readonly onExpired: (id: Uint8Array) => void;
 }
 
@@ -21,7 +24,10 @@ export class EntryCount {
   readonly #options: EntryCountOptions;
   readonly #names: BucketNames;
   readonly #scope: Scope;
-  /** Owns the cursor of the last count. Its numbers are kept up to date and shown until the next one has caught up. */
+  /**
+   * The scope of the last completed count. That count is kept up to date and reported until a new one has caught up
+   * with the present.
+   */
   #shown: Scope | undefined;
   #isCounting = false;
   #isInDoubt = false;
@@ -36,7 +42,10 @@ export class EntryCount {
     this.#scope.start(this.#run());
   }
 
-  /** Entries have changed without a write, or the time has gone back. */
+  /**
+   * Schedules a new count from scratch. Call it when entries have changed without a write, or when the clock has gone
+   * back.
+   */
   recount(): void {
     this.#isInDoubt = true;
   }
@@ -59,7 +68,8 @@ export class EntryCount {
       afterMs: -1,
       onPassed: (entry) => {
         this.#add(partitions, entry, 1);
-        // What has expired before the count is left to the reaper: after a start, the other owners may not be known yet.
+        // Report only registers that expire after the count has caught up. Earlier ones are left to the garbage
+        // collector, because just after a restart the other owners may not be known yet.
         if (this.#shown === scope && dueIn(entry).lane === lanes.register) onExpired(idInDue(entry));
       },
       onChange: (entry, isAdded) => this.#add(partitions, entry, isAdded ? 1 : -1),
@@ -85,7 +95,7 @@ export class EntryCount {
     partitions.set(partition, counts);
     if ((bits & traits.dead) !== 0) counts.add(bucket, "dead", by);
     if ((bits & traits.stale) !== 0) counts.add(bucket, "stale", by);
-    // An expiry can only end these.
+    // An entry in `open` starts these conditions, and an expiry can only end them, so an expiry's entry is subtracted.
     for (const trait of ["conflict", "disputed", "hidden"] as const)
       if ((bits & traits[trait]) !== 0) counts.add(bucket, trait, open === undefined ? -by : by);
   }

@@ -1,6 +1,7 @@
 /**
- * Passes each entry of a span once, when its value expires; entries of `open` at once. It keeps a time and a position, and
- * reads nothing until the next expiry (I569).
+ * Follows the expiry entries in a span of the sorted index, and reports each one once, when its time has come. Entries
+ * of the space `open` (conflicts, intents and outboxes) have no time, and are reported at once. The cursor keeps only a
+ * time and a position, and reads nothing until the next expiry is due (I569).
  */
 import { compareBytes } from "../../base/bytes.js";
 import { IDLE, Signal, waitFor, type Task } from "../../base/task.js";
@@ -20,29 +21,41 @@ export interface CursorParts {
 
 export interface CursorTask {
   readonly span: Span;
-  /** Entries up to this time count as passed; -1 for none. */
+  /** Entries that are due up to this time count as already reported. With -1, all entries are reported. */
   readonly afterMs: number;
   readonly onPassed: (entry: Uint8Array) => void;
-  /** A write adds or removes an entry behind the cursor. */
+  /** Called when a write adds or removes an entry that the cursor has already passed. */
   readonly onChange?: (entry: Uint8Array, isAdded: boolean) => void;
-  /** The cursor has reached the present. */
+  /** Called each time the cursor has reported all entries that are due by now. */
   readonly onCaughtUp?: () => void;
 }
 
-/** The cluster's time may leap, so the cursor compares it with the next expiry instead of setting a timer for that. */
+/**
+ * How often the cursor compares the clock with the next expiry. It polls instead of setting a timer, because the
+ * cluster's time may jump.
+ */
 const LOOK_MS = 250;
-/** A pass seeks in each lane of its span. With many buckets, passes become rarer instead of taking all the time. */
+/**
+ * The pause after a pass, for each seek that it needed. A pass seeks once in each section (*lane*) of each bucket, so
+ * with many buckets, passes become rarer instead of using all the CPU.
+ */
 const PAUSE_FOR_SEEK_MS = 2;
 
 export class ExpiryCursor {
   readonly #pacing: Pacing;
-  /** Passed are all entries up to `#doneMs`, and those up to `#untilMs` that lie before `#cut`. */
+  /**
+   * The cursor has reported all entries that are due up to `#doneMs`. The running pass covers those due up to
+   * `#untilMs`, and has reported the ones that sort before `#cut`.
+   */
   #doneMs: number;
   #untilMs: number;
   #cut: Uint8Array;
-  /** No entry behind `#untilMs` is earlier. */
+  /** A lower bound of the time of the next entry that is due after `#untilMs`. */
   #nextMs = Infinity;
-  /** The entries that writes have changed during the running read, which may or may not show that. Undefined: removed. */
+  /**
+   * The entries that writes have added or removed during the running read of the index, which may or may not reflect
+   * those writes. The value is undefined for a removed entry.
+   */
   #changed: Map<string, Uint8Array | undefined> | undefined;
   readonly #hasExpiry = new Signal();
 
@@ -100,7 +113,10 @@ export class ExpiryCursor {
     while (clock.wallMs() < this.#nextMs) yield* this.#pacing.rest(LOOK_MS, IDLE);
   }
 
-  /** Passes the entries from `#cut` on that have expired by `#untilMs`. Gives the number of seeks, or undefined if a read failed. */
+  /**
+   * Reports the entries from the position `#cut` on that are due by `#untilMs`. Returns the number of seeks that it
+   * needed, or undefined if the index could not be read.
+   */
   *#pass(): Task<number | undefined> {
     const { order } = this.parts;
     const { span } = this.task;

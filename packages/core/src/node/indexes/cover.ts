@@ -1,6 +1,7 @@
 /**
- * Asks members for their candidates until each partition is covered by a read quorum (I417). It begins with as few
- * members as can do that, and asks all others if that is not enough, or if one of them falls behind.
+ * Asks members for the possible matches of an index query, until a read quorum has responded for every partition
+ * (I417). It starts with as few members as can achieve that, and asks all others if that is not enough, or if one of
+ * them is slow.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { isRegister } from "../../base/key-id.js";
@@ -29,15 +30,18 @@ export const NOT_BUILT = fail(
   { retryAfterMs: limits.sortingRetryMs },
 );
 
-/** By member. */
+/** The members' responses to an index query, keyed by member name. */
 export type Answers = ReadonlyMap<string, CandidatesSaid>;
 
 export class Cover {
   readonly #answers = new Map<string, CandidatesSaid>();
   readonly #asked = new Set<string>();
-  /** Each ends the wait for one member. */
+  /** One function for each request that was sent, which cancels the wait for its response. */
   readonly #cancels: (() => void)[] = [];
-  /** For each partition, how many more members must cover it. Those that the query does not need are holes. */
+  /**
+   * For each partition, how many more of its owners must respond. The array has holes at the partitions that the query
+   * does not need.
+   */
   readonly #missing: number[] = [];
   readonly #readers: (readonly string[])[] = [];
   #only: number | undefined;
@@ -46,7 +50,7 @@ export class Cover {
   #timer: Deadline | undefined;
   #done: Reply<Answers> | undefined;
 
-  /** `waits`: whether members that are still building the index are asked again. */
+  /** `waits` returns whether a member that is still building the index should be asked again. */
   constructor(
     readonly parts: CoverParts,
     readonly read: PageRead,
@@ -57,7 +61,10 @@ export class Cover {
     this.#done = done;
   }
 
-  /** `only`: the partition that has all items of the query, if there is one. */
+  /**
+   * Sends the first requests. If all items of the query are in one partition, `only` names it, and only its owners are
+   * asked.
+   */
   start(only?: number): void {
     const { environment, placements, deadlines } = this.parts;
     const { read } = this;
@@ -119,7 +126,8 @@ export class Cover {
     this.#isBuilding ||= isBuilding;
     if (reply.kind === "candidates-said" && !isBuilding) {
       this.#answers.set(member, reply);
-      // While a partition moves, an old and a new owner may both cover it, and yet have missed the same write.
+      // Count only the owners that serve reads. While a partition moves, an old and a new owner may both have it, and
+      // yet both have missed the same write.
       this.#readers.forEach((readers, partition) => {
         if (readers.includes(member))
           this.#missing[partition] = (this.#missing[partition] as number) - covers(reply, partition);
@@ -127,7 +135,7 @@ export class Cover {
     }
     if (this.#missing.every((missing) => missing <= 0)) return this.#end(ok(this.#answers));
     if (this.#waiting === 1 || isBuilding) this.#askRest();
-    // It has waited before it answered.
+    // Ask again without a pause. The member has already waited for its build before it responded.
     if (isBuilding && this.waits()) this.#askAll([member]);
     if (--this.#waiting === 0) this.#giveUp();
   }

@@ -1,6 +1,7 @@
 /**
- * Removes entries that their records don't have (I576). They stay behind when a damaged record is replaced, since its
- * index keys can't be read. Checking the entries that queries get finds first those that cost the most.
+ * Removes stale entries from secondary indexes (I576). Such entries stay behind when a damaged record is replaced,
+ * because its old index keys cannot be read. The audit checks entries that queries have just returned, so it first
+ * finds those that waste the most work.
  */
 import { idPrefixOf } from "../../base/key-id.js";
 import { sleep, type Task } from "../../base/task.js";
@@ -19,7 +20,10 @@ export interface EntryAuditParts {
   readonly entryCheck: Pick<EntryCheck, "removeIfStale">;
 }
 
-/** So audits read at most 50 records a second, and none at a start. */
+/**
+ * The pause between two audits, and that before each entry. They limit audits to 50 record reads a second, and none
+ * runs right after the node has started.
+ */
 const PAUSE_MS = { least: 1_000, eachEntry: 20 };
 
 export class EntryAudit {

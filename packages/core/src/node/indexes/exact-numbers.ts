@@ -1,4 +1,8 @@
-/** An index sorts numbers as doubles, so neighboring IDs of 19 digits share a place. A search for such a number compares all digits (I1240). */
+/**
+ * Exact comparison of large numbers in finds. An index sorts numbers as doubles, so two 19-digit IDs that are close
+ * together have the same position in it. A query for such a number therefore compares all digits when it verifies a
+ * match (I1240).
+ */
 import type { TextCodec } from "../../base/bytes.js";
 import { isLost } from "../../base/json-text.js";
 import { compareDecimals, JsonNumber, type Decimal } from "../../merging/values/decimal.js";
@@ -10,12 +14,15 @@ import { valuesAt } from "../order/document-indexes.js";
 
 export interface ExactBound {
   readonly kind: "equal" | "start" | "end";
-  /** Of the path to which it applies. */
+  /** The field names of the index path to which this bound applies. */
   readonly names: readonly string[];
   readonly number: Decimal;
 }
 
-/** The numbers of a valid query that a double does not tell from their neighbors. Most queries have none. */
+/**
+ * Returns those numbers in a valid query that a double cannot distinguish from their neighbors, and that must be
+ * compared digit by digit. Most queries have none.
+ */
 export function exactBoundsOf({ equal = [], start, end, digits }: FindQuery, index: IndexSetting): ExactBound[] {
   const parsed = digits === undefined ? undefined : parseJson(digits);
   const written = parsed?.ok === true && isJsonList(parsed.value) ? parsed.value.flat() : [];
@@ -29,7 +36,10 @@ export function exactBoundsOf({ equal = [], start, end, digits }: FindQuery, ind
   });
 }
 
-/** `onRounded` hears of each stored number that is not a double, but rounds to one of the bounds. */
+/**
+ * Whether a document meets all `bounds` when its numbers are compared exactly. `onRounded` is called for each stored
+ * number that a double cannot represent, and that rounds to the same double as a bound.
+ */
 export function meetsExactly(
   bounds: readonly ExactBound[],
   { value }: IndexedValue,
@@ -49,7 +59,10 @@ export function meetsExactly(
   return bounds.every((bound) => numbersAt(bound).some((stored) => meets(bound, stored)));
 }
 
-/** Another spelling of a double, such as 0.10000000000000001, means that double. */
+/**
+ * Returns the number as a plain double if it is only another way to write that double, such as 0.10000000000000001.
+ * Otherwise it keeps all digits.
+ */
 function meaningOf(number: Decimal): Decimal {
   return typeof number === "number" || isLost(number.text) ? number : Number(number.text);
 }

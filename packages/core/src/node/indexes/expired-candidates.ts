@@ -1,6 +1,7 @@
 /**
- * Leaves expired documents out of a member's candidates, and has them unlisted, which removes their entries (I1009).
- * Otherwise each find would read them from a quorum until they are reaped, and reaping waits for every owner.
+ * Filters expired documents out of a member's response to an index query, and has their index entries removed (I1009).
+ * Otherwise every find would read them from a quorum until they are garbage-collected, which has to wait for every
+ * owner.
  */
 import { idPrefixOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -21,10 +22,16 @@ export interface ExpiredCandidatesParts {
 }
 
 const READS_AT_ONCE = 16;
-/** For one answer. With the bytes of a page, it bounds the time for which the asking member waits. */
+/**
+ * The most records that are checked for expiry for one response. Together with a limit on bytes, it bounds how long the
+ * requesting member waits.
+ */
 const READS_MAX = 1_024;
 
-/** Only the first candidate is read, unless it has expired. So a page without expired documents costs one more read. */
+/**
+ * Returns the response `said` without its expired documents. Only the first match is checked at first, and the others
+ * only if that one has expired. So a page without expired documents costs just one extra read.
+ */
 export function* withoutExpired(
   { environment, placements, replica }: ExpiredCandidatesParts,
   expired: Pick<ExpiredValues, "unlistIfExpired">,
@@ -49,7 +56,8 @@ export function* withoutExpired(
     areExpired.push(...(yield* all(next.map(hasExpired))));
   }
   const more = said.more || areExpired.length < positions.length;
-  // The asking member continues behind the last position, so that one stays if more follow.
+  // If more matches follow, keep the last position even if it has expired, because the requesting member continues
+  // after it.
   if (more) areExpired[areExpired.length - 1] = false;
   return { ...said, positions: positions.filter((_, at) => areExpired[at] === false), more };
 }

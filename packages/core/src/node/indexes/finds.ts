@@ -1,4 +1,7 @@
-/** Searches by the indexes in a bucket's settings: checks a query against its index, and turns its JSON values into a span (I1000). */
+/**
+ * Serves `find`, the query of an index in a bucket's settings. It validates the query against the index, and turns its
+ * JSON values into a span of index positions (I1000).
+ */
 import { abridged, fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyKind } from "../../base/key-id.js";
 import { keyProblem } from "../../base/names.js";
@@ -49,7 +52,8 @@ export class Finds {
     takePage(this.parts, { bucket, limit, bytesMax, r }, options, answer, {
       plan: (kind) => {
         const planned = this.#plan(asked, kind);
-        // This member may have missed a change of the indexes, so it hears a majority before it refuses (I520).
+        // This member may have missed a change to the bucket's indexes. `unconfirmed` makes it catch up with a majority
+        // before the request is refused (I520).
         if (!planned.ok) return unconfirmed(planned);
         return ok((search = planned.value));
       },
@@ -57,7 +61,10 @@ export class Finds {
     });
   }
 
-  /** The index as the search checks its candidates: a document with other digits has no place in it. */
+  /**
+   * Returns the index definition with which this query verifies its matches. If the query has numbers that need an
+   * exact comparison, the definition gives no index keys for a document that fails it, so that document is left out.
+   */
   #checkOf(read: PageRead, { index: { definition }, exact }: Search, { digits }: FindQuery): IndexDefinition {
     if (exact.length === 0) return definition;
     const onRounded = ({ text }: { readonly text: string }): void => {
@@ -83,14 +90,16 @@ export class Finds {
     if (other !== undefined) return fail("bad-parameter", other);
     const problem = mismatchOf(asked, index);
     if (problem !== undefined) return fail("bad-parameter", `the index ${index.name} ${problem}`);
-    // `IndexQuery.key` only chooses the owners, which also have the items of other keys.
+    // The key must also be the first part of the index key. `IndexQuery.key` only selects the owners, and those store
+    // the items of other keys too.
     const equal = [...(key === undefined ? [] : [key]), ...(asked.equal ?? []).map(partOfValue)];
     const bounds = boundsOfFilter(asked);
     const exact = exactBoundsOf(asked, index);
-    // A number that is less than the end may round to the same double, so the span includes that place.
+    // A number below the exclusive `end` may round to the same double as `end`. So extend the span to include that
+    // double, and leave the rest to the exact comparison.
     if (exact.some((bound) => bound.kind === "end")) bounds.end += "+";
     const query = { bucket, index: peerIdOf(index.definition), key, equal, ...bounds, reverse, limit };
-    // The name has the paths and not the index's id, so that a cursor outlives a change of the merge rules.
+    // Tie cursors to the index's paths rather than its ID, so that a cursor stays valid when the merge rules change.
     const list = ["find", bucket, index.paths, equal, asked.prefix ?? null, reverse] as const;
     const plan = this.indexes.plan(query, kind);
     const span = cursor === undefined ? plan.span : restAt(plan.span, plan.head, bareCursor(list, cursor) ?? "");
@@ -100,7 +109,10 @@ export class Finds {
   }
 }
 
-/** Why the index cannot answer the query. The result continues a sentence that begins with the index. */
+/**
+ * Says why the query does not fit the index, or returns undefined if it does. The caller puts "the index NAME" before
+ * the text.
+ */
 function mismatchOf({ key, equal = [], prefix, start, end }: FindQuery, index: ConfiguredIndex): string | undefined {
   const { paths, local = false } = index;
   if (local && key === undefined) return "is local, so a search needs the key whose items it lists";

@@ -1,4 +1,7 @@
-/** Queries of indexes, from any node. The members' entries are only candidates: each item is read, and its index key checked (I415). */
+/**
+ * Coordinates queries of secondary indexes, on any node. The entries in the members' indexes are only *candidates*,
+ * because they may be stale. So each item is read, and returned only if it really has that index key (I415).
+ */
 import { equalBytes } from "../../base/bytes.js";
 import { fail, ok } from "../../base/failure.js";
 import { hashOfId, idOf, idPrefixOf, kindOfId, namesOf, type KeyId, type KeyKind } from "../../base/key-id.js";
@@ -44,21 +47,24 @@ export interface IndexesParts
   extends Omit<CoverParts, "membership">, Omit<PageIntakeParts, "membership">, Omit<WalkParts, "membership"> {
   readonly membership: CoverParts["membership"] & WalkParts["membership"];
   readonly indexesOf: IndexesOf;
-  /** Whether every member knows the message *items*. */
+  /** Whether every member understands the message `items`, which reads several items in one batch. */
   readonly mayNameItems: () => boolean;
 }
 
 interface Candidate {
   readonly position: Uint8Array;
   readonly id: Uint8Array;
-  /** The item, if it was read together with others and has this index key. */
+  /** The item, if a batched read has already fetched it, and confirmed that it has this index key. */
   item: Item | undefined;
 }
 
 const NO_PAGE = ok({ items: [], cursor: null });
-/** Most of the own candidates may be the work of other members, so a page looks at no more than these. */
+/**
+ * The most candidates that one page examines in a query of this node's own index (`IndexQuery.own`). Most of them may
+ * be in partitions that other members handle.
+ */
 const OWN_CANDIDATES = 512;
-/** So many of the longest ids fit into one message. */
+/** The most items in one batched read. This many IDs fit into one message, even at their maximum length. */
 const TOGETHER_MAX = 256;
 
 export class Indexes implements IndexReads {
@@ -72,7 +78,7 @@ export class Indexes implements IndexReads {
     this.#take(query, options, reply, (read, definition) => this.fill(read, query, definition));
   }
 
-  /** Where the query's items are in the index of a bucket of this kind. */
+  /** Computes the span of index positions that the query covers, in a bucket with keys of this `kind`. */
   plan(query: IndexQuery, kind: KeyKind): PagePlan {
     const { primitives } = this.parts.environment;
     const { text } = primitives;
@@ -87,7 +93,10 @@ export class Indexes implements IndexReads {
     };
   }
 
-  /** Fills and answers a page that was begun with the query's {@link plan}. */
+  /**
+   * Fills a page with the query's items, and sends it to the client. The page must have been created from the query's
+   * {@link plan}.
+   */
   fill(read: PageRead, query: IndexQuery, definition: IndexDefinition): void {
     this.#round(read, query, this.#sourceOf(read, query, definition), 0);
   }
@@ -170,7 +179,8 @@ export class Indexes implements IndexReads {
     if (read.answerIfDone()) return;
     const { span } = read;
     const { key, own, segment } = query;
-    // Further rounds are needed where candidates are out of date, and there may be many of those.
+    // Double the limit with each round. A further round is needed only if candidates were stale, and there may be many
+    // more of those.
     const limit = Math.min(limits.listLimitMax, read.wanted * (segment?.total ?? 1) * 2 ** number);
     const next = (): void => {
       if (!read.answerIfDone(own !== undefined))
@@ -189,14 +199,18 @@ export class Indexes implements IndexReads {
       return this.parts.own.handle(askOf(query, span, OWN_CANDIDATES), (said) =>
         take(ok(new Map([[this.parts.environment.self, said]]))),
       );
-    // Members answer for a deleted index as for one that they are still building.
+    // Members respond for a deleted index as they do for one that they are still building. So stop waiting for them
+    // once the index is no longer defined.
     const waits = (): boolean => this.#definitionOf(query) !== undefined;
     new Cover(this.parts, read, askOf(query, span, limit), waits, take).start(
       key === undefined ? undefined : this.#keyOf(read, key).partition,
     );
   }
 
-  /** The source for one round's candidates, which reads those that the page needs next with one message to each member. */
+  /**
+   * Wraps `source` for one round, so that the candidates which the page needs next are read in a batch, with one
+   * message to each member, rather than one by one.
+   */
   #together(read: PageRead, source: Source<Candidate>, answers: Answers): Source<Candidate> {
     const { placements, mayNameItems } = this.parts;
     if (!mayNameItems()) return source;
@@ -214,7 +228,8 @@ export class Indexes implements IndexReads {
         let at = from;
         for (; at < candidates.length && asked.length < Math.min(wanted, TOGETHER_MAX); at++)
           if (source.known(candidates[at] as Candidate) === undefined) asked.push(candidates[at] as Candidate);
-        // An owner that has missed writes may name many candidates in a row, and each would be read twice (I1106).
+        // Skip the batch unless a quorum returned its first candidate. An owner that has missed writes may return a
+        // long run of stale candidates, and each would be read twice: in the batch, and then individually (I1106).
         if (asked.length < 2 || !isNamedByQuorum(asked[0] as Candidate)) return done();
         tried = at;
         const ids = asked.map(({ id }) => id);
@@ -230,7 +245,10 @@ export class Indexes implements IndexReads {
     };
   }
 
-  /** Up to the first cut: behind it, a member has not named all its candidates. */
+  /**
+   * Merges the members' candidates into one sorted list without duplicates. If some responses were truncated, the list
+   * ends at `cut`, the earliest of their ends, because beyond it that member's candidates are unknown.
+   */
   #merge(span: Span, answers: readonly CandidatesSaid[]): { positions: Uint8Array[]; cut: Uint8Array | undefined } {
     const lasts = answers.map(({ positions, more }) => (more ? positions.at(-1) : undefined));
     const cut = firstCut(
@@ -264,7 +282,8 @@ export class Indexes implements IndexReads {
       idOf: ({ id }) => id,
       known: ({ id }) => (isUnder(id, read.order.prefix) && isInSegment(id) && !isSkipped(id) ? undefined : null),
       confirms: ({ position }, item) => {
-        // A new merge rule has replaced the index. The item carries that rule, so its reader would merge it to another value (I1012).
+        // The item has siblings, and a change of the merge rules has replaced the index during the query. The client
+        // would merge them by the new rules, perhaps to a value that does not match, so the page fails (I1012).
         if (item.value === undefined && this.#definitionOf(query) === undefined) {
           read.answer(NOT_BUILT);
           return false;

@@ -1,4 +1,7 @@
-/** Names candidates from this node's indexes of its own records, which are a part of its order on disk (decision 72). */
+/**
+ * Serves index queries from this node's secondary indexes, which cover its own records and are part of its sorted index
+ * (decision 72). The results are only possible matches, which the coordinator verifies.
+ */
 import { partitionOf } from "../../base/key-id.js";
 import { run } from "../../base/task.js";
 import { BITS_PER_LEVEL } from "../../merkle/prefix.js";
@@ -31,7 +34,10 @@ export interface OwnIndexesOptions extends EntryAuditParts, Omit<ExpiredCandidat
   readonly trees: Pick<TreeKeeper, "forest">;
 }
 
-/** The level of the hash tree whose nodes are the groups. */
+/**
+ * The level of the Merkle tree at which each node covers one *group*: the keys whose hashes have the same first 16
+ * bits, such as all items of one key.
+ */
 const GROUP_LEVEL = 4;
 const ANSWER_BYTES_MAX = 1024 * 1024;
 const NOT_BUILT: CandidatesSaid = { kind: "candidates-said", covered: new Uint8Array(), positions: [], more: false };
@@ -48,7 +54,10 @@ export class OwnIndexes implements OwnIndexEntries {
     this.#audit = new EntryAudit(options);
   }
 
-  /** If the index is not built yet, or not known here, the answer waits for that briefly. */
+  /**
+   * Responds with this node's possible matches for an index query. If the index is not built yet, or is unknown here,
+   * it waits briefly and tries once more.
+   */
   handle(ask: AskCandidates, answer: (said: CandidatesSaid) => void): void {
     if (ask.group !== undefined) return this.#witness(ask, ask.group, answer);
     this.#liveCandidates(ask, (said) => {
@@ -91,7 +100,8 @@ export class OwnIndexes implements OwnIndexEntries {
     this.#candidates(ask, (said) => {
       if (covers(said, partition) === 0 || !votingRights.mayPromise(partition)) return answer(said);
       const sum = this.#sumOf(partition, group) === before ? before : undefined;
-      // An entry goes before the vote that removes it is flushed, and a power cut or a full disk would bring it back.
+      // Flush before vouching for the result. An index entry disappears before the vote that removes it is fsynced, and
+      // a power failure or a full disk would bring it back.
       storage.apply({}, (error) => {
         const stands =
           error === undefined &&
@@ -102,7 +112,10 @@ export class OwnIndexes implements OwnIndexEntries {
     });
   }
 
-  /** In a small tree, that of the leaf which contains the group. */
+  /**
+   * The Merkle tree's hash of a group: the keys whose hashes begin with these 16 bits. If the tree is not that deep, it
+   * is the hash of the leaf that contains the group. Undefined if the partition has no tree yet.
+   */
   #sumOf(partition: number, group: number): bigint | undefined {
     const { forest } = this.#options.trees;
     if (!forest.has(partition)) return undefined;
@@ -116,7 +129,8 @@ export class OwnIndexes implements OwnIndexEntries {
   #liveCandidates(ask: AskCandidates, done: (said: CandidatesSaid) => void): void {
     const { configuredIndexes } = this.#options;
     const { expired } = this;
-    // A table's items have no expiry in their records: DynamoDB's API deletes them.
+    // Tables of the DynamoDB API need no check for expiry. Their records have no expiry time, because that API deletes
+    // expired items itself.
     if (configuredIndexes.named(ask.bucket).length === 0) return this.#candidates(ask, done);
     expired.check((isListed) => {
       if (!isListed) return done(NOT_BUILT);
@@ -130,7 +144,8 @@ export class OwnIndexes implements OwnIndexEntries {
     if (build === undefined) return done(NOT_BUILT);
     const { head } = build;
     const span = { from: concat(head, ask.from), to: concat(head, ask.to), reverse: ask.reverse };
-    // A partition may arrive or leave while the disk is read.
+    // This node may gain or lose a partition during the read. So it reports only those as covered that it has both
+    // before and after.
     const before = this.#covered(build);
     order.read(build, span, ask.limit + 1, (found) => {
       if (found === undefined) return done(NOT_BUILT);

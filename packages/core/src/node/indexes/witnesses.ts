@@ -1,7 +1,10 @@
 /**
- * Asks the owners of one key for candidates among which no item is missing (I575). Any majority would not do: one member
- * may have missed an item, while at the other a write that is never chosen has taken its entry away. So the members of
- * the majority must have the same records of the key, or else all owners must answer.
+ * Asks the owners of one key for the possible matches of a strongly consistent query of a local index, such that no
+ * item can be missing (I575).
+ *
+ * An arbitrary majority would not be enough. One of its members may have missed an item, while on the other, a write
+ * that is never chosen has removed the item's index entry. So either the members of the majority have identical records
+ * for the key, or all owners must respond.
  */
 import { majorityOf } from "../../consensus/majorities.js";
 import { partitionOfGroup } from "../../ordering/item-positions.js";
@@ -11,10 +14,16 @@ import type { PageRead } from "../ranges/page-read.js";
 import type { NoReply } from "../rpc/calls.js";
 import type { CoverParts } from "./cover.js";
 
-/** While an owner is down, a write that has reached only one of the others makes them differ for a moment. */
+/**
+ * How often the owners are asked before giving up. While one owner is down, a write that has reached only one of the
+ * other two makes them differ for a moment.
+ */
 const ATTEMPTS = 4;
 
-/** Gives undefined if the owners can't vouch for that. */
+/**
+ * Collects index responses from the owners of one key that together include every matching item. `done` gets undefined
+ * if the owners cannot guarantee that right now.
+ */
 export function askWitnesses(
   parts: CoverParts,
   read: PageRead,
@@ -48,7 +57,8 @@ export function askWitnesses(
       const { sum } = reply.witness;
       answers.push(reply);
       const agreeing = answers.filter(({ witness }) => sum !== undefined && witness?.sum === sum);
-      // An owner that differs from the majority may name many items whose deletes it has missed (I1106).
+      // Use only the agreeing majority. An owner that differs from it may return many items whose deletes it has missed
+      // (I1106).
       if (agreeing.length >= needed) return end(agreeing);
       if (answers.length === named.reads.length) return end(answers);
     }

@@ -20,11 +20,14 @@ export interface KeyQuery {
   readonly prefix: string;
   readonly limit: number;
   readonly cursor?: string;
-  /** In an ordered bucket: whether the page lists each item, and not each key once. A page with states always does. */
+  /**
+   * For an ordered bucket: if true, the page lists every item, instead of each key once. A page with states always
+   * lists every item.
+   */
   readonly items?: boolean;
   /** Whether the page contains the states of its keys. */
   readonly withStates?: boolean;
-  /** False when the client is gone: then the list ends. */
+  /** Returns false once the client has disconnected, which cancels the listing. */
   readonly isWanted?: () => boolean;
   /** After this time the page ends with the keys that were found, even if there are fewer than `limit`. */
   readonly withinMs?: number;
@@ -35,7 +38,7 @@ type KeyListerParts = HashWalkParts &
   BoundCursorParts & { readonly membership: Pick<Membership, "memberTable"> };
 
 const BAD_CURSOR = fail("bad-parameter", "the cursor is not one that a list of keys gave; start again without it");
-/** Larger states are read alone. */
+/** The largest state that a page includes. The client reads a key with a larger state separately. */
 const STATE_BYTES_MAX = 16 * 1024;
 const NOTHING = new Uint8Array();
 
@@ -85,7 +88,10 @@ export class KeyLister {
     });
   }
 
-  /** An empty page proves nothing unless it is the last. */
+  /**
+   * Finds out whether the bucket has any key. A page can be empty although more follow, so it reads pages until it
+   * finds a key or reaches the end.
+   */
   hasKeys(bucket: string, timeoutMs: number, reply: Reply<boolean>, cursor?: string): void {
     const { clock } = this.parts.environment;
     const untilMs = clock.monotonicMs() + timeoutMs;
@@ -99,7 +105,10 @@ export class KeyLister {
     });
   }
 
-  /** A list that has begun under release 0.2 keeps the order of hashes, because its cursor cannot be translated (I562). */
+  /**
+   * Whether the list must be sorted by hash, because its cursor is from release 0.2. Such a cursor cannot be converted
+   * into a position in the sorted index (I562).
+   */
   #goesByHash({ cursor }: KeyQuery): boolean {
     return cursor !== undefined && !cursor.startsWith(KEY_CURSOR_MARK);
   }

@@ -1,6 +1,9 @@
 /**
- * A walk for which the owners send no values (I561). For the keys of an ordered bucket they *jump*: they name one item of
- * each key. If that turns out to be dead, the rest of its key is unknown, so the walk goes on from there item by item.
+ * Reads a span of items for a list of keys, for which the owners send no values (I561).
+ *
+ * To list each key of an ordered bucket once, the owners *jump*: they return one item of a key, and skip its others. If
+ * that item turns out to be deleted or expired, it is unknown whether the key has other items, so the walk continues
+ * from there item by item.
  */
 import { behindKey, isUnder } from "../../ordering/item-positions.js";
 import type { PageEntry } from "../../ordering/owner-page.js";
@@ -14,10 +17,10 @@ const AFTER_MISS_ITEMS = 16;
 
 export class NameWalk extends Walk {
   stopsAtMiss = false;
-  /** The size of the page when an item was last found dead. */
+  /** How many results the page had when an item last turned out to be deleted or expired. */
   #missedAt = -Infinity;
 
-  /** `isOfKeys`: each key of an ordered bucket is named once. */
+  /** `isOfKeys` says that the list has each key of an ordered bucket once, instead of every item. */
   constructor(
     parts: WalkParts,
     read: PageRead,
@@ -31,7 +34,8 @@ export class NameWalk extends Walk {
     const { ask } = super.asking();
     const jumps = (this.stopsAtMiss = this.isOfKeys && misses === 0);
     if (this.isOfKeys && !jumps) this.#missedAt = count;
-    // What the owners have sent behind a dead item is lost, so the rounds begin small again.
+    // Everything that the owners sent after a deleted item is discarded. So after one, ask for few items, and let the
+    // limit grow again with the results.
     const limit = Math.min(ask.limit, AFTER_MISS_ITEMS + misses + 2 * (count - this.#missedAt));
     return { ask: { ...ask, kind: "names", limit, jumps } };
   }

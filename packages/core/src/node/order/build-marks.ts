@@ -1,6 +1,7 @@
 /**
- * How far the builds have come. These marks are entries of the order themselves, so they are lost with it, and a node
- * cannot believe in an index that it no longer has (I557).
+ * *Build marks*: persistent notes that say how far the sorted index, and each secondary index in it, has been built.
+ * They are stored as entries of the sorted index itself. So if that is lost, they are lost with it, and a node never
+ * believes that it has an index which is gone (I557).
  */
 import { Reader, Writer, type TextCodec } from "../../base/bytes.js";
 import { wait, type Task } from "../../base/task.js";
@@ -9,16 +10,22 @@ import { spanUnder } from "../../ordering/span.js";
 import type { Storage } from "../../ports/storage.js";
 
 /**
- * - `reached`: all records before `hash` have their entries.
- * - `built`: all records have.
- * - `retired`: writes have ceased to keep the index, so its other marks are void.
+ * The kinds of persistent notes (*marks*) about the build of an index:
+ *
+ * - `reached`: all records before `hash` have their index entries.
+ * - `built`: all records have their index entries.
+ * - `retired`: the index was dropped and writes no longer maintain it, so its other marks are void.
  * - `damaged`: the record at `hash` could not be read, and lacks its entries. `tag` is its bucket's number, or 0.
- * - `begun`: writes have given the index entries before its build had saved a step.
+ * - `begun`: writes have added entries to the index before its build had saved any progress.
  */
 const markKinds = ["reached", "built", "retired", "damaged", "begun"] as const;
 
 export interface BuildMark {
-  /** The name under which the bucket's keys are counted, and the index's id. Both are empty for the spaces of all records. */
+  /**
+   * `counted` and `index` identify the index: the name under which the node counts the bucket's keys (see `countedAs`),
+   * and the index's ID. Both are empty for the base of the sorted index, the entries that do not belong to a secondary
+   * index.
+   */
   readonly counted: string;
   readonly index: string;
   readonly kind: (typeof markKinds)[number];
@@ -28,7 +35,7 @@ export interface BuildMark {
 
 export interface FoundMarks {
   readonly marks: readonly BuildMark[];
-  /** `Storage.orderLosses` when they were read. */
+  /** How often the sorted index had been lost (`Storage.orderLosses`) when the marks were read. */
   readonly losses: number;
 }
 

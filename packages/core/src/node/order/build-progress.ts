@@ -1,11 +1,21 @@
-/** How far this node has built its order, and whether its readiness waits for that (I574). */
+/**
+ * Reports how much of its sorted index and secondary indexes this node has built, and whether the node's readiness must
+ * wait for that (I574).
+ */
 import type { OrderProgress } from "../api/ranges.js";
 import type { Build, Builds } from "./builds.js";
 
 export class BuildProgress {
-  /** The base with which all that clients read was built once. Indexes that are defined later don't hold the node up. */
+  /**
+   * Set to the current `builds.base` once all indexes that clients query have been completely built. From then on,
+   * newly defined indexes do not make the node unready. If the sorted index is lost, `builds.base` is replaced, and
+   * readiness waits again.
+   */
   #served: Build | undefined;
-  /** The share at which the disk was seen full. Small writes may fit where a step of the build does not. */
+  /**
+   * The build's progress, from 0 to 1, when the disk was last seen full. The build counts as out of space until it gets
+   * further, because the disk may accept small writes and still refuse a step of the build.
+   */
   #fullAt: number | undefined;
 
   constructor(
@@ -13,7 +23,10 @@ export class BuildProgress {
     readonly storage: { readonly isFull: boolean },
   ) {}
 
-  /** Undefined if all is built. */
+  /**
+   * The progress of the least advanced of the `unfinished` builds, or undefined if there are none. If readiness waits
+   * for some of them, only those count.
+   */
   look(unfinished: readonly Build[]): OrderProgress | undefined {
     const { base } = this.builds;
     const awaited = this.#served === base ? [] : unfinished.filter((build) => this.#isQueried(build));

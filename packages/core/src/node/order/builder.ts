@@ -1,6 +1,9 @@
 /**
- * Gives stored records the entries that they lack: after an upgrade, a restore or damage, and for a new index. It reads them in the
- * order of their hashes, which no merge of the log changes, and stores its progress in the batch of the entries (I558).
+ * The background job that builds indexes: it adds the entries that stored records lack in the sorted index, after an
+ * upgrade, a restore or damage, and for a new secondary index.
+ *
+ * It reads the records in the order of their key hashes, which compaction of the log does not change. It stores its
+ * progress in the same batch as the entries, so it can resume after a crash (I558).
  */
 import { equalBytes } from "../../base/bytes.js";
 import { partitionOf } from "../../base/key-id.js";
@@ -29,18 +32,20 @@ export interface BuilderOptions {
 
 type Marked = readonly [Build, BuildMark];
 
-/** What one step has read. */
+/** What one step of a build has found by reading a run of records. */
 interface Read {
   readonly entries: readonly Uint8Array[];
-  /** The marks of the damaged records. */
+  /** For each damaged record, a mark that says that the record lacks its entries in a build. */
   readonly damaged: readonly Marked[];
   /** The hash at which the next step begins. Undefined after the last record. */
   readonly next: bigint | undefined;
 }
 
-/** What one step writes, in one batch. */
+/** What one step of the builder writes to the sorted index, in one batch. */
 interface Change {
-  /** The count of rollbacks before the step has read anything. */
+  /**
+   * The value of `#rollbacks` before the step read anything. If that has changed since, the step must not be written.
+   */
   readonly rollbacks: number;
   readonly removed?: readonly Uint8Array[];
   readonly entries?: readonly Uint8Array[];
@@ -48,9 +53,9 @@ interface Change {
   readonly onSaved?: (() => void) | undefined;
 }
 
-/** How often the definitions are compared with the indexes. */
+/** How often an idle builder checks whether the buckets' index definitions require new work. */
 const LOOK_MS = 1_000;
-/** The pauses between steps that find no room grow to this. */
+/** The longest pause before a step is tried again after the disk has refused it. The pause grows with each refusal. */
 const REFUSED_PAUSE_MAX_MS = 10_000;
 const REMOVALS_AT_ONCE = 2_048;
 const RECHECKS_AT_ONCE = 256;
@@ -69,7 +74,8 @@ export class Builder {
         yield* this.#rest(LOOK_MS, IDLE);
         continue;
       }
-      // If a write was undone or the order was lost meanwhile, what the step has read is void, and it reads again.
+      // If the store has rolled back writes or lost the sorted index meanwhile, the step's data is stale. Skip it, and
+      // read again.
       if (change.rollbacks === this.#rollbacks) {
         const error = yield* this.#save(change);
         refusals = error === undefined ? 0 : refusals + 1;
@@ -83,11 +89,14 @@ export class Builder {
     }
   }
 
-  /** Reads what the next step needs. Gives undefined if there is nothing to write. */
+  /**
+   * Chooses the builder's next step, and reads the data for it. Returns what must be written, or undefined if there is
+   * nothing to do.
+   */
   *#prepare(turn: number, refusals: number): Task<Change | undefined> {
     const all = this.#options.builds.all();
     const open = all.filter(({ isBuilt }) => !isBuilt);
-    // The builds take turns, so that a small table's index does not wait for a large one's.
+    // The builds alternate, so that the index of a small table does not wait for that of a large one.
     const build = open[turn % open.length];
     if (build === undefined) return yield* this.#recheck(all);
     if (build.retired !== "no")
@@ -97,7 +106,10 @@ export class Builder {
     );
   }
 
-  /** Adds the entries of the next records. Builds that have come equally far share their reads. */
+  /**
+   * Reads the next records, and returns their index entries together with the new progress of `builds`. These builds
+   * have all reached the same hash, so they share one read.
+   */
   *#advance(builds: readonly Build[]): Task<Change> {
     const rollbacks = this.#rollbacks;
     const { entries, damaged, next } = yield* this.#read(builds, (builds[0] as Build).nextHash, HASH_MAX);
@@ -107,7 +119,10 @@ export class Builder {
     return { rollbacks, removed, entries, marks: [...damaged, ...marks], onSaved };
   }
 
-  /** Removes the mark of a damaged record that has been repaired, written or deleted since. */
+  /**
+   * Reads again the records that were damaged when a build passed them. For the first one that has since been repaired,
+   * overwritten or deleted, it returns a change that adds its entries and removes its `damaged` mark.
+   */
   *#recheck(builds: readonly Build[]): Task<Change | undefined> {
     const marks = builds.flatMap((build) =>
       [...build.damaged.values()].slice(0, RECHECKS_AT_ONCE).map((mark): Marked => [build, mark]),
@@ -117,14 +132,18 @@ export class Builder {
       const { entries, damaged } = yield* this.#read([build], mark.hash, mark.hash);
       const forget = (): void => void build.damaged.delete(mark.hash);
       if (damaged.length === 0) return { rollbacks, removed: this.#encoded([mark]), entries, onSaved: forget };
-      // The record is still damaged. Its mark moves to the end of the queue, so that all marks get their turn.
+      // The record is still damaged. Move its mark to the end of the map, so that the other marks are checked too.
       forget();
       build.saved(mark);
     }
     return undefined;
   }
 
-  /** Removes a retired index. Its marks go last, so that a start continues the removal. `most`: fewer entries while the disk refuses. */
+  /**
+   * Returns the next step in removing a dropped index: first the mark that says it is dropped, then its entries, and
+   * last all its marks. So a node that restarts in between finds the marks, and continues the removal. A step removes
+   * at most `most` entries, which the caller lowers while the disk refuses writes.
+   */
   *#remove(build: Build, most: number): Task<Change | undefined> {
     const { storage, builds } = this.#options;
     const rollbacks = this.#rollbacks;
@@ -143,8 +162,11 @@ export class Builder {
   }
 
   /**
-   * Reads one step of records. Keys that are written meanwhile are left out, because such a write adds all their entries
-   * itself (entry-writer.ts). That ends with this task, so the caller must apply the result before it waits again.
+   * Reads one step's worth of records, with hashes between `from` and `to`, and computes their entries for `builds`.
+   *
+   * Keys that are written during the read are left out, because such a write adds all of the key's entries itself
+   * (entry-writer.ts). Writes do that only while this task runs, so the caller must store the result before it yields
+   * again.
    */
   *#read(builds: readonly Build[], from: bigint, to: bigint): Task<Read> {
     const { environment, storage, replica, stats, tags, entries } = this.#options;
@@ -164,7 +186,7 @@ export class Builder {
       if (record === undefined) noteDamage(hash, tags.tagFor(id));
       else found.push({ hash, id, own: entries.entriesIn({ partition, hash, id }, record, builds) });
     };
-    // A step goes on into the next partitions until it is full, so that a small bucket needs few steps.
+    // A step continues into the following partitions until it is full, so that a small bucket needs only a few steps.
     function* scanPartitions(take: (record: StoredRecord) => boolean): Task<Scanned> {
       let hasRoom = true;
       const each = (record: StoredRecord): boolean => (hasRoom = take(record));
@@ -208,7 +230,10 @@ export class Builder {
     return undefined;
   }
 
-  /** New work ends the rest early. It is announced in the middle of a write, so the next step still waits for a timer. */
+  /**
+   * Pauses the builder for `delayMs`, or until there is new work. New work is signaled in the middle of a write, so
+   * even then the builder continues from a timer, after that write.
+   */
   *#rest(delayMs: number, what: string | undefined): Task {
     const { environment, builds } = this.#options;
     function* newWork(): Task {
@@ -218,7 +243,10 @@ export class Builder {
     yield* first(sleep(environment.clock, delayMs, what), newWork());
   }
 
-  /** Rises when a full disk undoes writes, and when the order is lost. */
+  /**
+   * A counter that increases whenever a full disk makes the store roll back writes, and whenever the sorted index is
+   * lost.
+   */
   get #rollbacks(): number {
     return this.#options.replica().writer.retryReasons + this.#options.storage.orderLosses;
   }
@@ -229,7 +257,7 @@ export class Builder {
   }
 }
 
-/** Undefined if the records of all buckets are needed. */
+/** The buckets whose records these builds need. Undefined if they need the records of all buckets. */
 function bucketsOf(builds: readonly Build[]): ReadonlySet<string> | undefined {
   const names = new Set(builds.map(({ counted }) => counted));
   return names.has("") ? undefined : names;

@@ -1,4 +1,8 @@
-/** Which parts of its order this node has built: the spaces of all records, and each index. Indexes follow their definitions. */
+/**
+ * Tracks which parts of the sorted index this node has built. There is one `Build` for the *base*, the entries that
+ * every record has, and one for each secondary index. Builds of indexes are created and retired as the buckets'
+ * definitions change.
+ */
 import { Writer } from "../../base/bytes.js";
 import { countedAs } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -12,13 +16,16 @@ import type { BuildMark, FoundMarks } from "./build-marks.js";
 import type { KeptIndex } from "./index-entries.js";
 
 export class Build {
-  /** The mark of its progress that is on disk. */
+  /** The build's last progress mark that is on disk (`reached` or `built`). Undefined if it has saved none. */
   progress: BuildMark | undefined;
-  /** The marks of damaged records that are on disk, by hash. */
+  /** For each record that was damaged when the build read it, by key hash, the mark on disk that says so. */
   readonly damaged = new Map<bigint, BuildMark>();
-  /** `unsaved`: each write to its bucket must carry the mark. */
+  /**
+   * Whether the index was dropped. `unsaved` means that this is not yet recorded on disk, so each write to the bucket
+   * must include the `retired` mark in its batch.
+   */
   retired: "no" | "unsaved" | "saved" = "no";
-  /** What the entries of an index begin with. */
+  /** The byte prefix that all entries of this index have in the sorted index. */
   readonly head: Uint8Array;
 
   constructor(
@@ -44,7 +51,7 @@ export class Build {
     return this.progress?.hash ?? 0n;
   }
 
-  /** How much of it is built, from 0 to 1. */
+  /** The fraction that is built, from 0 to 1. */
   get share(): number {
     return this.isBuilt ? 1 : Number(this.nextHash) / Number(HASH_MAX);
   }
@@ -53,7 +60,7 @@ export class Build {
     return { counted: this.counted, index: this.index, kind, hash, tag };
   }
 
-  /** The mark is on disk. */
+  /** Updates the build's state in memory after `mark` has been written to disk. */
   saved(mark: BuildMark): void {
     if (mark.kind === "retired") this.retired = "saved";
     else if (mark.kind === "damaged") this.damaged.set(mark.hash, mark);
@@ -65,9 +72,9 @@ export class Build {
 export interface BucketIndexes {
   readonly counted: string;
   readonly definitions: readonly IndexDefinition[];
-  /** Those that writes keep up to date, built or not. */
+  /** The indexes that writes must keep up to date, whether or not they are fully built. */
   readonly kept: readonly (KeptIndex & { readonly build: Build })[];
-  /** Also the retired ones. */
+  /** The builds of all the bucket's indexes, including dropped ones whose entries are still being removed. */
   readonly builds: readonly Build[];
 }
 
@@ -103,13 +110,19 @@ export class Builds {
     }
   }
 
-  /** Of the spaces that all records have. After the order was lost, this is a new object. */
+  /**
+   * The build of the base of the sorted index: the entries that every record has, apart from secondary indexes. If the
+   * sorted index is lost, this becomes a new object, so callers can detect a loss by comparing it.
+   */
   get base(): Build {
     this.#noticeLoss();
     return this.#base;
   }
 
-  /** Begins the bucket's new indexes, and retires those that it has no more. */
+  /**
+   * Returns the bucket's indexes, after comparing them with its current definitions. It creates a build for each new
+   * index, and retires the builds of indexes that are no longer defined.
+   */
   of(bucket: string): BucketIndexes {
     const { environment, buckets, indexesOf } = this.#options;
     this.#noticeLoss();
@@ -128,7 +141,8 @@ export class Builds {
     const builds = wanted.map(({ build }) => build);
     const unwanted = known.builds.filter((build) => !builds.includes(build));
     for (const build of unwanted) if (build.retired === "no") build.retired = "unsaved";
-    // An index that is defined again begins anew when its old entries are gone.
+    // If a dropped index is defined again, it is not maintained until its old entries are removed. It is then built
+    // from scratch.
     const kept = wanted.filter(({ build }) => build.retired === "no");
     const indexes = { counted, definitions, kept, builds: [...builds, ...unwanted] };
     this.#buckets.set(bucket, indexes);
@@ -136,18 +150,21 @@ export class Builds {
     return indexes;
   }
 
-  /** The base first. */
+  /** All builds on this node: first that of the sorted index's base, and then those of the secondary indexes. */
   all(): Build[] {
     const names = new Set([...this.#options.buckets.configured(), ...this.#buckets.keys()]);
     return [this.base, ...[...names].flatMap((bucket) => this.of(bucket).builds)];
   }
 
-  /** A retired index has no entries and no marks any more. */
+  /** Forgets the build of a dropped index, once all its entries and marks have been removed. */
   forget(build: Build): void {
     this.#setBuilds(build, (builds) => builds.filter((other) => other !== build));
   }
 
-  /** The next call of {@link of} compares them with the definitions. */
+  /**
+   * Replaces the list of builds for the given build's bucket. It also clears the bucket's cached definitions, so that
+   * the next call of {@link of} compares the builds with the definitions again.
+   */
   #setBuilds({ counted }: Build, change: (builds: readonly Build[]) => Build[]): void {
     const bucket = counted.split("/")[0] as string;
     const builds = change(this.#buckets.get(bucket)?.builds ?? []);

@@ -1,4 +1,4 @@
-/** Creates the parts that keep this node's order, and starts its builder. */
+/** Creates the parts that maintain this node's sorted index, and provides the function that starts its builder. */
 import type { Jobs } from "../jobs.js";
 import type { States } from "../replica/states.js";
 import { Builder, type BuilderOptions } from "./builder.js";

@@ -1,4 +1,7 @@
-/** The definitions of the indexes in the buckets' settings. Every write asks for them, and compares them by identity. */
+/**
+ * Derives index definitions from the buckets' settings, and caches them. Every write asks for its bucket's definitions,
+ * and detects changes by object identity.
+ */
 import type { Primitives } from "../../base/primitives.js";
 import type { TimeOfRelease02 } from "../../merging/record/release-0.2.js";
 import type { BucketConfig } from "../api/api.js";
@@ -24,7 +27,10 @@ const NONE: readonly never[] = [];
 export class ConfiguredIndexes {
   readonly #derived = new WeakMap<BucketConfig, Derived>();
 
-  /** `ofTables`: a table's bucket has no such setting, and its API defines its indexes. */
+  /**
+   * `ofTables` supplies the indexes of the DynamoDB API's tables, which that API defines instead of the bucket's
+   * settings.
+   */
   constructor(
     readonly primitives: Primitives,
     readonly buckets: Pick<Buckets, "indexed">,
@@ -34,7 +40,7 @@ export class ConfiguredIndexes {
 
   readonly definitionsOf: IndexesOf = (bucket) => this.#of(bucket)?.definitions ?? this.ofTables?.(bucket) ?? NONE;
 
-  /** In the order of the setting. */
+  /** The indexes in a bucket's settings, with their names, in the order in which the settings list them. */
   named(bucket: string): readonly ConfiguredIndex[] {
     return this.#of(bucket)?.named ?? NONE;
   }

@@ -1,4 +1,7 @@
-/** From a bucket's settings to its indexes as the node keeps them: functions from a JSON document to its index keys (decision 86). */
+/**
+ * Turns the indexes in a bucket's settings into the form in which the node maintains them: functions from a JSON
+ * document to its index keys (decision 86).
+ */
 import { isUtf8, type TextCodec } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -13,13 +16,17 @@ import { EACH, namesOfPaths, rulesReaching, termsOfIndex, type IndexedBucket } f
 import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
 
 /**
- * Raise it when a release merges the same versions to another value, or computes other index keys. Every index then gets
- * a new id and is built again, because a write could not remove the entries that the earlier release has stored.
+ * The version of the merge, which is part of every index's ID. Raise it when a release merges the same versions to a
+ * different value, or computes different index keys. Every index then gets a new ID and is rebuilt. That is necessary
+ * because a write removes a key's old entries by computing them again, and so would miss those that the earlier release
+ * stored.
  */
 const MERGE_VERSION = 4;
 /**
- * The version in the id by which members ask each other. It stays when the merge changes, so that finds work during a rolling
- * upgrade: another release's entries are candidates like any others. Raise it only when the same value loses index keys, or gets others.
+ * The version in the ID by which members name an index in queries to each other. Unlike `MERGE_VERSION`, it stays the
+ * same when the merge changes, so that finds work during a rolling upgrade. That is safe because the coordinator
+ * verifies every match, whichever release computed its entry. Raise it only when the same value loses index keys, or
+ * gets different ones.
  */
 const PEER_VERSION = 1;
 const PLACE_IN_LIST = /^(?:0|[1-9]\d*)$/;
@@ -28,8 +35,11 @@ const NO_KEYS: readonly never[] = [];
 type Names = readonly string[];
 
 /**
- * The definitions by the indexes' names. Indexes that differ only in their names share one.
- * `release02`: when the cluster ran that release, on which readers' merges depend too (I902).
+ * Builds the definition of each index in a bucket's settings, keyed by the index's name. Indexes that differ only in
+ * name share one definition.
+ *
+ * `release02` is the period in which the cluster ran release 0.2. Versions from that time merge differently, so the
+ * index needs it to get the same merged values as readers (I902).
  */
 export function documentIndexes(
   primitives: Primitives,
@@ -47,7 +57,8 @@ export function documentIndexes(
       const shown = showDocument(withReleases(versions, release02), rules, primitives);
       return shown && { value: shown.bytes, contentType: shown.contentType };
     } catch (error) {
-      // An index refuses no write. Without their merge, the versions are found at their own places.
+      // A bug in the merge must not make the write fail. Without a merged value, the key is indexed only under its
+      // individual versions.
       primitives.onMistake?.("merge for an index", error);
       return undefined;
     }
@@ -70,7 +81,8 @@ export function documentIndexes(
       const keys = keysIn(json, paths, onCut);
       for (const parts of keys) {
         if (isLocal) parts.unshift(key);
-        // The id that follows the parts would put the items of "ab" before those of "a".
+        // Add the key as a part of its own, so that ties are sorted by key. The item's ID, which follows the parts,
+        // would sort the items of "ab" before those of "a".
         else if (ordered) parts.push(key);
       }
       return keys;
@@ -81,7 +93,10 @@ export function documentIndexes(
   return definitions;
 }
 
-/** One index key, or with a `*` one for each distinct element of the list or field of the object there. */
+/**
+ * Computes a document's index keys, each with one part per path. Normally there is one index key. If a path has a `*`,
+ * there is one for each distinct value that the `*` matches, up to a limit, beyond which `onCut` is called.
+ */
 function keysIn(json: Json, paths: readonly Names[], onCut: (() => void) | undefined): string[][] {
   const listed = paths.findIndex((names) => names.includes(EACH));
   const parts = paths.map((names, at) => (at === listed ? "" : partOfValue(valueAt(json, names))));
@@ -98,7 +113,10 @@ function keysIn(json: Json, paths: readonly Names[], onCut: (() => void) | undef
   return Array.from(distinct, (part) => parts.with(listed, part));
 }
 
-/** One value, which is undefined if the path leads nowhere. With a `*`, one for each element or field there. */
+/**
+ * The values of a document at a path. Without a `*` that is one value, which is undefined if the path does not exist.
+ * With a `*`, it is one for each array element or object field at that place.
+ */
 export function valuesAt(json: Json, names: Names): (Json | undefined)[] {
   const at = names.indexOf(EACH);
   if (at < 0) return [valueAt(json, names)];
@@ -117,7 +135,11 @@ function valueAt(json: Json, names: Names): Json | undefined {
   return value;
 }
 
-/** Without a rule, a field that is equal in all versions is the same in their merge. Parsing them takes a fraction of the time of merging them. */
+/**
+ * Whether all versions have equal values in these top-level fields. If no merge rule applies, their merge then has
+ * those values too, so the merge can be skipped. Parsing the versions takes only a fraction of the time of merging
+ * them.
+ */
 function agreeOn(fields: Names, versions: readonly Sibling[], text: TextCodec): boolean {
   const documents = versions.filter(({ deleted }) => !deleted).map((version) => documentIn(version, text));
   const [first, ...others] = documents.filter((json) => json !== undefined);
@@ -128,16 +150,22 @@ function agreeOn(fields: Names, versions: readonly Sibling[], text: TextCodec): 
   return others.every(isAlike);
 }
 
-/** All indexes of a bucket get the same value in a row. */
+/**
+ * Caches the last value that was parsed. All indexes of a bucket are given the same value one after another, so it is
+ * parsed only once.
+ */
 let last: { readonly value: IndexedValue; readonly json: Json | undefined } | undefined;
 
-/** Undefined if the value is not JSON. */
+/** Parses a stored value as a JSON document. Returns undefined if it is not JSON. */
 export function documentIn(value: IndexedValue, text: TextCodec): Json | undefined {
   if (last?.value !== value) last = { value, json: parsed(value, text) };
   return last.json;
 }
 
-/** Unlike the merge, an index needs numbers only as doubles, and follows no nesting. So it saves the two passes of `parseJson`. */
+/**
+ * Parses a value with plain `JSON.parse`, or returns undefined if it is not JSON. Unlike the merge, an index needs
+ * numbers only as doubles, and does not recurse into nested values. So it can skip the two extra passes of `parseJson`.
+ */
 function parsed(version: IndexedValue, text: TextCodec): Json | undefined {
   const { value, contentType } = version;
   if (contentType !== "application/json" && kindOfValue(version, text) !== "json") return undefined;

@@ -1,4 +1,7 @@
-/** Computes what a write changes in the order. Repair, transfers and reaping write records like any request, so they know nothing of it. */
+/**
+ * Computes which entries a write of a record adds to and removes from the sorted index. Repair, transfers and the
+ * removal of tombstones write records in the same way as requests, so they need no code for the index.
+ */
 import { equalBytes } from "../../base/bytes.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import { spaces, without } from "../../ordering/spaces.js";
@@ -11,7 +14,10 @@ import type { BucketIndexes, Build, Builds } from "./builds.js";
 import { indexEntries, valuesToIndex } from "./index-entries.js";
 import { entriesOf, feedEntries } from "./record-entries.js";
 
-/** The partitions that the builder is reading. What it gets of a key that is written meanwhile may be out of date. */
+/**
+ * The partitions, from `first` to `last`, that the index builder is reading right now. `written` collects the keys in
+ * them that are written meanwhile, because what the builder has read of those may be out of date.
+ */
 export interface BuildWindow {
   readonly first: number;
   last: number;
@@ -21,11 +27,17 @@ export interface BuildWindow {
 export class EntryWriter implements EntriesToKeep {
   readonly #names: BucketNames;
   window: BuildWindow | undefined;
-  /** They hear of each change in `due` and `open`, just before it is applied. */
+  /**
+   * Callbacks for each entry that is added to or removed from the index's spaces `due` (expiry times) and `open`
+   * (conflicts, intents and outboxes). They are called just before the change is applied.
+   */
   readonly listeners = new Set<(entry: Uint8Array, isAdded: boolean) => void>();
-  /** They hear of each bucket whose indexes gain entries, except by a build. */
+  /** Callbacks that get a bucket's name whenever its secondary indexes gain entries, except through a build. */
   readonly indexListeners = new Set<(bucket: string) => void>();
-  /** For the metric. Each index counts a list that it cuts, at each write and build. */
+  /**
+   * For a metric: how often an array had too many distinct elements, so that only some were indexed. Each index counts
+   * separately, at each write and build.
+   */
   listsCut = 0;
   readonly #onCut = (): void => void this.listsCut++;
 
@@ -44,7 +56,8 @@ export class EntryWriter implements EntriesToKeep {
   ): EntryChanges | undefined {
     const { states, window } = this;
     const indexes = this.builds.of(this.#names.of(key.id));
-    // The builder leaves such a key out, so the write adds all its entries.
+    // If the index builder is reading this key's partition, it will skip the key. So this write must add all of the
+    // key's entries, and not only those that change.
     const isWhole = window !== undefined && key.partition >= window.first && key.partition <= window.last;
     if (isWhole) window.written.set(key.hash, [...(window.written.get(key.hash) ?? []), key.id.slice()]);
     const isSame = isAlike && !isWhole;
@@ -55,7 +68,8 @@ export class EntryWriter implements EntriesToKeep {
       const kept = this.#keptFor(key, indexes);
       const oldValues = valuesToIndex(states, kept, before);
       const values = valuesToIndex(states, kept, after);
-      // A register is also written to empty its outbox, and finding the keys in a large value takes long.
+      // Skip the secondary indexes if the values are unchanged, as when a register is written only to empty its outbox.
+      // Computing the index keys of a large value is slow.
       if (isWhole || !areEqual(oldValues, values)) {
         old = old.concat(indexEntries(states, kept, key.id, oldValues));
         const indexed = indexEntries(states, kept, key.id, values, this.#onCut);
@@ -72,7 +86,10 @@ export class EntryWriter implements EntriesToKeep {
     return removed.length + added.length === 0 ? undefined : { removed, added };
   }
 
-  /** The entries that the record has in these builds; by default in all. */
+  /**
+   * The entries that a record should have in the sorted index. `only` restricts them to certain builds: the base, or
+   * particular secondary indexes.
+   */
   entriesIn(key: KeyId, record: EnteredRecord, only?: readonly Build[]): Uint8Array[] {
     const { states, builds } = this;
     const kept = this.#keptFor(key, builds.of(this.#names.of(key.id))).filter(
@@ -83,12 +100,16 @@ export class EntryWriter implements EntriesToKeep {
     return (only?.includes(builds.base) ?? true) ? entriesOf(states, key, record).concat(indexed) : indexed;
   }
 
-  /** The indexes of the key's bucket are about to gain entries. */
+  /** Tells the `indexListeners` that the secondary indexes of this key's bucket are about to gain entries. */
   announce({ id }: KeyId): void {
     for (const hear of this.indexListeners) hear(this.#names.of(id));
   }
 
-  /** A start knows an index only by its marks. Without one, its entries would stay if it is dropped while the node is down. */
+  /**
+   * Returns a `begun` mark for each index whose build has saved no progress yet, to be stored with the write's entries.
+   * After a restart, a node knows of an index on disk only through its marks. Without one, the entries would never be
+   * removed if the index is dropped while the node is down.
+   */
   #firstMarks(kept: BucketIndexes["kept"]): Uint8Array[] {
     const unmarked = kept.filter(({ build }) => build.progress === undefined);
     return unmarked.map(({ build }) => encodeMark(this.states.primitives.text, build.mark("begun")));

@@ -1,4 +1,7 @@
-/** The entries of a record in its bucket's indexes: the head of the index, and then the item's position in it. */
+/**
+ * Computes a record's entries in its bucket's secondary indexes. An entry consists of the index's prefix (`head`), the
+ * index key, and the item's name.
+ */
 import { namesOf, SLASH } from "../../base/key-id.js";
 import { decodeRegister, isRegisterBody } from "../../consensus/register.js";
 import { decodeIntent } from "../../consensus/transactions/intent.js";
@@ -14,8 +17,11 @@ export interface KeptIndex {
 }
 
 /**
- * A transaction is acknowledged before its intents are applied, so their values are candidates too. Expired values have
- * no entries while they are unlisted, as in `listingEntries`.
+ * The values of a record under whose index keys it must be listed.
+ *
+ * For a register, that includes the pending value in a transaction's intent, because a transaction is acknowledged
+ * before its intents are applied. A record that is flagged `unlisted` because its values have expired has none, as in
+ * `listingEntries`.
  */
 export function valuesToIndex(
   states: States,

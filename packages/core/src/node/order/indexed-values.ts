@@ -1,9 +1,16 @@
-/** The values under whose index keys an item is found. A member has entries for all at which a query can show the item (I416). */
+/**
+ * Decides which values of a key with siblings are indexed. A member has index entries for every value under which a
+ * query could return the item (I416).
+ */
 import type { Hashing } from "../../merging/types.js";
 import { valued, versionsOf, type KeyState } from "../../versions/key-state.js";
 import type { IndexDefinition, IndexedValue } from "../api/ranges.js";
 
-/** For the entries. The siblings count beside their merge: owners may have different ones, and a query that reads the item repairs that. */
+/**
+ * The values for which a key gets index entries: each sibling, and their merge. The siblings are included because other
+ * owners may have different siblings, and so a different merge. A query that finds the item through any of them reads
+ * it, and thereby repairs the owners.
+ */
 export function indexedValues(
   hashing: Hashing,
   state: KeyState,
@@ -13,7 +20,10 @@ export function indexedValues(
   return merged === undefined ? valued(state) : [...valued(state), merged];
 }
 
-/** For a query's check. An item stands only where the value belongs that its readers get (I1001). */
+/**
+ * The values against which a query verifies a match. If the siblings are merged, only the merged value counts, because
+ * that is what readers get (I1001).
+ */
 export function shownValues(hashing: Hashing, state: KeyState, definition: IndexDefinition): readonly IndexedValue[] {
   const merged = mergedValue(hashing, state, definition);
   return merged === undefined ? valued(state) : [merged];

@@ -1,4 +1,7 @@
-/** This node's order, for its readers. A part that is built may have entries too many, but lacks none (I555). */
+/**
+ * Read access to this node's sorted index. A part of it that is fully built may have stale entries, but never lacks one
+ * (I555).
+ */
 import type { KeyId } from "../../base/key-id.js";
 import { without } from "../../ordering/spaces.js";
 import type { Span } from "../../ordering/span.js";
@@ -18,7 +21,7 @@ export interface OwnOrderOptions {
   readonly environment: Environment;
   readonly deadlines: Deadlines;
   readonly storage: Storage & BuildProgress["storage"];
-  /** The replica is created later, because its writes need `entries`. */
+  /** A function, because the replica is created after this object: its writes need `entries`. */
   readonly replica: () => Replica;
   readonly tags: BucketTags;
   readonly builds: Builds;
@@ -35,23 +38,35 @@ export class OwnOrder {
     this.#progress = new BuildProgress(options.builds, options.storage);
   }
 
-  /** Called at the start, and when a build has ended. */
+  /**
+   * Updates the node's readiness, and wakes the requests that wait for an index. It is called when the node starts, and
+   * whenever a build has finished.
+   */
   buildsChanged(): void {
     this.progress();
     this.#waiters.wake();
   }
 
-  /** Of the spaces that all records have. After the order was lost, this is a new object. */
+  /**
+   * The build of the base of the sorted index: the entries that every record has, apart from secondary indexes. If the
+   * sorted index is lost, this becomes a new object, so callers can detect a loss by comparing it.
+   */
   get base(): Build {
     return this.#options.builds.base;
   }
 
-  /** Undefined if this node does not know the index. */
+  /**
+   * The build of a bucket's secondary index, found by the ID that members use for it (`peerIdOf`). Undefined if this
+   * node does not know the index.
+   */
   indexOf(bucket: string, index: string): Build | undefined {
     return this.#options.builds.of(bucket).kept.find(({ definition }) => peerIdOf(definition) === index)?.build;
   }
 
-  /** How much of each index of the bucket is built, by the ids that all members know. */
+  /**
+   * The fraction of each of the bucket's indexes that is built on this node, keyed by the ID that members use for the
+   * index.
+   */
   sharesOf(bucket: string): Record<string, number> {
     const { kept } = this.#options.builds.of(bucket);
     return Object.fromEntries(kept.map(({ definition, build }) => [peerIdOf(definition), build.share]));
@@ -61,17 +76,24 @@ export class OwnOrder {
     return this.#options.builds.all().filter(({ isBuilt, retired }) => !isBuilt && retired === "no");
   }
 
-  /** Undefined if all is built. Also notes when the node has ceased to wait for its order. */
+  /**
+   * The progress of the unfinished index builds, or undefined if there are none. As a side effect, it records when the
+   * node's readiness has stopped waiting for builds.
+   */
   progress(): OrderProgress | undefined {
     return this.#progress.look(this.unfinished);
   }
 
-  /** Calls `run` when a build ends, or after a short time. */
+  /** Calls `run` as soon as any index build finishes, or after a short timeout. */
   waitBriefly(run: () => void): void {
     this.#waiters.add(this.#options.deadlines, run);
   }
 
-  /** Gives undefined unless the part was built from the beginning of the read to its end. Get `build` anew for each call. */
+  /**
+   * Reads up to `limit` entries of the sorted index. `done` gets undefined unless `build` was complete for the whole
+   * duration of the read. Look `build` up again for each call, because builds are replaced when the sorted index is
+   * lost.
+   */
   read(build: Build, span: Span, limit: number, done: (entries: readonly Uint8Array[] | undefined) => void): void {
     const { base } = this;
     if (!build.isBuilt) return done(undefined);
@@ -80,7 +102,11 @@ export class OwnOrder {
     );
   }
 
-  /** The hashes of damaged records that may be of this bucket (`countedAs`), and lack their entries. A reader cannot vouch for their places. */
+  /**
+   * The key hashes of the records that were damaged when `build` read them, and that may belong to this bucket
+   * (`counted`, see `countedAs`). They have no entries in the index, so this node cannot claim that its results are
+   * complete where they would be.
+   */
   doubts({ damaged }: Build, counted: string): bigint[] {
     const { tags } = this.#options;
     return [...damaged.values()]
@@ -89,13 +115,15 @@ export class OwnOrder {
   }
 
   /**
-   * Gives the key's record all its entries, and removes the `suspects` that are not among them. Such entries stay behind
-   * when a damaged record is replaced.
+   * Repairs a key's entries in the sorted index: adds all that its record should have, and removes those `suspects`
+   * that it should not have. Stale entries remain when a damaged record is replaced, because its old entries cannot be
+   * computed.
    */
   mend(key: KeyId, suspects: readonly Uint8Array[], done: () => void = () => {}): void {
     const { environment, storage, replica, entries } = this.#options;
     replica().hold(key, (_, release) =>
-      // What `hold` shows lacks the versions of a deleted bucket, which keep their entries until they are swept.
+      // Read the record directly from the store. The one that `hold` provides omits the versions of a deleted bucket,
+      // but those keep their entries until they are removed from disk.
       storage.get({ partition: key.partition, hash: key.hash, key: key.id }, (outcome) => {
         const record =
           outcome.kind === "found" ? decodeRecord(environment.primitives, key.hash, outcome.value) : undefined;

@@ -1,4 +1,8 @@
-/** A record's entries in `due` and `open`. A key with one lasting value has none, and a record without one has at least one (I567). */
+/**
+ * Computes a record's entries in two spaces of the sorted index: `due` lists the times at which values expire or
+ * tombstones can be removed, and `open` lists conflicts, intents and outboxes. A key with a single value that never
+ * expires has no such entry, and a key without such a value has at least one (I567).
+ */
 import { stampMs } from "../../base/hlc.js";
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -13,7 +17,10 @@ import type { EnteredRecord } from "../replica/entries-to-keep.js";
 import { NO_VERSIONS, type StateSummary } from "../replica/partition-stats.js";
 import { ONE_VALUE, type States } from "../replica/states.js";
 
-/** Deletes and writes with a TTL take the fast path too, which decodes no state. */
+/**
+ * Reads simple states without decoding them. Deletes and writes with a TTL take the fast path too, and decoding their
+ * states here would defeat it.
+ */
 const plain = /* @__PURE__ */ new PlainState();
 
 export function addPendingEntries(states: States, key: KeyId, record: EnteredRecord, entries: Uint8Array[]): void {
@@ -50,14 +57,20 @@ function addOfVersions(states: States, key: KeyId, { body, number }: EnteredReco
   }
   if (lane === lanes.kept && reapMs !== Infinity)
     entries.push(dueEntry(key, { lane: lanes.dead, atMs: reapMs, traits: 0, sinceMs }));
-  // Only records of linked buckets have a number. Other records in `soon` go as early as their last value could.
+  // `goesMs` is the time from which it is pointless to schedule the emptying of expired values, because the whole
+  // record is removed just as early. That holds for the lane `soon`, except in buckets that are linked to another site,
+  // whose records have a `number`.
   const goesMs = lane === lanes.soon && number === undefined ? (expiries.at(-1) as number) : Infinity;
   const mayHaveValues = state !== undefined || body.length > limits.emptiedBytesMin;
   if (mayHaveValues && (expiries[0] ?? Infinity) < goesMs)
     addOfValues(expiringValues(state ?? states.decode(body), states.sharedFromMs()), key, goesMs, entries);
 }
 
-/** Edits wait for more than other values do, so each kind has a lane. */
+/**
+ * Adds the entries that schedule the emptying of expired values, which frees their bytes before the whole record is
+ * removed at `goesMs`. Versions written by document edits must wait for more conditions than other values, so each kind
+ * has its own *lane* (a section of the space `due`).
+ */
 function addOfValues(values: readonly ExpiringValue[], key: KeyId, goesMs: number, entries: Uint8Array[]): void {
   for (const lane of [lanes.value, lanes.edit]) {
     const atMs = values.find(({ isEdit }) => isEdit === (lane === lanes.edit))?.endMs ?? Infinity;
@@ -65,7 +78,10 @@ function addOfValues(values: readonly ExpiringValue[], key: KeyId, goesMs: numbe
   }
 }
 
-/** `delayMs`: from the expiry of the last value until the record may be reaped. */
+/**
+ * Chooses the *lane*, a section of the space `due`, for the entry of a record's last expiry. The lane determines when
+ * the garbage collector looks at the record. `delayMs` is the time from that expiry until the record may be removed.
+ */
 function laneFor(delayMs: number): number {
   if (delayMs <= reapDelayMs(lanes.soon)) return lanes.soon;
   return delayMs <= reapDelayMs(lanes.late) ? lanes.late : lanes.kept;

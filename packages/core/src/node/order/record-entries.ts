@@ -1,4 +1,7 @@
-/** Which entries a record has in the order, beside those of indexes. It depends on the record alone, and never on the time (I555). */
+/**
+ * Computes the entries that a record has in the sorted index, apart from those of secondary indexes. They depend only
+ * on the record, and never on the current time (I555).
+ */
 import type { KeyId } from "../../base/key-id.js";
 import { feedEntry } from "../../ordering/feed-entries.js";
 import type { EnteredRecord } from "../replica/entries-to-keep.js";

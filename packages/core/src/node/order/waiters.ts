@@ -1,4 +1,7 @@
-/** Requests that wait briefly for work in the background. If it takes longer, they are told so, and ask again. */
+/**
+ * Lets requests wait briefly for background work, such as an index build. If the work takes longer, they continue
+ * anyway, so that their sender can be told to try again.
+ */
 import type { Deadlines } from "../rpc/deadlines.js";
 
 const WAIT_MS = 200;

@@ -1,14 +1,24 @@
-/** Checks the cursor of a client's list, and binds the next one to that list (ordering/list-cursor.ts). */
+/**
+ * Ties paging cursors to their query. A *bound* cursor includes a checksum of the query, so that it is rejected if it
+ * is passed to a different one (ordering/list-cursor.ts).
+ */
 import { fail, ok } from "../../base/failure.js";
 import { bareCursor, boundCursor, FOREIGN_CURSOR, isBound, type ListName } from "../../ordering/list-cursor.js";
 import type { Reply } from "../api/api.js";
 
 export interface BoundCursorParts {
-  /** False while a member runs release 0.3: the client may ask it for the next page, and it reads only bare cursors (I562). */
+  /**
+   * Whether cursors may include a checksum of their query. False while some member runs release 0.3, which accepts only
+   * cursors without one, because the client may ask that member for the next page (I562).
+   */
   readonly mayBindCursors: () => boolean;
 }
 
-/** `read` takes and gives bare cursors. A bare cursor from the client is accepted, because releases up to 0.3 gave those. */
+/**
+ * Runs a paged read with cursors that are tied to the query `list`. It verifies and strips the checksum of the client's
+ * cursor, calls `read` with the bare cursor, and adds a checksum to the cursor that `read` returns. A cursor without a
+ * checksum is accepted too, because releases up to 0.3 returned those.
+ */
 export function withBoundCursors<Page extends { readonly cursor: string | null }>(
   parts: BoundCursorParts,
   list: ListName,

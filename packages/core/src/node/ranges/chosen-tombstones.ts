@@ -1,9 +1,14 @@
 /**
- * Unlists the tombstones of registers, so that readers need not pass them (I563). A tombstone may be a proposal that is
- * never chosen, so each owner reads the register first. That serves votes and copies alike, and needs no message of its own.
+ * Takes the tombstones of registers out of the sorted index (*unlists* them), so that range queries need not skip over
+ * them (I563).
  *
- * A reader passes each tombstone that still waits, so they must not pile up. Each one that is stored, or that a reader
- * passes, therefore enlarges the next step by one: the steps keep pace with the deletes, and overtake the readers (I1105).
+ * A stored tombstone may be a proposal that is never chosen, so each owner first confirms the delete with an ordinary
+ * linearizable read. That works whether the owner has the tombstone as a vote or from repair, and needs no special
+ * message.
+ *
+ * Readers must skip every tombstone that is still unconfirmed, so these must not pile up. Each tombstone that is
+ * stored, or that a reader skips, therefore makes the next batch of confirmations larger by one. So confirmations keep
+ * pace with deletes, and get ahead of readers (I1105).
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -37,28 +42,43 @@ export interface ChosenTombstonesParts {
 }
 
 const ALL: Span = { from: UNCONFIRMED, to: EXPIRED, reverse: false };
-/** Requests wait behind a step, so tombstones that neither grow in number nor delay a reader go in small ones. */
+/**
+ * The bounds on how many tombstones are confirmed in one batch. Client requests wait behind a batch, so it stays small
+ * unless new tombstones are arriving or readers are skipping them.
+ */
 const READS_AT_ONCE = { min: 64, max: 2_048 };
-/** The reads of this time share their messages, and a key that is soon written again, like a lock, needs none. */
+/**
+ * How long after a delete its confirmation begins. The reads for all deletes in that time share their messages, and a
+ * key that is soon written again, such as a lock, needs no confirmation at all.
+ */
 const GATHER_MS = 200;
 const RETRY_MS = 2_000;
-/** A pass is followed by this pause for each entry that it had to leave, since the next one will meet it again. */
+/**
+ * After a pass over the tombstones, the job pauses this long for each one that it could not confirm, because the next
+ * pass will have to process it again.
+ */
 const PAUSE_MS = 2;
-/** Each write that a full disk refuses makes the node count and hash its partition again. */
+/**
+ * The pause after the disk has refused a write. It is long because each refused write makes the node count and hash its
+ * partition again.
+ */
 const REFUSED_PAUSE_MS = 30_000;
 
 export class ChosenTombstones {
   #dueAtMs = Infinity;
   readonly #dueSooner = new Signal();
   #wasRefused = false;
-  /** The tombstones that were stored or passed, and that no step has made up for yet. */
+  /**
+   * How many tombstones were stored, or skipped by readers, that no batch has accounted for yet. The next batch is
+   * larger by this number.
+   */
   #owed = 0;
 
   constructor(readonly parts: ChosenTombstonesParts) {}
 
   *run(): Task {
     const { clock } = this.parts.environment;
-    // Tombstones may be left from before the start.
+    // Schedule a first pass, because unconfirmed tombstones may be left from before the restart.
     this.expect();
     for (let notBeforeMs = 0; ;) {
       yield* this.#untilDue(notBeforeMs);
@@ -72,13 +92,13 @@ export class ChosenTombstones {
     }
   }
 
-  /** To be called when a tombstone is stored. */
+  /** Schedules a pass over the unconfirmed tombstones. Call it whenever a register's tombstone is stored. */
   expect(): void {
     this.#owed++;
     this.#passIn(GATHER_MS);
   }
 
-  /** A reader has met one. */
+  /** Schedules a pass over the unconfirmed tombstones at once. Call it whenever a reader has had to skip one. */
   hurry(): void {
     this.#owed++;
     this.#passIn(0);
@@ -91,7 +111,10 @@ export class ChosenTombstones {
     this.#dueSooner.wake();
   }
 
-  /** The sleep begins again whenever the pass becomes due sooner. */
+  /**
+   * Sleeps until the next pass is due, but at least until `notBeforeMs`. The sleep is recomputed whenever the pass is
+   * moved to an earlier time.
+   */
   *#untilDue(notBeforeMs: number): Task {
     const { clock } = this.parts.environment;
     if (this.#dueAtMs === Infinity) yield* this.#dueSooner.wait(undefined);
@@ -102,7 +125,10 @@ export class ChosenTombstones {
     }
   }
 
-  /** Gives the number of tombstones that are still listed. */
+  /**
+   * Goes once through all unconfirmed tombstones, in batches, and removes those from the index that it can confirm.
+   * Returns the number that remain.
+   */
   *#pass(): Task<number> {
     const { environment, storage, registers, order } = this.parts;
     const { clock, primitives, identity } = environment;
@@ -123,7 +149,8 @@ export class ChosenTombstones {
         ? cutBehind(rest, last)
         : concat(UNCONFIRMED, spanOfPart(partition, identity.partitions).to);
       const keys = entries.map(keyOf);
-      // A vote that is not on disk yet counts as a copy, and the read would have the proposer write the register again.
+      // Flush first. A vote that is not yet fsynced does not count for a read, which would then make the proposer write
+      // the register again.
       if (!keys.every((key) => registers.isFlushed(key))) yield* wait((done) => storage.apply({}, done));
       const areGone = yield* all(entries.map((entry, at) => this.#confirm(keys[at] as KeyId, entry)));
       left += areGone.filter((isGone) => !isGone).length;
@@ -134,7 +161,10 @@ export class ChosenTombstones {
     return left;
   }
 
-  /** A read that waits for its timeout would hold up the other partitions. */
+  /**
+   * Whether a read in this partition is likely to succeed now: this node has its data, and a majority of its owners
+   * seems alive. Otherwise the read would run into its timeout, and hold up the other partitions.
+   */
   #canRead(partition: number): boolean {
     const { environment, membership, placements } = this.parts;
     if (!placements.isOwner(partition) || placements.isSyncing(partition)) return false;
@@ -143,7 +173,10 @@ export class ChosenTombstones {
     return alive.length >= majorityOf(named.reads);
   }
 
-  /** Gives whether the entry is gone. */
+  /**
+   * Checks with a linearizable read that the key's tombstone is chosen, and if so takes it out of the sorted index.
+   * Returns whether `entry` is gone afterwards.
+   */
   *#confirm(key: KeyId, entry: Uint8Array): Task<boolean> {
     const { environment, replica, deleted, registers, order } = this.parts;
     if (!this.#canRead(key.partition) || deleted.isUnswept(key.id)) return false;
@@ -164,7 +197,10 @@ export class ChosenTombstones {
     return chosen !== undefined && (yield* this.#unlist(key, chosen));
   }
 
-  /** The record may have changed during the read, so its version is compared again. */
+  /**
+   * Flags the key's tombstone as `unlisted`, which removes its index entries, and returns whether that succeeded. The
+   * record may have changed during the read, so it must still have the version `chosen`.
+   */
   #unlist(key: KeyId, chosen: Ballot): Task<boolean> {
     return wait((done) => {
       const decide = (held: Held): Decided => {

@@ -1,6 +1,9 @@
 /**
- * Unlists the expired values of available buckets that a reader has passed, so that the next one need not (I564). The
- * clock may have been wrong. So the order keeps them by their time, and they are listed again if the clock goes back.
+ * Takes expired values of eventually consistent buckets out of the sorted index (*unlists* them) once a reader has had
+ * to skip them, so that the next reader need not (I564).
+ *
+ * The clock may have been wrong. So the index keeps a separate entry for each such record, sorted by expiry time, and
+ * the records are listed again if the clock goes back.
  */
 import type { KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -30,17 +33,26 @@ export interface ExpiredValuesParts {
   readonly order: Pick<OwnOrder, "base" | "read">;
 }
 
-/** Records beyond these bytes are left to a later reader. */
+/**
+ * The most bytes of expired records that are being rewritten at one time to take them out of the index. Any further
+ * records are left for a later reader.
+ */
 const WRITING_BYTES_MAX = 4 * limits.pageBytesMax;
 const WRITE_BYTES = 1_024;
 const RELISTED_AT_ONCE = 64;
-/** After the disk has refused a write. */
+/** How long no record is taken out of the index, or put back, after the disk has refused a write. */
 const PAUSE_MS = 10_000;
 
 export class ExpiredValues {
-  /** No unlisted value expires after this time. */
+  /**
+   * An upper bound of the expiry times of all records that were taken out of the index. While the clock is past it,
+   * none needs to be put back.
+   */
   #latestMs = Infinity;
-  /** The readers that wait for a look at the order. */
+  /**
+   * The callbacks of the readers that wait for the running `check` to read the sorted index. Undefined if no check is
+   * running.
+   */
   #waiting: ((isListed: boolean) => void)[] | undefined;
   #isRelisting = false;
   #writingBytes = 0;
@@ -51,7 +63,10 @@ export class ExpiredValues {
     private readonly scope: Scope,
   ) {}
 
-  /** Tells whether all values that may be alive now are listed. If not, a task lists them again. */
+  /**
+   * Checks that no record which was taken out of the index as expired may be alive again, as it would be after the
+   * clock went back. `done` gets true if so. Otherwise it gets false, and a background task puts those records back.
+   */
   check(done: (isListed: boolean) => void): void {
     const { order } = this.parts;
     const nowMs = this.#earliestMs;
@@ -67,7 +82,11 @@ export class ExpiredValues {
     });
   }
 
-  /** Returns whether all values of the record have expired. As in a range, a node that has heard no other clock leaves that to a read. */
+  /**
+   * Returns whether all values of the record have expired, and if so takes it out of the index. A node that knows no
+   * other member's clock does not trust its own for that. It returns false, which leaves the decision to a read of the
+   * key.
+   */
   unlistIfExpired(key: KeyId, body: Uint8Array): boolean {
     const { membership, states } = this.parts;
     if (isRegisterBody(body) || membership.clockDoubt?.isAlone === true) return false;
@@ -77,7 +96,10 @@ export class ExpiredValues {
     return true;
   }
 
-  /** A reader has passed the record, whose values have all expired. */
+  /**
+   * Called when a reader has skipped a record whose values have all expired. Flags the record as `unlisted`, which
+   * removes its index entries, unless too many such writes are running.
+   */
   met(key: KeyId, outline: StateSummary, bytes: number): void {
     const { replica, states } = this.parts;
     if (!this.#mayUnlist(lastExpiryMs(outline)) || this.#writingBytes > WRITING_BYTES_MAX) return;
@@ -110,12 +132,17 @@ export class ExpiredValues {
     this.scope.noteFailure("the disk has refused a write");
   }
 
-  /** A running look at the order might miss the new entry. */
+  /**
+   * Whether a record that expires at `expiryMs` may be taken out of the index now. That is not allowed while `check` is
+   * reading the index, because that read might miss the record's new entry.
+   */
   #mayUnlist(expiryMs: number): boolean {
     return expiryMs <= this.#earliestMs && this.#waiting === undefined && !this.#isRelisting && !this.#isPaused;
   }
 
-  /** Lists one batch again. The check at its end finds the next. */
+  /**
+   * Puts one batch of wrongly expired records back into the index. It then calls `check`, which finds the next batch.
+   */
   *#relistAll(entries: readonly Uint8Array[], idStart: number): Task {
     const { environment, placements } = this.parts;
     this.#isRelisting = true;
@@ -131,7 +158,8 @@ export class ExpiredValues {
       const decide = (held: Held): Decided => {
         const record = recordOf(held);
         if (record?.unlisted === true) return { ...record, unlisted: false };
-        // The record is damaged, or has replaced a damaged one. A reader removes these entries if they are too many.
+        // The record is damaged, or has replaced a damaged one, so fix its entries directly. If the added entries turn
+        // out to be stale, a reader removes them.
         storage.apply({ entries: { removed: [entry], added: itemEntries(key) } }, (error) => done(error === undefined));
         return undefined;
       };

@@ -1,4 +1,7 @@
-/** Asks a member for its part of a page, and notices if it falls behind the others meanwhile. */
+/**
+ * Hedged requests for pages: asks one member for its part of a page, and lets the caller ask others if that member is
+ * slow.
+ */
 import type { Message } from "../../wire/messages.js";
 import type { SlowMembers } from "../membership/slow-members.js";
 import type { CallDone } from "../rpc/calls.js";
@@ -9,7 +12,11 @@ interface HedgingParts {
   readonly slowMembers: Pick<SlowMembers, "whenBehind" | "judge">;
 }
 
-/** `hedge` asks further members, if the budget allows that. The result ends the wait, and neither function is called after that. */
+/**
+ * Sends a request to a member, and passes the response to `done`. If the member falls behind meanwhile, and the budget
+ * for hedged reads allows it, `hedge` is called so that the caller can ask further members. The returned function
+ * cancels the request, after which neither callback is called.
+ */
 export function askHedging(
   { peers, slowMembers }: HedgingParts,
   member: string,

@@ -14,7 +14,10 @@ export class Item implements PageItem {
   #got: Got | (() => Got);
   position: Uint8Array | undefined = undefined;
 
-  /** `body` must have no value that a reader is not shown. */
+  /**
+   * `body` is the item's encoded state. It must not contain any value that is hidden from readers, such as an expired
+   * one.
+   */
   constructor(
     states: States,
     readonly id: Uint8Array,
@@ -25,12 +28,12 @@ export class Item implements PageItem {
     this.#got = got;
   }
 
-  /** Null if the read has found no value. */
+  /** Creates an item from the result of a read. Returns null if the read found no value. */
   static of(states: States, id: Uint8Array, got: Got): Item | null {
     return got.body.length > 0 && states.outline(got.body).valued > 0 ? new Item(states, id, got.body, got) : null;
   }
 
-  /** For a list, which shows no value. */
+  /** Creates an item that has only its name and no value, for a list of keys. */
   static named(states: States, id: Uint8Array): Item {
     return new Item(states, id, NOTHING, NO_VALUE);
   }

@@ -1,6 +1,7 @@
 /**
- * Reads the candidates of an index query together, with one message to each member (I1390). It is a range that names its
- * items, so it trusts what a range trusts: a value on which a quorum of owners agree. Each other candidate is read alone.
+ * Reads the possible matches of an index query in a batch, with one message to each member (I1390). This works like a
+ * range query over an explicit list of items, and has the same rule: a value is accepted if a quorum of its owners
+ * agrees on it. The caller reads each remaining item individually.
  */
 import { compareBytes } from "../../base/bytes.js";
 import { hashOfId, isRegister } from "../../base/key-id.js";
@@ -13,10 +14,18 @@ import { PageCalls, type ItemsAsked } from "./page-calls.js";
 import type { PageRead } from "./page-read.js";
 import { agreedItem, type WalkParts } from "./walk.js";
 
-/** Members answer in the order of hashes, not of the index. While the items' size is unknown, most of a larger answer could be of no use to the page. */
+/**
+ * The size limit of a batch's response while the page is still empty, and the items' size is therefore unknown. Members
+ * return items in the order of their hashes, not in that of the index, so most of a larger response might not belong on
+ * the page.
+ */
 const FIRST_ANSWER_BYTES_MAX = 1024 * 1024;
 
-/** `prefers`: whether a member has just answered this page, so that one that is silent delays it only once. */
+/**
+ * Reads the items with these `ids` in a batch. `done` gets them in the same order, with undefined for each item that
+ * must be read individually. `prefers` says which members to ask first: those that have just responded for this page,
+ * so that an unresponsive member delays the page only once.
+ */
 export function readNamed(
   parts: WalkParts,
   read: PageRead,
@@ -53,7 +62,7 @@ export function readNamed(
     calls.end();
     done(items);
   };
-  // Reading alone asks all owners at once, and needs the rest of the time.
+  // Give up on the batch early. The individual reads that follow ask all owners at once, and need the rest of the time.
   const timer = deadlines.at(clock.monotonicMs() + read.patienceMs, end);
   let index = 0;
   let next = 0;

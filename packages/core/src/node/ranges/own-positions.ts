@@ -1,7 +1,10 @@
 /**
- * Finds the positions of this node's items under a prefix, for one answer (I560). A frequent prefix is found soonest by
- * walking the bucket's items, and a rare one by taking all its names and sorting them. Which it is shows only in the
- * end, so both ways take turns.
+ * Finds the positions, in the sorted index, of this node's items whose keys have a given prefix, for one response
+ * (I560).
+ *
+ * There are two ways to do that. If the prefix is frequent, it is fastest to walk the bucket's items in order and
+ * filter them. If it is rare, it is fastest to collect all keys with the prefix from the index of names, and sort them
+ * by position. Which case applies is known only at the end, so the two ways alternate until one finishes.
  */
 import { compareBytes, startsWith } from "../../base/bytes.js";
 import { hashOfId, isItem, sortStartOf } from "../../base/key-id.js";
@@ -19,26 +22,38 @@ import {
 import { bucketEntry, idInBucketEntry, spaces } from "../../ordering/spaces.js";
 import { contains, cutBehind, endOf, restOf, spanUnder, within, type Span } from "../../ordering/span.js";
 
-/** All positions that a span has before `cut`. */
+/**
+ * A run of item positions: all that the requested span has before the boundary `cut`, from which the next read
+ * continues.
+ */
 export interface Stretch {
   readonly positions: readonly Uint8Array[];
   readonly cut: Uint8Array;
 }
 
-/** Undefined means "don't know". */
+/**
+ * A callback for a read of the sorted index. Undefined means that the index could not be read, not that nothing was
+ * found.
+ */
 type Done<T> = (found: T | undefined) => void;
 export type ReadEntries = (span: Span, limit: number, done: Done<readonly Uint8Array[]>) => void;
 type Space = Pick<ItemSpace, "entriesIn" | "positionOf">;
 
 const ENTRIES_AT_ONCE = { first: 32, max: 1_024 };
-/** Work is counted in entries. A seek takes as long as this many. */
+/** The cost of one seek in the sorted index, in units of the work of reading one entry. */
 const SEEK_WORK = 16;
-/** For each of the two ways. */
+/**
+ * How much work, counted in entries read, one response may spend on finding positions. Each of the two search
+ * strategies gets about this much.
+ */
 const WORK_MAX = 32_768;
 
 export type Positions = Pick<OwnPositions, "next" | "isSpent">;
 
-/** The positions of these ids, in place of those that the order has. */
+/**
+ * Provides the positions of the given `ids` that have the prefix, through the same interface as a search of the sorted
+ * index, but without reading it.
+ */
 export function namedPositions(primitives: Primitives, prefix: Uint8Array, ids: readonly Uint8Array[]): Positions {
   const all = ids
     .filter((id) => isUnder(id, prefix))
@@ -56,12 +71,18 @@ export class OwnPositions {
   readonly #isFiltered: boolean;
   readonly #items = { work: 0, atOnce: ENTRIES_AT_ONCE.first };
   readonly #names = { work: 0, atOnce: ENTRIES_AT_ONCE.first };
-  /** Undefined when all names are read. */
+  /** The part of the index of names that is still to be read for this prefix. Undefined once all names are read. */
   #unreadNames: Span | undefined;
-  /** The positions of the keys that were named, without sort keys. Once all are known, the next one is the last. */
+  /**
+   * The positions of the keys, without sort keys, that were found in the index of names. Once all are known, they are
+   * sorted in descending order, so that the next one is at the end.
+   */
   readonly #keys: Uint8Array[] = [];
 
-  /** `jumps`: the caller mostly needs only the first item of a key. Only the items of one key can be read in reverse. */
+  /**
+   * `jumps` says that the caller mostly needs only the first item of each key, and skips the others. Reading in reverse
+   * is supported only within the items of one key.
+   */
   constructor(
     readonly primitives: Primitives,
     readonly read: ReadEntries,
@@ -73,12 +94,15 @@ export class OwnPositions {
     this.#unreadNames = spanUnder(bucketEntry(spaces.name, prefix));
   }
 
-  /** Whether the answer should end, so that other requests have their turn. */
+  /** Whether the search has used up its budget, so that the response should end and let other requests run. */
   get isSpent(): boolean {
     return this.#items.work >= WORK_MAX;
   }
 
-  /** The beginning of `rest`, which may only shrink from call to call. It may have more positions than `wanted`, or none. */
+  /**
+   * Finds the first positions in the span `rest`, which may only shrink from one call to the next. The result may have
+   * more positions than `wanted`, or none.
+   */
   next(rest: Span, wanted: number, done: Done<Stretch>): void {
     const unread = this.#unreadNames;
     if (unread === undefined) this.#ofNamedKeys(rest, wanted, done);
@@ -105,7 +129,7 @@ export class OwnPositions {
       if (all === undefined || last === undefined) return done(all);
       const positions = all.positions.filter((position) => startsWith(idAt(position), this.prefix));
       this.#items.atOnce = atOnceAfter(keysAmong(all.positions.map(idAt)).length + (this.jumps ? 0 : positions.length));
-      // A large collection beside the prefix is passed with one seek.
+      // If the last key does not have the prefix, seek past it, so that a key with many items is not read item by item.
       const group = groupAt(last);
       const start = positionIn(group, this.prefix);
       const next = startsWith(last, start) || compareBytes(last, start) < 0 ? start : spanOfPart(group).to;
@@ -139,7 +163,8 @@ export class OwnPositions {
     while (keys.length > 0 && compareBytes(behindKey(keys.at(-1) as Uint8Array), rest.from) <= 0) keys.pop();
     const key = keys.at(-1);
     if (key === undefined || compareBytes(key, rest.to) >= 0) return done({ positions: [], cut: rest.to });
-    // The prefix's names lie side by side and were just read, while each key's items have a block of their own.
+    // Read the key's items from the index of names. The names with this prefix are adjacent there, and their blocks
+    // were just read. In the index of items, each key would need a block of its own.
     const names: Space = {
       entriesIn: ({ from, to, reverse }) => ({ from: nameAt(from), to: nameAt(to), reverse }),
       positionOf: (entry) => positionIn(groupAt(key), idInBucketEntry(entry)),
@@ -152,12 +177,15 @@ function nameAt(position: Uint8Array): Uint8Array {
   return bucketEntry(spaces.name, idAt(position));
 }
 
-/** Reads grow while they bring much that is of use, and shrink among large collections. */
+/**
+ * The size of the next read from the sorted index, given how many results of the last one were useful. Reads grow while
+ * they are productive, and shrink where keys have many unwanted items.
+ */
 function atOnceAfter(useful: number): number {
   return Math.min(ENTRIES_AT_ONCE.max, Math.max(SEEK_WORK, 4 * useful));
 }
 
-/** Sorted ids without their sort keys, each once. */
+/** Strips the sort keys from a sorted list of item IDs, and returns each key's ID once. */
 function keysAmong(ids: readonly Uint8Array[]): readonly Uint8Array[] {
   if (ids[0] === undefined || !isItem(ids[0])) return ids;
   const keys: Uint8Array[] = [];

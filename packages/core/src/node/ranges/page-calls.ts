@@ -1,6 +1,7 @@
 /**
- * Gets the pages of a quorum of owners for some partitions, with one message to each member. One owner of a partition
- * sends its states. The remaining owners are asked if one fails or is slow.
+ * Collects, for each of several partitions, a page of items from a quorum of its owners, with one message to each
+ * member. Only one owner of a partition sends the items' states, and the others send digests. The remaining owners are
+ * asked if one fails or is slow.
  */
 import { MalformedError } from "../../base/bytes.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
@@ -28,22 +29,28 @@ export interface MemberPage extends OwnerPage {
   readonly member: string;
 }
 
-/** `moved`: the partition has another assignment by now. */
+/**
+ * The pages that a quorum of one partition's owners has sent, or `moved` if the partition's assignment has changed
+ * meanwhile.
+ */
 export type Pages = Outcome<readonly MemberPage[] | "moved">;
 
 export type Send = (member: string, ask: AskPage, hear: (reply: Message | NoReply) => void) => void;
 
-/** Each member is told only the ids in the partitions that it is asked for. */
+/**
+ * A request for specific items, with their IDs grouped by partition, so that each member is sent only the IDs in the
+ * partitions for which it is asked.
+ */
 export interface ItemsAsked extends Omit<AskItems, "parts" | "ids"> {
   readonly ids: ReadonlyMap<number, readonly Uint8Array[]>;
 }
 
-/** What the owners are asked in one round. */
+/** The request that the owners are sent in one round of a paged read, and how to send it. */
 export interface Asking {
   readonly ask: Omit<AskRange, "parts"> | Omit<AskNames, "parts"> | ItemsAsked;
-  /** These members are asked before the others that are as prompt. */
+  /** Selects the members that are asked first, among those that are equally responsive. */
   readonly prefers?: (member: string) => boolean;
-  /** In place of the usual message. */
+  /** If set, this function sends the request to a member, instead of the default way. */
   readonly send?: Send;
 }
 
@@ -51,7 +58,7 @@ interface PageQuorum {
   readonly partition: number;
   readonly epoch: number;
   readonly needed: number;
-  /** The owners that were not asked yet, the best first. */
+  /** The owners that were not asked yet, in the order in which to ask them. */
   readonly unasked: string[];
   readonly pages: MemberPage[];
   asked: number;
@@ -68,9 +75,9 @@ const SORTING_PAUSE_MS = 100;
 
 export class PageCalls {
   readonly #questions: readonly PageQuorum[];
-  /** What the next message to each member will ask. */
+  /** For each member, the partitions that the next message to it will ask for. */
   #queued = new Map<string, { readonly question: PageQuorum; readonly withStates: boolean }[]>();
-  /** Each ends the wait for one member. */
+  /** One function for each request that was sent, which cancels the wait for its response. */
   readonly #cancels: (() => void)[] = [];
   #timer: Deadline | undefined;
   #waiter: (() => void) | undefined;
@@ -124,7 +131,10 @@ export class PageCalls {
     this.#proceed();
   }
 
-  /** Calls `done` when the partition with this index has its pages, or cannot get them. */
+  /**
+   * Calls `done` when the partition at this index of the constructor's `partitions` has the pages of a quorum, or
+   * cannot get them.
+   */
   take(index: number, done: (pages: Pages) => void): void {
     const { outcome } = this.#questions[index] as PageQuorum;
     if (outcome === undefined) this.#waiter = () => this.take(index, done);
@@ -149,7 +159,11 @@ export class PageCalls {
     for (const member of question.unasked.splice(0)) this.#queue(question, member);
   }
 
-  /** Any quorum includes the first owner or one that was asked later, so these send their states. */
+  /**
+   * Adds a partition to the next message for a member. The first owner that is asked sends states, and so does each one
+   * that is asked after the initial quorum. The others send only digests, and are too few to form a quorum, so any
+   * quorum includes an owner that sends states.
+   */
   #queue(question: PageQuorum, member: string): void {
     const withStates = this.asking.ask.kind !== "names" && (question.asked === 0 || question.asked >= question.needed);
     question.asked++;
@@ -178,7 +192,8 @@ export class PageCalls {
       for (const [member, questions] of queued) if (member !== self) this.#send(member, questions);
       const own = queued.get(self);
       const readOwn = (): void => own && this.#send(self, own);
-      // In the next turn, when the requests have left, so that all owners work at the same time.
+      // Read this node's own page only in the next turn of the event loop, when the requests to the others have been
+      // sent, so that all owners work in parallel.
       if (own !== undefined && queued.size > 1) calls.atTurnsEnd(() => calls.atTurnsEnd(readOwn));
       else readOwn();
     }
@@ -217,7 +232,10 @@ export class PageCalls {
     else this.#cancels.push(askHedging(this.parts, member, message, this.read.leftMs, hear, hedge));
   }
 
-  /** The member's answer was full before this partition. */
+  /**
+   * Handles a partition that is missing from a member's response, because the response was already full. It counts as
+   * an empty page that ends at the partition's start.
+   */
   #leftOut(member: string, { partition, pages }: PageQuorum): void {
     const cut = spanOfPart(partition, this.parts.environment.identity.partitions).from;
     pages.push({ member, packed: { entries: NOTHING, states: NOTHING, cut }, entries: [] });
@@ -279,7 +297,7 @@ export class PageCalls {
       this.#proceed();
     };
     question.waiting++;
-    // In a turn of its own, because the other partitions of the answer are still being taken.
+    // Continue from a timer, because the other partitions in this response are still being processed.
     const later = (isLevel: boolean): void => void environment.clock.after(0, () => go(isLevel));
     if (member === environment.self) later(false);
     else fence.reconcile(member, partition, { kind: "fenced", records }, later);

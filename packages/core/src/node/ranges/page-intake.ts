@@ -1,4 +1,7 @@
-/** The first step of a range, a scan and an index query: checks what they have in common, and finds where the page begins. */
+/**
+ * The first step of every range query, scan and index query: validates their common parameters, and determines where
+ * the page begins.
+ */
 import { fail, type Outcome } from "../../base/failure.js";
 import { isConsistentKind, type KeyKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -18,7 +21,7 @@ export interface PageIntakeParts extends PageReadParts {
 }
 
 export interface PagePlan extends Pick<PageOrder, "prefix" | "head" | "span"> {
-  /** A position behind which the page begins. */
+  /** If set, the page begins after this position. */
   readonly after: Uint8Array | undefined;
 }
 
@@ -46,7 +49,8 @@ export function takePage(
   const { environment, intake } = parts;
   const problem = problemOf(query, environment.identity.replicas);
   if (problem !== undefined) return reply(fail("bad-parameter", problem));
-  // A node that has just started knows the bucket's kind only when the intake lets the request pass.
+  // Plan the page only after `intake` has admitted the request. A node that has just started may not know the bucket's
+  // kind before that.
   intake.takeValues(
     options,
     reply,
@@ -55,7 +59,7 @@ export function takePage(
   );
 }
 
-/** For a request that the intake has let pass. */
+/** Plans a page and starts to read it. The request must already have been admitted by `Intake`. */
 export function beginPage(
   parts: PageIntakeParts,
   query: PageOrder["query"],

@@ -1,6 +1,7 @@
 /**
- * Fills one page for a client from candidates that come in order. It takes those on which the owners agree as they
- * are, and reads each of the others like a GET. Ranges, scans and index queries differ in where the candidates come from.
+ * Fills one page of results for a client, from a sorted sequence of *candidates*: items that may belong on the page. A
+ * candidate on which the owners agree is taken as it is, and any other is read individually, like a GET. Range queries,
+ * scans and index queries differ only in where their candidates come from.
  */
 import { CLIENT_GONE, ok, type Outcome } from "../../base/failure.js";
 import { isRegister } from "../../base/key-id.js";
@@ -32,24 +33,29 @@ export interface PageReadParts {
   readonly slowMembers: Pick<SlowMembers, "rankOf" | "whenBehind" | "judge">;
   readonly states: States;
   readonly readAlone: (id: Uint8Array, r: QuorumArg, timeoutMs: number, done: Reply<Got>) => void;
-  /** The memory of all pages that are being filled. */
+  /** The memory used by all pages that this node is filling at the moment. */
   readonly held: { bytes: number };
 }
 
 interface ListQuery {
-  /** The items that are read alone keep only their names. */
+  /** Whether the page is a list of keys. If so, the values of items that are read individually are dropped. */
   readonly isList?: boolean;
-  /** The page ends after this time, or after half of its timeout. */
+  /**
+   * The page is returned after this many milliseconds even if it is not full, and at the latest after half of its
+   * timeout.
+   */
   readonly withinMs?: number | undefined;
 }
 
 export interface PageOrder {
   readonly query: PageQuery & Pick<IndexQuery, "skipsUnreached"> & ListQuery;
   readonly r: QuorumArg;
-  /** What the ids begin with: at least bucket and kind. */
+  /**
+   * The bytes with which the IDs of all wanted items begin. They include at least the bucket and the kind of its keys.
+   */
   readonly prefix: Uint8Array;
   readonly span: Span;
-  /** What all positions begin with. */
+  /** The bytes with which all positions in `span` begin. Cursors leave them out. */
   readonly head: Uint8Array;
   readonly timeoutMs: number;
   readonly hangup: Pick<Hangup, "hasHappened"> | undefined;
@@ -57,47 +63,74 @@ export interface PageOrder {
 
 export interface Source<Candidate> {
   idOf(candidate: Candidate): Uint8Array;
-  /** May read the next candidates together, so that more of them are {@link known}. The page needs about `wanted` more. */
+  /**
+   * An optional step before candidates are examined. It may read those from index `from` on in a batch, so that
+   * {@link known} can return more of them. The page needs about `wanted` more items.
+   */
   prepare?(candidates: readonly Candidate[], from: number, wanted: number, done: () => void): void;
-  /** The item if it need not be read; null if it is known to be no part of the page. */
+  /**
+   * Returns the candidate's item if that is available without a read, null if the candidate is known not to belong on
+   * the page, and undefined if it must be read.
+   */
   known(candidate: Candidate): Item | null | undefined;
-  /** Whether an item that was read belongs into the page. */
+  /** Whether an item that was read for the candidate really belongs on the page. */
   confirms(candidate: Candidate, item: Item): boolean;
-  /** Whether an item that was {@link taken} stands for this candidate too. */
+  /**
+   * Whether the candidate should be skipped, because an item that is already on the page (see {@link taken}) has the
+   * same key.
+   */
   isRepeat?(candidate: Candidate): boolean;
   taken?(candidate: Candidate): void;
-  /** Whether candidates may be missing behind one that has no item. */
+  /**
+   * If true, the rest of a batch of candidates is discarded after one that yields no item, because the owners may have
+   * skipped items that follow it.
+   */
   readonly stopsAtMiss?: boolean;
 }
 
-/** What a quorum has named in one round. */
+/** The candidates for a page that a quorum of owners has returned in one round. */
 export interface Named<Candidate> {
-  /** All that the span has before `cut`. */
+  /** All candidates that the page's span has before the boundary `cut`, from which the next round continues. */
   readonly candidates: readonly Candidate[];
   readonly cut: Uint8Array;
   readonly membersThatNamed: (position: Uint8Array) => readonly string[];
 }
 
-/** The first reads show how large the items are, and so how many more may be in memory at once. */
+/**
+ * Limits on how many items are read individually in parallel. A page starts with a few (`first`), which show how large
+ * the items are, and so how many may be in memory at once.
+ */
 const READS_AT_ONCE = { first: 16, list: 32, dead: 64, max: 256 };
-/** A slow member is asked after any prompt one, however many misses that has. */
+/**
+ * The weight of a member's slowness when members are ranked. It is so large that a slow member is asked after every
+ * responsive one, however many useless candidates that one has returned.
+ */
 const MISSES_OF_RANK = 1_000_000;
-/** The client must learn why its read has failed before it gives up itself. */
+/**
+ * The time that a page reserves before its deadline, so that a failure and its reason reach the client before the
+ * client times out.
+ */
 const ANSWER_MS = 100;
 
 export class PageRead {
   readonly deadlineAtMs: number;
-  /** What is left to read. */
+  /** The range of positions that is still to be read. */
   span: Span;
-  /** How many candidates in a row have given no item. As many more are tried at once, so that a long row takes few rounds. */
+  /**
+   * How many consecutive candidates have yielded no item. That many extra candidates are tried at once, so that a long
+   * run of deleted items takes only a few rounds.
+   */
   misses = 0;
   readonly #items: Item[] = [];
-  /** How often each member has named a row of candidates that gave no item. */
+  /** For each member, how often it has returned a batch of candidates of which none yielded an item. */
   readonly #missesOf = new Map<string, number>();
-  /** A random number below 1 for each member, so that pages spread over the cluster, and each keeps to the same members. */
+  /**
+   * A random number below 1 for each member, which breaks ties when members are ranked. Different pages thus spread
+   * over the cluster, while each page keeps asking the same members.
+   */
   readonly #lots = new Map<string, number>();
   readonly #bytesMax: number;
-  /** With less time left, a page that has advanced ends. */
+  /** When less than this time is left, a page that has made progress is returned even if it is not full. */
   readonly #lateMs: number;
   #bytes = 0;
   #heldBytes = 0;
@@ -150,14 +183,17 @@ export class PageRead {
     return ok(isShort && this.makeDo() ? 1 : needed);
   }
 
-  /** Whether the page goes without the items of these owners. */
+  /**
+   * Whether the page leaves out the partition with this placement, because too few of its owners are alive and the
+   * query allows skipping it.
+   */
   skips(placement: Placement): boolean {
     if (this.order.query.skipsUnreached !== true) return false;
     const needed = this.neededOf(placement);
     return needed.ok && placement.reads.filter((name) => this.#isAlive(name)).length < needed.value;
   }
 
-  /** Lets one owner be enough from now on, if the query allows that. */
+  /** Lowers the page's read quorum to one owner, if the query allows that (`orFewer`). Returns whether it does. */
   makeDo(): boolean {
     if (this.order.query.orFewer !== true || isRegister(this.order.prefix)) return false;
     this.#r = "one";
@@ -165,8 +201,11 @@ export class PageRead {
   }
 
   /**
-   * The members that seem alive, and among them first the prompt ones, then those with the fewest misses, then this node. A member
-   * that has missed many deletes names all those items until it is repaired. Any quorum is right, so one without it is asked (I1106).
+   * Sorts members in the order in which they should be asked: those that seem alive first, then by responsiveness, then
+   * by how few useless candidates they have returned for this page, with this node winning ties.
+   *
+   * A member that has missed many deletes keeps returning those items until it is repaired. Any quorum gives a correct
+   * result, so the page prefers one without that member (I1106).
    */
   ranked(members: readonly string[]): string[] {
     return members.toSorted((a, b) => this.#rank(a) - this.#rank(b));
@@ -184,21 +223,28 @@ export class PageRead {
     return name === this.parts.environment.self || this.parts.membership.seemsAlive(name);
   }
 
-  /** Returns whether this is the first miss of one of the members. */
+  /**
+   * Records that these members have returned a batch of candidates that yielded no item. Returns whether that is the
+   * first time for any of them.
+   */
   #countMiss(members: readonly string[]): boolean {
     const { size } = this.#missesOf;
     for (const name of members) this.#missesOf.set(name, (this.#missesOf.get(name) ?? 0) + 1);
     return this.#missesOf.size > size;
   }
 
-  /** Counts memory until the page is answered. */
+  /** Charges `bytes` to the node's memory budget for pages, until this page has been returned. */
   hold(bytes: number): void {
     if (this.#isOver) return;
     this.#heldBytes += bytes;
     this.parts.held.bytes += bytes;
   }
 
-  /** Answers, and returns true, if the page is full or `isEnough`, the span is read, or half of the time is over. */
+  /**
+   * Returns the page to the client if it is finished: it is full, `isEnough` is set, or the whole span is read. A page
+   * that has made progress is also finished when half of its time is over, or pages use too much memory. The result
+   * says whether the client has its response.
+   */
   answerIfDone(isEnough = false): boolean {
     const { order, parts } = this;
     const isEnd = isEmpty(this.span);
@@ -215,7 +261,10 @@ export class PageRead {
     return this.#isOver;
   }
 
-  /** A page that has used up its time on the way ends with a cursor. If the cause lasts, the next page fails at its start (I565). */
+  /**
+   * Ends the page after a failure. A page that has made progress and is running out of time is returned with a cursor
+   * instead. If the cause persists, the next page then fails at its start (I565).
+   */
   fail(failure: Outcome<never>): void {
     if (!this.answerIfDone()) this.answer(failure);
   }
@@ -228,7 +277,10 @@ export class PageRead {
     this.reply(outcome);
   }
 
-  /** From now on the page can end with a cursor. It does not wait for a slow step until its client is about to give up. */
+  /**
+   * Records that everything before the boundary `cut` has been read, so that the page can now be returned with a
+   * cursor. A timer does that when a quarter of the time is left, so that a slow step cannot make the client time out.
+   */
   #advanceTo(cut: Uint8Array): void {
     this.span = restOf(this.span, cut);
     this.#hasAdvanced = true;
@@ -240,8 +292,9 @@ export class PageRead {
   }
 
   /**
-   * Takes candidates until the page is full, or other members should be asked. `done` is told whether all were taken; if
-   * a read has failed, the client is answered.
+   * Adds the items of a round's candidates to the page, reading them where necessary. It stops early if the page is
+   * full, or if other members should be asked for candidates. `done` is told whether all candidates were processed. If
+   * a read fails, the client gets its response here.
    */
   take<Candidate extends { readonly position: Uint8Array }>(
     { candidates, cut, membersThatNamed }: Named<Candidate>,
@@ -270,7 +323,8 @@ export class PageRead {
           return done(false);
         }
         const first = candidates[at] as Candidate;
-        // A candidate that is known to give no item has cost no read, and is not the fault of a member.
+        // Blame the members only if the batch needed reads and yielded nothing. A candidate that is known beforehand to
+        // yield no item costs no read.
         const isMiss = outcome.value.every((item) => item === null) && source.known(first) === undefined;
         const asksOthers = isMiss && this.#countMiss(membersThatNamed(first.position));
         for (const item of outcome.value) {
@@ -290,7 +344,10 @@ export class PageRead {
     });
   }
 
-  /** How many more items will probably fit into the page; 0 while their size is unknown. */
+  /**
+   * An estimate of how many more items fit within the page's size limit. It is 0 while the page is empty, and their
+   * size is unknown.
+   */
   get #fitting(): number {
     return this.count === 0 ? 0 : Math.ceil((this.wantedBytes * this.count) / this.#bytes);
   }
@@ -306,7 +363,10 @@ export class PageRead {
     else source.prepare(candidates, from, Math.min(this.wanted, this.#fitting || Infinity), readNext);
   }
 
-  /** Gives the items of some candidates from `from` on; null for each that has none. */
+  /**
+   * Gets the items of a batch of candidates, starting at index `from`, and reads in parallel those that are not known.
+   * The result has null for each candidate that yields no item.
+   */
   #readNext<Candidate>(
     candidates: readonly Candidate[],
     from: number,
@@ -326,7 +386,7 @@ export class PageRead {
     let open = 1;
     let arrivedBytes = 0;
     let useful = Infinity;
-    // Confirming a large item takes long, and is in vain if earlier ones fill the page.
+    // Verifying a large item is slow, and is wasted if the items before it already fill the page.
     const isBeyondPage = (place: number): boolean =>
       place > 0 &&
       arrivedBytes > this.wantedBytes &&

@@ -1,4 +1,7 @@
-/** Reads this node's records in the order of their positions, and packs what it has of them into a page for each partition. */
+/**
+ * Builds an owner's response to a range query, scan or list. It reads this node's records in the order of their
+ * positions, and packs their digests or states into one page for each partition.
+ */
 import { isItem, isRegister, type KeyId } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { repeat } from "../../base/repeat.js";
@@ -39,9 +42,11 @@ export interface PageWriterParts {
 type Part = AskPage["parts"][number];
 
 const READS_AT_ONCE = { first: 4, max: 32 };
-/** An answer ends when it has passed so many dead records, read so many bytes, or taken so long. */
+/**
+ * A response ends when it has skipped this many deleted or expired records, read this many bytes, or taken this long.
+ */
 const ANSWER_MAX = { dead: 2_048, bytes: 2 * limits.pageBytesMax, ms: limits.fallbackAfterMs / 2 };
-/** A packer with larger buffers is not kept for the next page. */
+/** A page packer is reused for the next response, unless its buffers have grown beyond this size. */
 const PACKER_BYTES_MAX = 256 * 1024;
 
 export class PageWriter {
@@ -53,17 +58,20 @@ export class PageWriter {
   readonly #jumps: boolean;
   readonly #untilMs: number;
   readonly #fromDisk = new Map<Uint8Array, { readonly held: Held; readonly isFlushed: boolean }>();
-  /** What the answer may still take. */
+  /** How many more items the response may take. `#bytes` is the same for its size. */
   #items: number;
   #bytes: number;
   #dead = 0;
   #deadInRow = 0;
   #bytesRead = 0;
   #largestBytes = 0;
-  /** When it jumps: the cut behind the last key that has shown a value. */
+  /**
+   * When only one item of each key is wanted (`#jumps`): the position just after the last key that has been listed.
+   * Items before it are skipped.
+   */
   #jumpedTo: Uint8Array | undefined;
 
-  /** `served`: at least one of the partitions that are asked for, in their order. */
+  /** `served` are the requested partitions that this node can serve, in ascending order. There must be at least one. */
   constructor(
     readonly parts: PageWriterParts,
     readonly ask: AskPage,
@@ -78,7 +86,10 @@ export class PageWriter {
     this.#bytes = Math.max(1, Math.min(ask.bytesMax, limits.pageBytesMax));
   }
 
-  /** Gives the pages of the first partitions, at least one. Undefined if the order was lost meanwhile. */
+  /**
+   * Reads the records, and passes `done` one page for each partition that it got to before the response was full.
+   * `done` gets undefined if the sorted index was lost meanwhile.
+   */
   write(done: (pages: readonly PackedPage[] | undefined) => void): void {
     const { ask, served } = this;
     const { environment, order } = this.parts;
@@ -91,7 +102,7 @@ export class PageWriter {
     let rest = within(ask, { from: this.#spanOf(served[0] as Part).from, to: this.#spanOf(served.at(-1) as Part).to });
     if (isEmpty(rest)) return done(this.#finish(rest));
     repeat((again) =>
-      // One more than fits, to tell whether the page is the last.
+      // Ask for one more position than fits, to find out whether this page is the last.
       own.next(rest, this.#items + this.#dead + 1, (stretch) => {
         if (stretch === undefined) return done(undefined);
         this.#take(stretch, (cut) => {
@@ -125,7 +136,10 @@ export class PageWriter {
     return keyAt(primitives, identity.partitions, position);
   }
 
-  /** Ends the pages of the partitions before the position, and returns the next one. */
+  /**
+   * Completes the pages of all partitions that precede the position, and returns the partition whose page is filled
+   * next.
+   */
   #turnTo(position: Uint8Array): Part {
     const pages = this.#pages;
     const partition = this.#partitionAt(position);
@@ -145,7 +159,10 @@ export class PageWriter {
     return pages;
   }
 
-  /** `done` gets the cut up to which the stretch was taken. */
+  /**
+   * Adds the records at a run of positions to the response, until that is full or late. `done` gets the boundary up to
+   * which the run was processed.
+   */
   #take({ positions: all, cut }: Stretch, done: (cut: Uint8Array) => void): void {
     const positions = all.filter((position) => this.#partitions.has(this.#partitionAt(position)));
     let at = 0;
@@ -162,7 +179,10 @@ export class PageWriter {
     });
   }
 
-  /** Reads as many records from `first` on as the answer will probably need. */
+  /**
+   * Reads records from disk in parallel, starting at `positions[first]`. It reads as many as the response will probably
+   * need.
+   */
   #load(positions: readonly Uint8Array[], first: number, done: () => void): void {
     const { replica, registers } = this.parts;
     const fitting = this.#largestBytes === 0 ? READS_AT_ONCE.first : Math.ceil(this.#bytes / this.#largestBytes);
@@ -177,7 +197,8 @@ export class PageWriter {
       if (this.#fromDisk.has(position)) continue;
       open++;
       const key = this.#keyAt(position);
-      // The disk returns the record of now. A vote may be flushed or undone until then.
+      // The read returns the record as it is at this moment. Before it completes, a vote may be fsynced or rolled back.
+      // So the record counts as fsynced only if no vote was pending before or after the read.
       const wasFlushed = registers.isFlushed(key);
       replica.read(key, (held) => {
         this.#fromDisk.set(position, { held, isFlushed: wasFlushed && registers.isFlushed(key) });
@@ -187,7 +208,10 @@ export class PageWriter {
     if (--open === 0) done();
   }
 
-  /** False if the record must be read from disk first. */
+  /**
+   * Adds the record at this position to the response, if it is in memory or has already been loaded. Returns false if
+   * it must be read from disk first.
+   */
   #addKnown(position: Uint8Array): boolean {
     const { replica, registers } = this.parts;
     const key = this.#keyAt(position);
@@ -207,7 +231,10 @@ export class PageWriter {
     return true;
   }
 
-  /** `isVote`: of a register, whether it is this node's vote and on its disk. */
+  /**
+   * Adds one record to the response as a value, a tombstone, or a `doubt` that the coordinator must read individually,
+   * or skips it. `isVote` says, for a register, that the state is this node's own vote and is fsynced.
+   */
   #add(position: Uint8Array, key: KeyId, body: Uint8Array, digest: bigint, isVote: boolean): void {
     const { states, tombstones, expired } = this.parts;
     const outline = states.outline(body);
@@ -215,7 +242,8 @@ export class PageWriter {
     this.#bytesRead += body.length;
     this.#largestBytes = Math.max(this.#largestBytes, body.length);
     if (this.#areRegisters) {
-      // As for a read of a register (I343). An intent, or a value that has expired, leaves the answer to such a read.
+      // As in a read of a register, only a durable vote from the current epoch counts (I343). If it has an intent or an
+      // expired value, the coordinator must read the key individually.
       const needsRound = outline !== ONE_VALUE && (hasIntent(body) || (outline.valued > 0 && life !== "live"));
       if (outline.valued === 0 && !needsRound) tombstones.hurry();
       if (needsRound || !this.#counts(key, body, isVote)) this.#pack(position, "doubt", 0n, body);
@@ -228,7 +256,11 @@ export class PageWriter {
     }
   }
 
-  /** A read of the item knows what to do while clocks disagree, or this node has heard no other. */
+  /**
+   * Whether a state still has a value that has not expired. The result is `unclear` if that depends on which member's
+   * clock is right, or if the value seems expired but this node knows no other clock. The coordinator then reads the
+   * item individually.
+   */
   #lifeOf(body: Uint8Array): "live" | "dead" | "unclear" {
     const { environment, membership, states } = this.parts;
     const nowMs = environment.clock.wallMs();
@@ -254,7 +286,10 @@ export class PageWriter {
     if (this.#jumps) this.#jumpedTo = behindKey(position);
   }
 
-  /** The record has changed since its entry was read, or has replaced a damaged one, whose entries stay behind. */
+  /**
+   * Skips an index entry whose record should not be listed, and has the entry repaired. Either the record has changed
+   * since the entry was read, or it has replaced a damaged record, whose entries stay behind.
+   */
   #passStale(key: KeyId): void {
     const { deleted, order } = this.parts;
     if (this.ask.kind !== "items" && !deleted.isUnswept(key.id)) order.mend(key, itemEntries(key));

@@ -1,4 +1,7 @@
-/** An owner's side of ranges, scans and lists: it answers with what it has in a span, or says that it may lack items (I414). */
+/**
+ * Serves another node's request for part of a range query, scan or list. For each partition, this owner responds with
+ * the items that it has in the span, or says that it may lack some (I414).
+ */
 import { BucketNames, isRegister, sortStartOf } from "../../base/key-id.js";
 import { groupOfHash, groupsOf, partOfHash } from "../../ordering/item-positions.js";
 import { EMPTY_PAGE, type PackedPage } from "../../ordering/owner-page.js";
@@ -34,7 +37,7 @@ export class RangeService {
     const say = (parts: readonly PartSaid[]): void => answer({ kind: "range-said", parts });
     const read = (): void => expired.check((isListed) => this.#read(ask, isListed && order.base.isBuilt, say));
     if (!isInOrder(ask)) say(ask.parts.map(() => UNKNOWN));
-    // Items that are named are found without the order.
+    // A request for specific items does not need the sorted index.
     else if (ask.kind === "items") this.#read(ask, true, say);
     else read();
   }
@@ -55,7 +58,8 @@ export class RangeService {
       for (const part of ask.parts) {
         const page = known[said.length] ?? pages[next++];
         if (page === undefined) break;
-        // A transfer may have passed meanwhile, or the sweeper may have deleted the partition.
+        // Check again whether this node may serve the partition. During the read, it may have moved to another owner,
+        // and its records here may have been deleted.
         said.push("status" in page ? page : (this.#refusal(ask, part) ?? saidOf(page)));
       }
       say(said);
@@ -64,7 +68,10 @@ export class RangeService {
     else end(undefined);
   }
 
-  /** The partitions in which the span has the place of a record that was damaged when the order was built. */
+  /**
+   * The partitions for which this node's response might be incomplete, because the requested span may contain a record
+   * that was damaged when the sorted index was built.
+   */
   #doubted(ask: AskPage, counted: string): Set<number> {
     const { environment, order } = this.parts;
     const { first, last } = groupsOf(ask);
@@ -83,7 +90,10 @@ export class RangeService {
   }
 }
 
-/** Only the items of one key are read in reverse. */
+/**
+ * Whether the request can be served in its order. Its partitions must be ascending, and a reverse read is allowed only
+ * for the items of a single key.
+ */
 function isInOrder({ kind, reverse, prefix, parts }: AskPage): boolean {
   if (reverse) return kind === "range" && sortStartOf(prefix) > 0 && parts.length === 1;
   return parts.every(({ partition }, at) => at === 0 || partition > (parts[at - 1] as Part).partition);

@@ -1,4 +1,7 @@
-/** Ranges and scans, from any node: turns a query into a span of positions, and has it read. */
+/**
+ * Coordinates range queries and scans, on any node. It turns a query into a span of positions in the sorted index,
+ * which `Walk` then reads.
+ */
 import { fail, ok } from "../../base/failure.js";
 import { hashOfId, idOf, idPrefixOf, isOrderedKind } from "../../base/key-id.js";
 import { keyProblem, notOrderedText } from "../../base/names.js";

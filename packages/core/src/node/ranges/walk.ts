@@ -20,14 +20,17 @@ export interface WalkParts extends PageCallsParts {
   readonly coordinator: Pick<Coordinator, "gotOf">;
 }
 
-/** The first round of a scan shows how many partitions a page needs. */
+/**
+ * How many partitions one round of a scan asks for. It starts with a few, whose results show how many partitions a page
+ * needs.
+ */
 const PARTITIONS_AT_ONCE = { first: 4, max: 1_024 };
 const SPARE_MAX = 1_024;
 
 export class Walk implements Source<PageEntry> {
   protected partitionsMax = PARTITIONS_AT_ONCE.max;
   #partitionsDone = 0;
-  /** The number of owners that agree on the present candidates. */
+  /** The number of owners whose pages were merged into the current candidates. */
   #agreeing = 0;
 
   constructor(
@@ -39,7 +42,8 @@ export class Walk implements Source<PageEntry> {
     const { parts, read } = this;
     const next = (): void => {
       if (read.answerIfDone()) return;
-      // A round in which only this node is asked ends at once. Other requests must have their turn.
+      // Start the next round from a timer. A round that asks only this node completes synchronously, and must not keep
+      // other requests from running.
       this.#round(() => void (read.answerIfDone() || parts.environment.clock.after(0, next)));
     };
     next();
@@ -86,7 +90,7 @@ export class Walk implements Source<PageEntry> {
     );
   }
 
-  /** Called once for each round. */
+  /** Builds the request that the owners are sent. It is called once for each round. */
   protected asking(): Asking {
     const { span, order, wanted, wantedBytes, misses } = this.read;
     const { from, to, reverse } = span;
@@ -94,7 +98,10 @@ export class Walk implements Source<PageEntry> {
     return { ask: { kind: "range", from, to, reverse, limit, prefix: order.prefix, bytesMax: wantedBytes } };
   }
 
-  /** As many as will probably fill the page: each member reads up to a whole page, whichever partitions it is asked for. */
+  /**
+   * The partitions to ask for in the next round: as many as will probably fill the page. Asking for more costs little,
+   * because each member reads at most one page of items, however many partitions it is asked for.
+   */
   #nextPartitions(): number[] {
     const { read } = this;
     const { partitions } = this.parts.environment.identity;
@@ -119,7 +126,11 @@ export class Walk implements Source<PageEntry> {
   }
 }
 
-/** The item of an entry on which so many owners agree. Null if it shows no value, and undefined if only a read can tell. */
+/**
+ * Builds the item for an entry of the owners' merged pages, without a further read. `agreeing` is the number of owners
+ * that sent those pages. Returns null if the entry has no visible value, and undefined if only an individual read of
+ * the key can tell.
+ */
 export function agreedItem(
   parts: WalkParts,
   read: PageRead,
@@ -134,7 +145,8 @@ export function agreedItem(
   const got = (): Got =>
     coordinator.gotOf(keyAt(primitives, identity.partitions, position), { body: state, digest }, agreeing);
   if (states.outline(state) === ONE_VALUE) return new Item(states, id, state, got);
-  // A read knows what to do while clocks disagree, and has a register's expired value deleted.
+  // While clocks disagree, leave expiry to an individual read. Do that also for a register's expired value, which the
+  // read deletes.
   if (membership.clockDoubt !== undefined) return undefined;
   if (states.liveCount(state, clock.wallMs()) === 0) return isRegister(id) ? undefined : null;
   return Item.of(states, id, got());

@@ -1,6 +1,7 @@
 /**
- * Appends to one shard: what has arrived while the last page was written becomes the next one, without the changes that
- * the shard has already (I479). Nodes prefer the same appender, but several at once only cost time.
+ * Appends changes to one shard of a stream. The changes that arrive while one page is being written become the next
+ * page, except those that the shard already has (I479). All nodes prefer the same member as the appender, but if
+ * several append at once, that only costs time.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -9,7 +10,10 @@ import type { Appended } from "../../wire/stream-messages.js";
 import type { Reply } from "../api/api.js";
 import type { ShardPages } from "./shard-pages.js";
 
-/** Changes that fit into one page, in their order. None of them is in a page up to `floor`. */
+/**
+ * Changes to append to a shard, in order, and few enough for one page. `floor` is a page number such that none of them
+ * is in that page or an earlier one, so only later pages must be checked for duplicates.
+ */
 export interface Batch {
   readonly floor: number;
   readonly entries: readonly StreamChange[];
@@ -19,10 +23,16 @@ interface Job extends Batch {
   readonly done: Reply<Appended>;
 }
 
-/** After so many pages, or so much time, the anchor is renewed before the next page. */
+/**
+ * After this many pages, or after `RENEW_AFTER_MS`, the appender updates the shard's *anchor*, the register that
+ * records how many pages the shard has, before it writes the next page.
+ */
 const RENEW_AFTER_PAGES = 64;
 const RENEW_AFTER_MS = 10_000;
-/** Each node sends one batch at a time, so only the batches of senders that have given up can come near this. */
+/**
+ * The most batches that may be queued for one shard. Each node sends one batch at a time, so only batches whose senders
+ * have timed out can approach this number.
+ */
 const JOBS_MAX = 1_024;
 
 export class Appender {
@@ -30,13 +40,19 @@ export class Appender {
   #isBusy = false;
   #length = 0;
   #renewed = { length: 0, atMs: -Infinity };
-  /** The names of the changes in the last pages: all together, and by page. */
+  /**
+   * The IDs of the changes in the most recent pages, by which duplicates are recognized. `#pages` has the same IDs
+   * grouped by page.
+   */
   readonly #names = new Set<string>();
   #pages: (readonly string[])[] = [];
 
   constructor(readonly pages: ShardPages) {}
 
-  /** Whether it would have to read the anchor anyway, so that nothing is lost with it. */
+  /**
+   * Whether this appender can be discarded. It has been unused for so long that it would have to look up the shard's
+   * end again anyway.
+   */
   get isIdle(): boolean {
     return !this.#isBusy && this.#nowMs - this.#renewed.atMs > 2 * RENEW_AFTER_MS;
   }
@@ -61,7 +77,11 @@ export class Appender {
     });
   }
 
-  /** Answers the jobs that need no page, and returns what the others still lack. */
+  /**
+   * Returns the changes for the next page: those in the queued batches that the shard lacks, as many as fit. It
+   * responds at once to batches that the shard already has, and to those whose duplicates could be in pages that it no
+   * longer remembers.
+   */
   #nextPage(): StreamChange[] {
     const forgotten = this.#length - this.#pages.length;
     const lacking = new Map<string, StreamChange>();
@@ -77,7 +97,7 @@ export class Appender {
     return [...lacking.values()].slice(0, countFitting(lacking.values()));
   }
 
-  /** Finds the shard's end, and writes that into the anchor. */
+  /** Finds the shard's last page, and writes its number into the shard's anchor register. */
   #renew(): void {
     const atMs = this.#nowMs;
     const visit = ({ entries }: { readonly entries: readonly StreamChange[] }): boolean => (this.#note(entries), true);
@@ -104,7 +124,7 @@ export class Appender {
     this.#names.clear();
   }
 
-  /** Takes note of the next page. */
+  /** Records that the shard has one more page, and remembers the changes in it to recognize duplicates. */
   #note(entries: readonly StreamChange[]): void {
     const names = entries.map(nameOf);
     this.#length++;

@@ -1,6 +1,7 @@
 /**
- * Brings the changes that this node has seen chosen to one shard, and then has them removed from their outboxes. It may
- * give up at any time: the outboxes keep the changes, and the upkeep of registers offers them again (I481).
+ * Sends committed changes from the outboxes of registers to one shard of a stream, and then has them removed from those
+ * outboxes. It may give up at any time: the outboxes keep the changes, and the background upkeep of registers offers
+ * them again (I481).
  */
 import { Writer } from "../../base/bytes.js";
 import type { Outcome } from "../../base/failure.js";
@@ -21,7 +22,7 @@ export interface PublisherOptions {
   readonly scope: Scope;
   readonly pages: ShardPages;
   readonly deadlines: Deadlines;
-  /** The member that should append, other than those that have failed. */
+  /** Returns the member that should append to the shard, leaving out those in `passed`, which have already failed. */
   readonly appenderOf: (passed: readonly string[]) => string | undefined;
   readonly ask: (member: string, message: Append, done: (reply: Message | NoReply) => void) => Cancel | void;
 }
@@ -32,21 +33,31 @@ interface Queued extends StreamChange {
   floor: number;
 }
 
-/** For so long a length serves as a floor. An older one could be beyond what the appender remembers. */
+/**
+ * How long a known length of the shard is given to new changes as their `floor`, the page after which the appender
+ * checks for duplicates. An older length would still be a valid lower bound, but could lie before the pages that the
+ * appender remembers, which forces a slow search.
+ */
 const FLOOR_FRESH_MS = 2_000;
-/** What a change takes in the queue beside its record. */
+/** The estimated memory of a queued change, not counting its stream record. */
 const QUEUED_BYTES = 256;
 
 export class Publisher {
   readonly #options: PublisherOptions;
-  /** By name. A key's change is only here after all its earlier ones, or when these are published (I479). */
+  /**
+   * The changes that wait to be appended, keyed by their IDs. A change is queued only when all earlier changes of its
+   * key are queued or published, which keeps them in order (I479).
+   */
   readonly #queue = new Map<string, Queued>();
   #queueBytes = 0;
-  /** The names of published changes that their outboxes may still have. */
+  /** The IDs of changes that are already in the shard, but may not have been removed from their outboxes yet. */
   readonly #published = new Set<string>();
-  /** The ids of registers with a change that has no floor, by hash. */
+  /**
+   * The IDs, by key hash, of registers with a change that cannot be sent yet, because it lacks a `floor`: a lower bound
+   * of its position in the shard.
+   */
   readonly #floorless = new Map<bigint, Uint8Array>();
-  /** The writers that wait for a change, by its name. */
+  /** The callbacks of writers that wait for their change to be published, keyed by the change's ID. */
   readonly #waiting = new Map<string, () => void>();
   #known = { length: 0, atMs: -Infinity };
   #isSending = false;
@@ -68,7 +79,10 @@ export class Publisher {
     return !this.#isSending && this.floor === undefined && this.#waiting.size === 0;
   }
 
-  /** `changes`: all of this shard in an outbox that is chosen. */
+  /**
+   * Queues a register's changes for publication. `changes` must be all changes for this shard in the register's outbox,
+   * from a state that is chosen.
+   */
   offer({ id, hash }: KeyId, changes: readonly Change[]): void {
     const { streamQueueBytesMax } = this.#options.pages.parts.environment.settings;
     for (const { version, floor, record } of changes) {
@@ -82,7 +96,10 @@ export class Publisher {
     if (!this.#isSending) this.#options.scope.start(this.#publish());
   }
 
-  /** Calls `done` when the change is in the shard, but soon in any case: a stream that is down must not stop its table. */
+  /**
+   * Calls `done` when the change with this key and version is in the shard, or after a short timeout. A stream that is
+   * unavailable must not block writes to its table.
+   */
   wait({ hash }: KeyId, version: Ballot, done: () => void): void {
     if (this.#hasFailed) return done();
     const name = nameOf({ hash, version });
@@ -102,7 +119,10 @@ export class Publisher {
     this.#isSending = false;
   }
 
-  /** Tries the members that may append in turn. Gives false if that leads nowhere. */
+  /**
+   * Sends the next batch to the shard's appender, and tries other members if that one fails. Returns false if the batch
+   * could not be published.
+   */
   *#publishBatch(): Task<boolean> {
     const { pages, appenderOf, ask } = this.#options;
     const failed: string[] = [];
@@ -120,7 +140,8 @@ export class Publisher {
       if (!reply.isDone) return yield* this.#search(floor, reply.length);
       this.#known = { length: reply.length, atMs: this.#nowMs };
       this.#finish(batch);
-      // Each round gives its outbox the floor that is known now, and offers it again.
+      // The shard's length is known now. Run a round on each register that had a change without a `floor`. The round
+      // stores that length as the floor, and offers the outbox again.
       const floorless = [...this.#floorless.values()];
       this.#floorless.clear();
       for (const id of floorless) this.#empty(id, NO_BALLOT, () => {});
@@ -134,10 +155,14 @@ export class Publisher {
     return Array.from({ length: countFitting(this.#queue.values()) }, () => queued.next().value as Queued);
   }
 
-  /** Looks for the queued changes in the pages that the appender does not remember: those above `floor` up to `last`. */
+  /**
+   * Reads the pages that the appender no longer remembers, those above `floor` up to `last`, to find out which queued
+   * changes the shard already has. Returns false if the pages could not be read.
+   */
   *#search(floor: number, last: number): Task<boolean> {
     const { pages } = this.#options;
-    // Those that are queued later may be in a page that was passed already.
+    // Search only for the changes that are queued now. One that is queued during the search could be in a page that has
+    // already been passed.
     const sought = new Map([...this.#queue].filter(([, each]) => each.floor >= floor));
     const found: Queued[] = [];
     const visit = ({ entries }: { readonly entries: readonly StreamChange[] }, number: number): boolean => {
@@ -153,7 +178,10 @@ export class Publisher {
     return true;
   }
 
-  /** The shard has these changes, and with each one all earlier ones of its key. */
+  /**
+   * Completes changes that are now in the shard: wakes their writers, and has them removed from their outboxes. All
+   * earlier changes of the same keys are in the shard too, and are removed with them.
+   */
   #finish(changes: readonly Queued[]): void {
     const byKey = new Map<bigint, Queued[]>();
     for (const each of changes) {

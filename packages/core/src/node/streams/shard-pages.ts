@@ -1,4 +1,8 @@
-/** The registers of one shard (consensus/streams/shard.ts), as any node reaches them. They are items of one key in the system's bucket. */
+/**
+ * Reads and writes one shard of a stream, from any node. A shard consists of registers (consensus/streams/shard.ts):
+ * numbered *pages* of records, and an *anchor* that says which pages exist. All are items of one key in the system
+ * bucket.
+ */
 import { ok, type Outcome } from "../../base/failure.js";
 import { idOf } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -18,7 +22,10 @@ export interface PagesParts {
   readonly backupPauses: BackupPauses;
 }
 
-/** A walk reads twice as many pages at each step, up to this number, while they are small. */
+/**
+ * The most pages that are read in parallel. A walk over pages doubles their number with each step, as long as they are
+ * small.
+ */
 const PAGES_AT_ONCE_MAX = 32;
 const SMALL_PAGE_BYTES = 64 * 1024;
 
@@ -44,7 +51,11 @@ export class ShardPages {
     this.parts.registers.read(this.#idOf(number), this.#deadlineAtMs, (read) => done(this.#decoded(read, decodePage)));
   }
 
-  /** `done` gets the page that was there already, if any. A page between the snapshots of a backup could follow a hole (I487). */
+  /**
+   * Writes a page unless it exists. `done` gets the page that was already there, if any. The write waits while a backup
+   * pauses this node: otherwise one member's snapshot could have this page while another's lacks the page before it
+   * (I487).
+   */
   create(number: number, entries: readonly StreamChange[], done: Reply<Page | undefined>): void {
     this.parts.backupPauses.run((ended) =>
       this.#run(this.#idOf(number), CREATE_PAGE, entries, (seen) => {
@@ -54,7 +65,10 @@ export class ShardPages {
     );
   }
 
-  /** Visits the pages from `from` in the direction `step`, until one is absent or `visit` returns false. `done` gets that one's number. */
+  /**
+   * Visits consecutive pages, starting at `from`, forward or backward according to `step`, until a page is absent or
+   * `visit` returns false. `done` gets the number of the page at which it stopped.
+   */
   walk(
     from: number,
     step: 1 | -1,
@@ -71,7 +85,8 @@ export class ShardPages {
       }
       const next = bytes > count * SMALL_PAGE_BYTES ? 1 : Math.min(2 * count, PAGES_AT_ONCE_MAX);
       const goOn = (): void => this.walk(from + count * step, step, visit, done, next);
-      // Reads may end at once. A long walk must neither fill the stack nor hold up other requests.
+      // Reads may complete synchronously. So once the batches stop growing, continue from a timer, or a long walk would
+      // overflow the stack and hold up other requests.
       if (next > count) goOn();
       else this.parts.environment.clock.after(0, goOn);
     });

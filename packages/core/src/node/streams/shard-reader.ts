@@ -1,11 +1,14 @@
-/** Reads a shard at any node. Pages are registers, so a reader sees each record that was appended before it began. */
+/**
+ * Reads a shard of a stream, from any node. Its pages are registers, whose reads are linearizable, so a reader sees
+ * every record that was appended before the read began.
+ */
 import { fail, ok } from "../../base/failure.js";
 import type { Page } from "../../consensus/streams/shard.js";
 import type { Reply } from "../api/api.js";
 import type { StreamPosition, StreamQuery, StreamRead, StreamRecord } from "../api/streams.js";
 import type { ShardPages } from "./shard-pages.js";
 
-/** Before all pages, also those of a shard that has none yet. */
+/** A position before all pages of any shard, even one that has no page yet. */
 const BEGINNING: StreamPosition = { page: 0, offset: 0 };
 
 export function readShard(pages: ShardPages, { from, limit, bytesMax }: StreamQuery, reply: Reply<StreamRead>): void {
@@ -40,7 +43,10 @@ export function seekInShard(pages: ShardPages, atMs: number, reply: Reply<Stream
   const isEarlier = (page: Page): boolean => page.atMs < atMs;
   const walkFrom = (first: number): void =>
     pages.walk(first, 1, isEarlier, (walked) => reply(walked.ok ? ok({ page: walked.value, offset: 0 }) : walked));
-  /** The pages up to `earlier` are too old or have expired. `later` is not, or it is beyond the anchor's length. */
+  /**
+   * Binary search for the first page written at or after `atMs`. The pages up to `earlier` are older than that, or have
+   * expired. The page `later` is recent enough, or lies beyond the last page that the anchor records.
+   */
   const bisect = (earlier: number, later: number, probe = earlier + Math.floor((later - earlier) / 2)): void => {
     if (later - earlier <= 1) return walkFrom(later);
     pages.page(probe, (read) => {
@@ -53,7 +59,8 @@ export function seekInShard(pages: ShardPages, atMs: number, reply: Reply<Stream
     if (!read.ok) return reply(read);
     if (read.value === undefined) return reply(ok(BEGINNING));
     const { start, length } = read.value;
-    // Most readers want the end, or all of a stream that is younger than a day.
+    // Probe the first page first. Most readers want either the end of the stream, or all of a stream whose pages have
+    // not begun to expire.
     bisect(atMs === Infinity ? length : start, length + 1, start + 1);
   });
 }

@@ -1,4 +1,7 @@
-/** Streams, as the rest of the node sees them (decision 77): proposers hand over outboxes, and APIs read shards. */
+/**
+ * The entry point to change streams for the rest of the node (decision 77). Proposers hand over the outboxes of
+ * registers for publication, and APIs read the shards.
+ */
 import { Reader } from "../../base/bytes.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
@@ -32,7 +35,7 @@ export interface StreamsOptions {
   readonly recorderOf: RecorderOf | undefined;
 }
 
-/** After this time the next owner is asked to append. */
+/** If a member has not appended a batch within this time, the next owner of the shard is asked. */
 const APPEND_TIMEOUT_MS = 2_000;
 
 export class Streams implements Outboxes, StreamAccess {
@@ -58,14 +61,18 @@ export class Streams implements Outboxes, StreamAccess {
   publish(key: KeyId, outbox: Outbox, done?: () => void): void {
     const last = outbox.at(-1);
     if (last !== undefined && done !== undefined) this.#publisherOf(last.shard).wait(key, last.version, done);
-    // An outbox has several shards if its bucket has got a new stream.
+    // An outbox can have changes for several shards, if its bucket's stream was replaced by a new one.
     for (const shard of new Set(outbox.map((change) => change.shard))) {
       const changes = outbox.filter((change) => change.shard === shard);
       this.#publisherOf(shard).offer(key, changes);
     }
   }
 
-  /** @throws MalformedError */
+  /**
+   * Appends a batch of changes that a member has sent to this node as the shard's appender.
+   *
+   * @throws MalformedError if the message is invalid
+   */
   handle({ shard, floor, entries }: Append, answer: (reply: Message) => void): void {
     const batch = { floor, entries: readEntries(new Reader(this.#options.environment.primitives.text, entries)) };
     const appender = this.#appenders.get(shard) ?? new Appender(new ShardPages(this.#options, shard));
@@ -87,7 +94,7 @@ export class Streams implements Outboxes, StreamAccess {
     return [...this.#publishers.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
   }
 
-  /** Forgets the shards that are not written any more. */
+  /** Discards the publishers and appenders of shards that are no longer being written. */
   tick(): void {
     for (const shards of [this.#publishers, this.#appenders])
       for (const [shard, { isIdle }] of shards) if (isIdle) shards.delete(shard);

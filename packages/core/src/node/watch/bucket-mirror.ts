@@ -1,4 +1,7 @@
-/** A mirror of all notices of a bucket. It is for a member of protocol 4 or earlier, and for one that has no room for more topics. */
+/**
+ * A local copy of all change notifications that one member has for a bucket. It is used instead of a subscription to
+ * individual keys if the member speaks protocol 4 or earlier, or has no memory left for subscriptions.
+ */
 import type { Changed } from "../../wire/watch-messages.js";
 import { Mirror, type Exchange } from "./mirror.js";
 
@@ -9,7 +12,10 @@ export class BucketMirror extends Mirror {
     return true;
   }
 
-  /** The log begins at the member's newest notice. For older ones it begins again. */
+  /**
+   * Returns the number above which the log has all notifications. The log starts at the member's newest notification.
+   * If a watcher needs older ones, and the member still has them, the log is emptied and fetched again from there.
+   */
   reach(_topic: number, number: number): number {
     const { log } = this;
     if (number < log.floor && this.#memberFloor < log.floor && !log.hasOverflowed) {

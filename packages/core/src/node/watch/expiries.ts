@@ -1,4 +1,7 @@
-/** Tells when this member's values in a watched bucket expire, which no write marks. It follows the bucket's entries in `due`. */
+/**
+ * Reports when values in a watched bucket expire on this member, because no write announces an expiry. It follows the
+ * bucket's expiry times in the sorted index (the space `due`).
+ */
 import { idOf, isRegister } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { dueIn, idInDue, isEmptyingLane } from "../../ordering/due-entries.js";
@@ -10,7 +13,10 @@ import type { Environment } from "../environment.js";
 export interface ExpiriesOptions extends CursorParts {
   readonly environment: Environment;
   readonly scope: Scope;
-  /** Has a register's expired value deleted by a round, which is a change like any other. */
+  /**
+   * Makes a consensus round delete a register's expired value. Watchers are notified of that delete like any other
+   * change.
+   */
   readonly deleteExpired: (id: Uint8Array) => void;
 }
 
@@ -24,7 +30,7 @@ export class Expiries {
     readonly onExpired: (id: Uint8Array, atMs: number) => void,
   ) {}
 
-  /** Reports what expires from now on. */
+  /** Starts, or restarts, reporting the values that expire from now on. */
   restart(): void {
     const { clock, primitives } = this.options.environment;
     this.stop();
@@ -44,7 +50,10 @@ export class Expiries {
     this.#scope?.stop();
   }
 
-  /** The key has a new state on disk, whose values expire at these times. The cursor may have passed some of them. */
+  /**
+   * Called when a key's new state is on disk, with the `times` at which its values expire. If the scan of expiries has
+   * already passed one of those times, the expiry is reported here.
+   */
   stored(id: Uint8Array, times: readonly number[]): void {
     const atMs = times.findLast((each) => this.#cursor?.hasReached(each));
     if (atMs !== undefined) this.#report(id, atMs);

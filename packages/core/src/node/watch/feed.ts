@@ -1,6 +1,9 @@
 /**
- * What the watchers of one bucket share on a serving node: their topics, and a mirror for each member, also for those that own
- * none of the keys, since any may be a fallback or become an owner. The feed wakes a waiting watcher only for its topic.
+ * The state that all watchers of one bucket share on the node that serves them. It has the *topics* (the watched keys
+ * and prefixes), and for each member a *mirror*: a local copy of that member's change notifications.
+ *
+ * Even a member that owns none of the watched keys is mirrored, because it may act as a fallback or become an owner. A
+ * waiting watcher is woken only for changes in its own topic.
  */
 import { limits } from "../../base/limits.js";
 import type { Releases } from "../membership/members/releases.js";
@@ -13,23 +16,32 @@ export interface FeedOptions extends TopicMirrorOptions {
   readonly releases: Pick<Releases, "protocolOf">;
 }
 
-/** A watcher that has had every notice of its keys. */
+/** A watcher that has processed all change notifications for its keys, and is waiting for new ones. */
 export interface Sleeper {
   readonly topic: number;
-  /** Moves its cursors to the ends of the mirrors. Called before they get anything that concerns it. */
+  /**
+   * Moves the watcher's cursors past all notifications received so far, none of which concern it. It is called just
+   * before one arrives that does.
+   */
   skipAhead(): void;
   wake(): void;
 }
 
-/** How long a new watcher waits for a member that seems alive but does not answer. Without its answer, the cursor may begin broken. */
+/**
+ * How long a new watcher waits for a member that seems alive but does not respond. Without that response, the watcher
+ * may start with a gap in that member's notifications.
+ */
 const FRESH_WAIT_MS = 1_000;
-/** A member that had no room for the topics is asked for the whole bucket this long. */
+/**
+ * If a member has no memory for a subscription to individual topics, this node fetches its notifications for the whole
+ * bucket for this long, before it tries again.
+ */
 const REFUSED_MS = 5 * 60_000;
 
 export class Feed implements MirrorListener {
-  /** By the member's instance. */
+  /** The local copy of each member's change notifications, keyed by the member's instance ID. */
   readonly mirrors = new Map<number, Mirror>();
-  /** When each topic was last used, on the monotonic clock. */
+  /** The watched topics (keys and prefixes), each with the time of its last use, on the monotonic clock. */
   readonly #topics = new Map<number, number>();
   readonly #sleepers = new TopicMap<Set<Sleeper>>();
   readonly #refusedUntilMs = new WeakMap<Mirror, number>();
@@ -49,16 +61,20 @@ export class Feed implements MirrorListener {
     return this.#topics.keys();
   }
 
-  /** A watcher of the topic is here. */
+  /** Records that a watcher is using this topic now, and subscribes to the topic at all members if it is new. */
   use(topic: number, nowMs: number): void {
     const isNew = !this.#topics.has(topic);
     this.#topics.set(topic, nowMs);
     if (isNew) for (const mirror of this.#topicMirrors) mirror.add(topic);
   }
 
-  /** Gives up the topics that were not used for this long, and checks the subscriptions to the others. */
+  /**
+   * Periodic maintenance: unsubscribes from the topics that were unused for `idleMs`, and checks whether the
+   * subscriptions at the members must be renewed.
+   */
   look(nowMs: number, idleMs: number): void {
-    // Many short watches must not pile up their topics.
+    // If there are too many topics, drop all that are not in use right now, so that many short watches cannot pile them
+    // up.
     const usedSinceMs = this.#topics.size > limits.watchersMax ? nowMs : nowMs - idleMs;
     const mirrors = this.#topicMirrors;
     for (const [topic, usedAtMs] of this.#topics) {
@@ -70,7 +86,10 @@ export class Feed implements MirrorListener {
     this.followMembers();
   }
 
-  /** Follows the members that there are now, each in the way that it understands. */
+  /**
+   * Makes sure that there is one mirror for each current member, and none for former members. It subscribes to
+   * individual topics where the member supports that and has room, and otherwise mirrors the whole bucket.
+   */
   followMembers(): void {
     const { environment, membership, releases } = this.options;
     const { memberTable } = membership;
@@ -90,19 +109,25 @@ export class Feed implements MirrorListener {
     }
   }
 
-  /** Makes the mirrors have soon what the members have at this moment. */
+  /**
+   * Makes all mirrors promptly fetch every notification that their members have at `moment`, a value of this node's
+   * event counter (`Moments`).
+   */
   hurry(moment: number): void {
     for (const mirror of this.mirrors.values()) mirror.hurry(moment);
   }
 
-  /** Returns false if no subscription at this member is known here. */
+  /**
+   * Handles a member's message that it has new notifications for this node, by fetching them. Returns false if this
+   * node has no subscription at that member.
+   */
   hearDue(instance: number): boolean {
     const mirror = this.mirrors.get(instance);
     mirror?.hurry(this.options.moments.next());
     return mirror instanceof TopicMirror;
   }
 
-  /** Calls `done` when the mirrors have what the members have now, as far as those answer. */
+  /** Calls `done` when the mirrors have every notification that the live members have now, or after `FRESH_WAIT_MS`. */
   whenFresh(done: () => void): void {
     const { environment, moments } = this.options;
     this.followMembers();
@@ -121,7 +146,9 @@ export class Feed implements MirrorListener {
     this.#sleepers.set(sleeper.topic, (this.#sleepers.get(sleeper.topic) ?? new Set<Sleeper>()).add(sleeper));
   }
 
-  /** Ends the sleep, and returns whether there was one. */
+  /**
+   * Removes a watcher from those that wait for notifications, and advances its cursors. Returns whether it was waiting.
+   */
   release(sleeper: Sleeper): boolean {
     const group = this.#sleepers.get(sleeper.topic);
     if (group?.delete(sleeper) !== true) return false;
@@ -130,7 +157,10 @@ export class Feed implements MirrorListener {
     return true;
   }
 
-  /** Tells the members, so that they stop recording the bucket some minutes later. */
+  /**
+   * Ends this node's subscriptions at all members. A member stops recording the bucket's changes some minutes after its
+   * last subscription has ended.
+   */
   unsubscribe(): void {
     for (const { member } of this.#topicMirrors) this.options.tell(member, endOf(this.options, this.bucket));
   }
@@ -173,7 +203,10 @@ export class Feed implements MirrorListener {
     this.mirrors.delete(instance);
   }
 
-  /** The sleepers run later, when the mirror has changed. */
+  /**
+   * Wakes a group of waiting watchers. They are released now, before the mirror changes, but run from a timer, after it
+   * has changed.
+   */
   #wake(group: ReadonlySet<Sleeper> | undefined): void {
     if (group === undefined) return;
     if (this.#woken.length === 0) {

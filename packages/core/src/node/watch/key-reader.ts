@@ -1,6 +1,7 @@
 /**
- * Reads a key that members have named: from a majority of its owners, and so that the result is not older than what those
- * members have (I425). A write that is still on its way to the other owners would otherwise show as the state before it.
+ * Reads a changed key for watchers. It reads from a majority of the owners, and makes sure that the result is at least
+ * as new as the copies of the members that reported the change (I425). Otherwise a write that is still on its way to
+ * the other owners could be missed, and the watcher would get the state before it.
  */
 import { fail, ok } from "../../base/failure.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
@@ -39,28 +40,41 @@ export interface KeyReaderOptions {
 }
 
 export interface KeyRead {
-  /** Undefined if the key cannot be read now. */
+  /** The key's current state, as a GET returns it. Undefined if the key cannot be read now. */
   readonly got: Got | undefined;
-  /** What was read, in the terms of a notice. */
+  /**
+   * The digest of the state that was read, or for a register its `version`. They are compared with change
+   * notifications, to see whether this read already covers them.
+   */
   readonly digest?: bigint | undefined;
   readonly version?: Ballot | undefined;
-  /** The instances of the owners that are down, if the others are no majority. `got` may then be out of date. */
+  /**
+   * Set if too many owners are down for a majority, and then lists their instance IDs. `got` may be out of date in that
+   * case.
+   */
   readonly awaited?: readonly number[] | undefined;
 }
 
-/** How long the read waits for a member that has named the key. Its copy reaches the owners by other ways too. */
+/**
+ * How long a read waits for the copy of a member that has reported a change to the key. It need not wait longer,
+ * because that copy also reaches the owners in other ways.
+ */
 const PEEK_MS = 500;
 
 export class KeyReader {
   constructor(readonly options: KeyReaderOptions) {}
 
-  /** `named`: the newest notice of each member about the key. */
+  /**
+   * Reads a key, so that the result reflects the changes in `named`: each member's newest change notification for the
+   * key.
+   */
   read(id: Uint8Array, named: readonly Heard[], done: Reply<KeyRead>): void {
     const key = this.options.placements.keyOf(id);
     const awaited = this.#missingOwners(key);
     if (awaited === undefined)
       return isRegister(id) ? this.#register(id, named, done) : this.#state(key, named, false, done);
-    // Other keys may have their owners, so the watcher must not wait for this one.
+    // A majority of this key's owners is unavailable. Respond at once, because the watcher's other keys may be
+    // readable, and must not wait for this one.
     if (isRegister(id)) return done(ok({ got: undefined, awaited }));
     this.#state(key, named, true, (outcome) => done(ok({ got: outcome.ok ? outcome.value.got : undefined, awaited })));
   }
@@ -91,7 +105,8 @@ export class KeyReader {
         peers.gather(others, peek, environment.clock.monotonicMs() + PEEK_MS, own, (replies) => {
           const bodies = [...replies.values()].flatMap((reply) => (reply.kind === "fetched" && reply.body) || []);
           const state = this.#merged(key, read, bodies);
-          // The member's clock may be a little ahead of this node's, and it will not name the key again.
+          // If a member reported an expiry, treat the value as expired. That member's clock may be slightly ahead of
+          // this node's, and it will not report the key again.
           const expiredAtMs = Math.max(0, ...named.map(({ notice }) => notice.expiredAtMs ?? 0));
           done(ok({ got: coordinator.show(key, state, outcome.value, expiredAtMs), digest: state?.digest }));
         });
@@ -111,7 +126,11 @@ export class KeyReader {
     return deleted.copyLeft(key, merged);
   }
 
-  /** A member may have accepted a version that is not chosen yet. A round decides whether it ever will be. */
+  /**
+   * Reads a register for watchers. If a member has reported a newer version than the read finds, that member has voted
+   * for a state that is not chosen yet. A consensus round then decides whether it ever will be, and the key is read
+   * again.
+   */
   #register(id: Uint8Array, named: readonly Heard[], done: Reply<KeyRead>): void {
     const { environment, coordinator, registers } = this.options;
     const request = this.#request(id);

@@ -1,6 +1,7 @@
 /**
- * The serving node's copy of one member's notices about a bucket. One question at a time keeps it up to date, for all
- * watchers. The subclasses say what it asks for: the watched topics, or the whole bucket.
+ * A *mirror* is the copy of one member's change notifications for a bucket, kept on the node that serves the watchers.
+ * It is updated by one request at a time, on behalf of all watchers. The subclasses decide what to request: only the
+ * watched topics, or the whole bucket.
  */
 import { namesOf, type KeyNames } from "../../base/key-id.js";
 import type { Message } from "../../wire/messages.js";
@@ -10,7 +11,10 @@ import type { Environment } from "../environment.js";
 import type { NoReply } from "../rpc/calls.js";
 import { nameOf, NoticeLog, type NamedNotice, type LogMemory } from "./notice-log.js";
 
-/** Counts events on the serving node, to tell which came first. The clock's milliseconds are too coarse for that. */
+/**
+ * A counter that gives each event on this node a *moment*: a number that tells which of two events came first. The
+ * clock's milliseconds are too coarse for that.
+ */
 export class Moments {
   #last = 0;
 
@@ -22,7 +26,7 @@ export class Moments {
 export interface Heard extends NamedNotice {
   readonly names: KeyNames;
   readonly mirror: Mirror;
-  /** The moment at which it reached this node. */
+  /** When the notification reached this node, as a value of its event counter (`Moments`). */
   readonly heardAt: number;
 }
 
@@ -32,47 +36,59 @@ export interface MirrorOptions {
   readonly environment: Environment;
   readonly moments: Moments;
   readonly memory: LogMemory;
-  /** Returns a function that ends the wait. */
+  /** Sends a request to a member. Returns a function that cancels the wait for the response. */
   readonly ask: (member: string, question: Question, done: (reply: Message | NoReply) => void) => () => void;
   readonly isStray: (id: Uint8Array) => boolean;
 }
 
 export interface MirrorListener {
   readonly bucket: string;
-  /** What the bucket's watchers on this node watch. */
+  /** The topics (keys and prefixes) that the bucket's watchers on this node are watching. */
   topics(): Iterable<number>;
-  /** Called before the log gets these entries. */
+  /** Called just before these change notifications are added to the mirror's log. */
   beforeEntries(entries: readonly Heard[]): void;
-  /** Called before the mirror learns how far back it has the topic's notices. */
+  /** Called just before the mirror records from which number on it has all of this topic's notifications. */
   beforeReach(topic: number): void;
-  /** Called before the log is emptied. */
+  /** Called just before the mirror's log is emptied. */
   beforeRestart(): void;
-  /** Called after each reply, and when none came. */
+  /** Called after each of the mirror's requests has ended, whether or not the member responded. */
   afterReply(mirror: Mirror): void;
 }
 
 export interface Exchange {
   readonly question: Question;
-  /** Takes the reply, and says when the next question is due: at once, after a pause, or when the mirror is hurried. */
+  /**
+   * Processes the member's response, and says when to send the next request: at once (`ask`), after a pause (`retry`),
+   * or only when something calls for it (`rest`).
+   */
   take(reply: Message | NoReply): "ask" | "retry" | "rest";
 }
 
-/** Short, because a member counts as heard only at the moment when it was asked. */
+/**
+ * How long a member may hold a request open while it waits for a change. It is short, because a response proves only
+ * that the mirror is complete up to the moment at which the request was sent.
+ */
 const WAIT_MS = 2_000;
 const RETRY_MS = 250;
 
 export abstract class Mirror {
   readonly log: NoticeLog<Heard>;
-  /** The start of the member to which the numbers belong; 0 until it has answered. */
+  /**
+   * Identifies the member's current run, by the number of times it has started. Notification numbers are valid only
+   * within one run. It is 0 until the member has responded.
+   */
   boot = 0;
   deletedAt = 0;
-  /** The log has all notices of the watched topics that the member had at this moment. */
+  /**
+   * The log has every notification for the watched topics that the member had at this moment, a value of this node's
+   * event counter (`Moments`).
+   */
   completeAt = 0;
-  /** Whether the member has had no room for the topics. */
+  /** Whether the member has refused the subscription, because it has no memory for the topics. */
   isRefused = false;
   #wantedAt = 0;
   #isWaiting = false;
-  /** Whether no question is open or planned. */
+  /** Whether the mirror is idle: no request to the member is in flight or scheduled. */
   protected isResting = false;
   #cancel = (): void => {};
 
@@ -86,21 +102,30 @@ export abstract class Mirror {
     this.askAfter(0);
   }
 
-  /** Whether a watcher of the topic that stands at this number is woken for each later notice. */
+  /**
+   * Whether the mirror has, and keeps receiving, all of the topic's notifications above `number`, so that a watcher
+   * whose cursor is there misses none.
+   */
   abstract follows(topic: number, number: number): boolean;
 
   /**
-   * Fetches the topic's notices above this number, if the log lacks them and the member may have them. Returns the number
-   * above which the log has them all, or undefined until the member has said that.
+   * Fetches the topic's notifications above `number`, if the log lacks some and the member may still have them. Returns
+   * the number above which the log has all of them, or undefined until the member has reported that.
    */
   abstract reach(topic: number, number: number): number | undefined;
 
-  /** `waitMs`: how long the member may wait for a change. */
+  /**
+   * Builds the next request to the member, with the function that processes its response. `waitMs` is how long the
+   * member may wait for a change before it responds.
+   */
   protected abstract exchange(askedAt: number, waitMs: number): Exchange;
 
   protected dropped(_notice: Notice): void {}
 
-  /** Makes `completeAt` pass this moment soon. */
+  /**
+   * Makes the mirror promptly fetch every notification that the member has at `moment`, instead of waiting for a long
+   * poll to end. `completeAt` then exceeds `moment`.
+   */
   hurry(moment: number): void {
     this.#wantedAt = moment;
     if (this.#isWaiting) this.askAfter(0);
@@ -112,7 +137,7 @@ export abstract class Mirror {
     this.log.restart(0);
   }
 
-  /** Gives up the question that is open. */
+  /** Abandons the request that is in flight, if any, and schedules the next one. With Infinity, none is scheduled. */
   protected askAfter(delayMs: number): void {
     this.#cancel();
     this.#isWaiting = delayMs > 0;
@@ -126,7 +151,7 @@ export abstract class Mirror {
     return notices
       .filter(({ id }) => !isStray(id))
       .map(({ number, id, bytes, digest, version, isDeleted, expiredAtMs }) => ({
-        // A copy of the id, which would otherwise keep its whole frame in memory.
+        // Copy the ID, which would otherwise keep the whole network frame in memory.
         notice: { number, id: id.slice(), bytes, digest, version, isDeleted, expiredAtMs },
         name: nameOf(id),
         names: namesOf(environment.primitives, id),

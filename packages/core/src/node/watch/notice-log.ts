@@ -1,27 +1,33 @@
-/** The newest notices of one member about one bucket, in the order of their numbers, and the memory that such logs share. */
+/**
+ * An in-memory log of one member's recent change notifications (*notices*) for one bucket, in the order of their
+ * sequence numbers. This file also has the memory budget that such logs share.
+ */
 import type { Notice } from "../../wire/watch-messages.js";
 
 export interface NamedNotice {
   readonly notice: Notice;
-  /** See {@link nameOf}. */
+  /** The ID of the changed key as a string, for use in maps. See {@link nameOf}. */
   readonly name: string;
 }
 
-/** What an entry takes beside its id, by estimate. */
+/** The estimated memory of one log entry, not counting its key's ID. */
 const ENTRY_BYTES = 320;
-/** The share of its entries that the largest log loses when the memory is full. */
+/** The fraction of its entries that the largest log drops when the logs' memory budget is used up. */
 const DROPPED_SHARE = 1 / 8;
 
-/** A node hears of a change this long after it, so that a busy bucket's notices share messages. */
+/**
+ * How long a member waits after a change before it notifies other nodes, so that the notifications of a busy bucket
+ * share messages.
+ */
 export const GATHER_MS = 4;
 const PAGE = { noticesMax: 2_048, idBytesMax: 512 * 1024 };
 
-/** As many notices as one reply may have. */
+/** Collects the change notifications for one response, up to its limits on count and size. */
 export class NoticePage {
   readonly notices: Notice[] = [];
   #idBytes = 0;
 
-  /** Returns false if the page is full. */
+  /** Adds a notification. Returns false, without adding it, if the page is full. */
   take(notice: Notice): boolean {
     if (this.notices.length === PAGE.noticesMax || this.#idBytes > PAGE.idBytesMax) return false;
     this.#idBytes += notice.id.length;
@@ -30,21 +36,24 @@ export class NoticePage {
   }
 }
 
-/** An id as a key of maps. */
+/** Converts a key's binary ID into a string that can be the key of a `Map`. */
 export function nameOf(id: Uint8Array): string {
   return String.fromCharCode.apply(null, id as unknown as number[]);
 }
 
-/** Only the newest notice of each key counts, so a hot key takes one entry and pushes no other out. */
+/**
+ * A log of change notifications. It keeps only the newest one for each key, so a frequently written key takes one
+ * entry, and does not push out the others.
+ */
 export class NoticeLog<T extends NamedNotice = NamedNotice> {
-  /** With entries that a later one has replaced. */
+  /** All entries in ascending order, including superseded ones that have not been compacted away yet. */
   #entries: T[] = [];
   readonly #newest = new Map<string, T>();
-  /** The log has all notices above `floor`, up to `head`. */
+  /** The log is complete for the sequence numbers above `floor`, up to and including `head`. */
   floor = 0;
   head = 0;
   bytes = 0;
-  /** Whether notices were dropped for room since the last {@link restart}. */
+  /** Whether notifications were dropped to save memory since the last {@link restart}. */
   hasOverflowed = false;
 
   constructor(
@@ -52,7 +61,7 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
     readonly onDropped: (notice: Notice) => void,
   ) {}
 
-  /** Empties the log. It will have the notices above this number. */
+  /** Empties the log. From now on it holds the notifications with sequence numbers above `number`. */
   restart(number: number): void {
     this.#entries = [];
     this.#newest.clear();
@@ -70,7 +79,10 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
     else if (this.#entries.length > 2 * this.#newest.size) this.#compact();
   }
 
-  /** Like {@link append}, for entries in ascending order of which the first may lie below the head. */
+  /**
+   * Adds entries, which must be in ascending order. Unlike with {@link append}, some may be older than the log's newest
+   * entry.
+   */
   merge(entries: readonly T[]): void {
     const earlier = entries.filter(({ notice }) => notice.number <= this.head);
     const later = entries.slice(earlier.length);
@@ -92,7 +104,10 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
     return this.#newest.get(name);
   }
 
-  /** Visits the entries above a number until `visit` returns false. Returns the number up to which it has taken all. */
+  /**
+   * Visits the current entries above `number` in ascending order, until `visit` returns false. Returns the sequence
+   * number up to which all entries were accepted.
+   */
   visitAfter(number: number, visit: (entry: T) => boolean): number {
     const entries = this.#entries;
     for (let at = this.#indexAbove(number); at < entries.length; at++) {
@@ -102,7 +117,10 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
     return Math.max(number, this.head);
   }
 
-  /** Visits the entries from `upTo` down to those above `after`. Returns the number for which `visit` returned false, or 0. */
+  /**
+   * Visits the current entries in descending order, from `upTo` down to those above `after`, until `visit` returns
+   * false. Returns the sequence number of the entry at which it stopped, or 0 if it visited all.
+   */
   visitBack(upTo: number, after: number, visit: (entry: T) => boolean): number {
     const lowest = this.#indexAbove(after);
     for (let at = this.#indexAbove(upTo) - 1; at >= lowest; at--) {
@@ -112,7 +130,7 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
     return 0;
   }
 
-  /** Returns the bytes that became free. */
+  /** Drops the oldest entries to free memory, and returns the number of bytes freed. */
   dropOldest(): number {
     this.#compact();
     let freed = 0;
@@ -142,12 +160,15 @@ export class NoticeLog<T extends NamedNotice = NamedNotice> {
   }
 }
 
-/** The largest log gives way, so that a busy bucket does not reset the watchers of a quiet one. */
+/**
+ * The memory budget that several notification logs share. When it is exceeded, the largest log drops entries, so that a
+ * busy bucket does not force the watchers of a quiet one to start over.
+ */
 export class LogMemory {
   readonly #logs = new Set<NoticeLog>();
   bytes = 0;
 
-  /** `bytesMax` may change, if the logs share their room with something else. */
+  /** `bytesMax` is a function because the limit can change, if the logs share their memory with something else. */
   constructor(readonly bytesMax: () => number) {}
 
   add(log: NoticeLog, bytes: number): void {

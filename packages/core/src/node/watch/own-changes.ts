@@ -1,7 +1,9 @@
 /**
- * A member's side of watching: it numbers the flushed changes of its copies, also those by repair, and tells them to the
- * nodes that ask. A bucket counts as watched from the first question until some minutes after the last question or subscription. Writes to other
- * buckets cost one look at a map (I428).
+ * A member's part in watches. It creates a numbered notification for each durable change to its replicas, including
+ * those made by repair, and sends the notifications to the nodes that ask for them.
+ *
+ * A bucket counts as watched from the first request for it until some minutes after the last request or subscription. A
+ * write to any other bucket costs only one map lookup (I428).
  */
 import { fail } from "../../base/failure.js";
 import { BucketNames, type KeyId } from "../../base/key-id.js";
@@ -28,9 +30,12 @@ export interface OwnChangesOptions {
   readonly storage: Pick<Storage, "apply">;
   readonly states: Pick<States, "outline">;
   readonly peers: Pick<Peers, "tell">;
-  /** The number of this start. */
+  /** Identifies this node's current run, by the number of times it has started. */
   readonly boot: number;
-  /** Creates what looks for the values of a bucket that expire. `onExpired` gets those of available buckets. */
+  /**
+   * Creates the object that reports expiring values in a bucket. `onExpired` is called for those of eventually
+   * consistent keys.
+   */
   readonly expiriesOf: (bucket: string, onExpired: (id: Uint8Array, atMs: number) => void) => Expiries;
 }
 
@@ -40,7 +45,10 @@ interface Watched {
   readonly log: NoticeLog;
   readonly expiries: Expiries;
   readonly subscriptions: Subscriptions;
-  /** The questions for the whole bucket that wait for a change. Each function answers one. */
+  /**
+   * The long polls for the whole bucket that are waiting for a change. Calling a function sends the response to its
+   * request.
+   */
   readonly waiting: Set<() => void>;
   isGathering: boolean;
   askedAtMs: number;
@@ -55,9 +63,15 @@ export class OwnChanges {
   readonly #names: BucketNames;
   readonly #watched = new Map<string, Watched>();
   readonly memory: LogMemory;
-  /** The memory of the subscriptions. It is taken from that of the mirrors, which they keep small. */
+  /**
+   * The memory budget of other nodes' subscriptions at this member. What they use is deducted from the budget for this
+   * node's own mirrors, which subscriptions keep small.
+   */
   readonly room: SubscriptionsOptions["room"];
-  /** One sequence for all buckets. So a log that begins anew lies above every cursor into the old one. */
+  /**
+   * The last sequence number given to a notification. All buckets share one sequence, so a log that is started anew
+   * begins above every cursor into the old log.
+   */
   #number = 0;
   #isLooking = false;
 
@@ -76,20 +90,22 @@ export class OwnChanges {
     });
   }
 
-  /** The number of this start. */
+  /** Identifies this node's current run, by the number of times it has started. */
   get boot(): number {
     return this.#options.boot;
   }
 
   /**
-   * The replica is about to store a new state. Returns what it must call after the flush: `done` itself, if there is
-   * nothing to tell. `before` is needed for registers only.
+   * Called when the replica is about to store a key's new state. Returns the callback that the replica must call after
+   * the fsync, which notifies watchers and then calls `done`. If there is nothing to notify, that is `done` itself.
+   * `before`, the old state, is needed only for registers.
    */
   noting({ id }: KeyId, before: Uint8Array | undefined, body: Uint8Array, digest: bigint, done: Stored): Stored {
     const watched = this.#watched.size === 0 ? undefined : this.#watched.get(this.#names.of(id));
     if (watched === undefined) return done;
     const about = isRegisterBody(body) ? this.#newVersion(before, body) : { digest };
-    // A value that has expired under an intent could not be deleted then, so its expiry is due again when the intent ends.
+    // A register's version is unchanged, so normally there is nothing to do. The exception is a write that removes an
+    // intent: a value that expired under the intent could not be deleted then, so its expiry must be checked again.
     if (about === undefined && (before === undefined || !hasIntent(before) || hasIntent(body))) return done;
     const ownId = id.slice();
     const notice = about && { ...about, id: ownId, bytes: body.length };
@@ -103,7 +119,10 @@ export class OwnChanges {
     };
   }
 
-  /** `node`: the serving node that asks. */
+  /**
+   * Handles a request for this member's change notifications. `node` is the node that serves the watchers, and has sent
+   * the request.
+   */
   handle(question: AskChanges | Subscribe, node: Asker, answer: (reply: Message) => void): void {
     const { environment, scope, storage } = this.#options;
     if (scope.isStopped) return answer({ kind: "failed", failure: fail("stopping", "this node is stopping").failure });
@@ -111,7 +130,8 @@ export class OwnChanges {
     const watched = this.#watched.get(question.bucket) ?? (isEnd ? undefined : this.#begin(question.bucket));
     if (watched === undefined) return answer({ kind: "failed", failure: TOO_MANY_BUCKETS.failure });
     watched.askedAtMs = environment.clock.monotonicMs();
-    // Writes that were not flushed when the log began have no notice. No watcher is ready before they are.
+    // Writes that were not yet fsynced when the log began get no notification. So flush before responding to a first
+    // request, which ensures that no watcher starts before those writes are durable.
     if (question.kind === "subscribe") {
       const subscribe = (): void => watched.subscriptions.handle(question, node, answer);
       return question.step === "begin" ? storage.apply({}, subscribe) : subscribe();
@@ -126,7 +146,10 @@ export class OwnChanges {
     watched.waiting.add(end);
   }
 
-  /** Keys are gone, or back, without a write: the bucket was deleted, or a wrong clock was set right. All its watchers must list again. */
+  /**
+   * Makes all watchers of a bucket, or of all buckets, list their keys again. It is called when keys have disappeared
+   * or reappeared without a write: the bucket was deleted, or a wrong clock was corrected.
+   */
   invalidate(bucket?: string): void {
     for (const [name, watched] of this.#watched) {
       if (bucket !== undefined && name !== bucket) continue;
@@ -138,7 +161,10 @@ export class OwnChanges {
     }
   }
 
-  /** A round that only writes a state again, or claims it for a transaction, changes nothing that a watcher sees. */
+  /**
+   * The register's new version for a change notification, or undefined if the version is unchanged. A round that only
+   * writes a state again, or adds a transaction's intent, changes nothing that a watcher sees.
+   */
   #newVersion(before: Uint8Array | undefined, body: Uint8Array): Pick<Notice, "version" | "isDeleted"> | undefined {
     const { text } = this.#options.environment.primitives;
     const { version, value } = decodeRegister(text, body).content;

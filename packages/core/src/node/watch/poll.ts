@@ -1,4 +1,7 @@
-/** One request of a watcher for its next page. It lasts until there is a change, or its time is over. */
+/**
+ * One long poll of a watcher for its next page of changes. It lasts until there is a change, or until its waiting time
+ * is over.
+ */
 import { ok, type Outcome } from "../../base/failure.js";
 import type { KeyChange, WatchScope } from "../../wire/watch-messages.js";
 import type { Reply } from "../api/api.js";
@@ -6,13 +9,16 @@ import type { Feed, Sleeper } from "./feed.js";
 import { Watcher, type WatchStep, type WatcherOptions } from "./watcher.js";
 
 export interface Page {
-  /** It stands after the page. */
+  /** The watcher, whose cursors now point just after this page. */
   readonly watcher: Watcher;
   readonly isReset: boolean;
   readonly changes: readonly KeyChange[];
 }
 
-/** Members learn of a deletion, or restart, at about the same time. After this pause, one reset covers them all. */
+/**
+ * The pause before a watcher is reset, which makes its client list the keys again. Members learn of a bucket's
+ * deletion, or restart, at about the same time, so after this pause one reset covers all of them.
+ */
 const RESET_PAUSE_MS = 100;
 
 export class Poll implements Sleeper {
@@ -31,7 +37,7 @@ export class Poll implements Sleeper {
     this.#done = done;
   }
 
-  /** Answers with a new watcher, which will get all changes from now on. */
+  /** Responds with an empty page and a new watcher, which will get all changes from now on. */
   begin(isReset: boolean): void {
     this.feed.whenFresh(() => {
       const watcher = Watcher.atEnd(this.options, this.feed, this.scope);
@@ -73,7 +79,8 @@ export class Poll implements Sleeper {
     const changes = step === "level" ? [] : step;
     if (changes.length > 0 || this.#isDue) this.end(ok({ watcher, isReset: false, changes }));
     else if (step === "level") this.feed.sleep(this);
-    // In a later turn: the step may have taken no time, and a long log would hold up other requests.
+    // Continue from a timer. The step may have been synchronous, and looping through a long log would hold up other
+    // requests.
     else clock.after(0, () => this.wake());
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Where a watcher stands, and that as the text which it carries (docs/formats/frame.md). It has a cursor for each member,
- * so that any node can continue from it: one member's numbers mean nothing to another.
+ * A watcher's position, and its encoding as the text that the client passes back (docs/formats/frame.md). Each member
+ * numbers its change notifications independently, so a position has one cursor for each member. Any node can continue
+ * from it.
  */
 import { decodeBase64url, encodeBase64url } from "../../base/base64url.js";
 import { MalformedError, Reader, startsWith, Writer } from "../../base/bytes.js";
@@ -13,15 +14,20 @@ export interface Cursor {
   number: number;
 }
 
-/** Members are named by their instances. */
+/** How far a watcher has read each member's change notifications. Members are identified by their instance IDs. */
 export interface Position {
-  /** Tells watchers apart that stand at the same place. */
+  /** A random number that distinguishes watchers whose positions are otherwise equal. */
   readonly watcher: number;
-  /** A member has none if it has not answered since the watch began. */
+  /** The watcher's cursor for each member. A member that has not responded since the watch began has none. */
   readonly cursors: Map<number, Cursor>;
-  /** The members of which notices were lost since the watcher last heard all members. */
+  /**
+   * The members some of whose notifications the watcher has missed since it was last fully caught up with all members.
+   */
   readonly broken: Set<number>;
-  /** Members that were down while a changed key could not be read without them. When one is back, the watcher must list again. */
+  /**
+   * Members that were down when a changed key could not be read without them. When one of them is back, the watcher is
+   * reset, and its client must list the keys again.
+   */
   readonly awaited: Set<number>;
 }
 
@@ -53,7 +59,10 @@ export class PositionTexts {
     return encodeBase64url(writer.view());
   }
 
-  /** `foreign`: a position, but in another cluster or for other keys. Undefined: no position at all. */
+  /**
+   * Decodes a position from a client. Returns `foreign` if it is well-formed, but was issued by another cluster or for
+   * other keys, and undefined if the text is not a position at all.
+   */
   parse(scope: WatchScope, text: string): Position | "foreign" | undefined {
     const bytes = decodeBase64url(text);
     if (bytes?.[0] !== FORMAT) return undefined;
@@ -75,7 +84,10 @@ export class PositionTexts {
     }
   }
 
-  /** The seal is its start. */
+  /**
+   * Computes the keyed hash that ties a position to this cluster and to the watched keys. The position's text ends with
+   * the first bytes of this hash.
+   */
   #hash({ bucket, key, prefix }: WatchScope, body: Uint8Array): Uint8Array {
     const { primitives, identity } = this.environment;
     const writer = this.#hashed;

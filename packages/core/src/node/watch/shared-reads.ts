@@ -1,6 +1,6 @@
 /**
- * Lets the watchers of a node share their reads. It keeps the newest read of each key for a short time, so a change is
- * read once, although each of its owners names it and many watchers ask for it.
+ * Lets the watchers on a node share their reads of changed keys. It caches each key's newest read for a short time, so
+ * a change is read only once, although each of the key's owners reports it and many watchers ask for it.
  */
 import { compareBytes } from "../../base/bytes.js";
 import { ok } from "../../base/failure.js";
@@ -15,16 +15,19 @@ import type { KeyRead, KeyReader } from "./key-reader.js";
 import type { Heard, Moments } from "./mirror.js";
 
 export interface SharedRead extends Omit<KeyRead, "got"> {
-  /** The same object as in the key's last read, if it shows the same. */
+  /** The change to send to watchers. If the key's previous read had the same result, this is the same object. */
   readonly change: KeyChange | undefined;
-  /** The watchers that have had this change, by the moments at which they came to this node. */
+  /**
+   * The watchers that have already been sent this change. Each is identified by the value of the event counter
+   * (`Moments`) at which it came to this node.
+   */
   readonly sentTo: Set<number>;
-  /** The moment at which the read began. */
+  /** When the read began, as a value of this node's event counter (`Moments`). */
   readonly beganAt: number;
   readonly endedAtMs: number;
 }
 
-/** One watcher's wish for a key. */
+/** One watcher's pending request to read a key. */
 interface Wish {
   readonly notices: readonly Heard[];
   readonly since: number;
@@ -40,18 +43,21 @@ export interface SharedReadsOptions {
 
 const READS_AT_ONCE = 32;
 const KEPT = { ms: 10_000, keysMax: 4_096 };
-/** Far longer than it takes to notice a dead owner, after which reads no longer wait for it. */
+/**
+ * After reads of a key have failed for this long, the key counts as unreadable. That is far longer than it takes to
+ * detect a dead owner, after which reads no longer wait for it.
+ */
 const UNREADABLE_AFTER_MS = 10_000;
 const FAILURE_KEPT_MS = 60_000;
 
 export class SharedReads {
-  /** The newest read of each key by its name, the oldest first. */
+  /** The cache: the newest read of each key, with the oldest entry first. */
   readonly #kept = new Map<string, SharedRead>();
   #keptBytes = 0;
-  /** The keys that are being read or wait for their turn. */
+  /** For each key that is being read or is queued for a read, the requests that wait for the result. */
   readonly #wishes = new Map<string, Wish[]>();
   readonly #queue = new Map<string, Feed>();
-  /** The keys whose last reads have all failed, with the times of the first and the last of those. */
+  /** The keys whose recent reads have all failed, with the times of the first and the last of those failures. */
   readonly #failing = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
   #running = 0;
   #isStarting = false;
@@ -63,8 +69,9 @@ export class SharedReads {
   }
 
   /**
-   * Answers with a read that is as new as the notices, which are of one key. `since`: the moment at which the watcher came
-   * to this node. An earlier read may be older than what it has seen elsewhere.
+   * Responds with a read of one key that reflects all the given change notifications, from the cache if possible.
+   * `since` is the moment at which the watcher came to this node. A read that began earlier is not used, because it may
+   * be older than what the watcher has seen on another node.
    */
   read(feed: Feed, notices: readonly Heard[], since: number, done: Reply<SharedRead>): void {
     const { name } = notices[0] as Heard;
@@ -78,7 +85,10 @@ export class SharedReads {
     this.#startReads();
   }
 
-  /** Whether the key's owners are up, and yet it has long been impossible to read: its records may be damaged, or its expiry in doubt. */
+  /**
+   * Whether reads of the key have been failing for a long time, although its owners are up. Its records may be damaged,
+   * or the clocks may disagree on whether it has expired.
+   */
   isUnreadable(name: string): boolean {
     const failing = this.#failing.get(name);
     return failing !== undefined && failing.lastMs - failing.firstMs >= UNREADABLE_AFTER_MS;
@@ -95,7 +105,10 @@ export class SharedReads {
     }
   }
 
-  /** A read may end before it returns. The loop then goes on, and the stack does not grow. */
+  /**
+   * Starts queued reads, up to the limit on concurrent reads. A read may complete synchronously and call this method
+   * again. That call returns at once and the running loop continues, so the stack does not grow.
+   */
   #startReads(): void {
     if (this.#isStarting) return;
     this.#isStarting = true;
@@ -163,7 +176,10 @@ export function bytesOf({ change }: SharedRead): number {
   return change?.got.body.length ?? 0;
 }
 
-/** The read began after each notice came, or has found the state that the notice names. */
+/**
+ * Whether a read is recent enough for a watcher's request. It must have begun after the watcher came to this node. And
+ * for each notification, it must have begun after that arrived, or have found the state that it reports.
+ */
 function fulfils(read: SharedRead, { notices, since }: Wish): boolean {
   return read.beganAt > since && notices.every((heard) => read.beganAt > heard.heardAt || shows(read, heard));
 }

@@ -1,6 +1,7 @@
 /**
- * The subscriptions of the serving nodes to one bucket on this member (decision 98). A node hears only of changes in its
- * topics (I1370). While there are none, no question is open and no frame is sent.
+ * The subscriptions that nodes with watchers have at this member, for one bucket (decision 98). A node is notified only
+ * of changes in its *topics*, the keys and prefixes that it watches (I1370). While those do not change, no request is
+ * open and no message is sent.
  */
 import { limits } from "../../base/limits.js";
 import type { Subscribe, Subscribed, TopicReach, TopicWish, Unsubscribed } from "../../wire/subscription-messages.js";
@@ -9,13 +10,19 @@ import type { Environment } from "../environment.js";
 import { GATHER_MS, NoticePage, type NoticeLog } from "./notice-log.js";
 import { TopicMap } from "./topics.js";
 
-/** A subscription ends this long after its last question. */
+/** A subscription expires this long after the subscriber's last request. */
 export const LEASE_MS = 10 * 60_000;
-/** `changes-due` is sent again after this time, because it has no answer. */
+/**
+ * `changes-due`, the message that tells a subscriber to fetch new notifications, is not acknowledged. So it is repeated
+ * at this interval until the subscriber fetches them.
+ */
 const REMIND_MS = 1_000;
-/** A node that gets notices this often keeps a question open, which saves it the `changes-due` and a round trip. */
+/**
+ * A subscriber that gets notifications at least this often is told to keep a long poll open. That saves the
+ * `changes-due` message and a round trip for each change.
+ */
 const BUSY_MS = 2_000;
-/** By estimate: a topic, and its place in one subscription. */
+/** The estimated memory of one topic, and of each subscription to that topic. */
 const BYTES = { topic: 128, subscribed: 48 };
 
 const LOST: Unsubscribed = { kind: "unsubscribed", why: "lost" };
@@ -23,7 +30,7 @@ const FULL: Unsubscribed = { kind: "unsubscribed", why: "full" };
 
 type Answer = (reply: Subscribed | Unsubscribed) => void;
 
-/** A serving node. */
+/** A node that serves watchers, and asks this member for change notifications. */
 export interface Asker {
   readonly name: string;
   readonly instance: number;
@@ -31,21 +38,29 @@ export interface Asker {
 
 export interface SubscriptionsOptions {
   readonly environment: Environment;
-  /** The number of this start. */
+  /** Identifies this member's current run, by the number of times it has started. */
   readonly boot: number;
-  /** Shared by all buckets. `clear` makes each forget its unused topics. */
+  /**
+   * The memory budget for subscriptions, which all buckets share. `clear` makes every bucket forget the topics that
+   * have no subscriber.
+   */
   readonly room: { bytes: number; readonly bytesMax: number; clear(): void };
   readonly tellDue: (node: string) => void;
 }
 
-/** It outlasts its subscribers, for a watcher that is away or moves to another node. */
+/**
+ * What this member knows about one watched key or prefix. It is kept for a while after its last subscriber has left,
+ * for a watcher that is briefly away or moves to another node.
+ */
 interface Topic {
   /**
-   * The log has all its notices above this number. The cursors of a quiet topic do not advance, so the log's own floor soon
-   * passes them, although they have lost nothing (I1373).
+   * The log has all of this topic's notifications above this sequence number.
+   *
+   * This is tracked for each topic because the cursors of a quiet topic do not advance. Writes to other keys soon push
+   * the log's own lower bound past those cursors, although their watchers have missed nothing (I1373).
    */
   floor: number;
-  /** It has no notices above this number. */
+  /** The topic has no notification above this sequence number. */
   newest: number;
   subscribers: number;
   leftAtMs: number;
@@ -53,18 +68,27 @@ interface Topic {
 
 class Subscriber {
   readonly topics = new Set<number>();
-  /** Of its last question. */
+  /**
+   * `ownBoot` and `turn` identify the subscriber's latest request: the run of the subscribing node, and a counter
+   * within that run. Older requests are rejected.
+   */
   ownBoot = 0;
   turn = 0;
   askedAtMs = 0;
-  /** An ended subscription is kept for a while, to recognize questions that come late. */
+  /**
+   * Whether the subscription has ended. The object is kept for a while afterwards, so that delayed requests are
+   * recognized.
+   */
   isEnded = true;
-  /** Its topics have no notices above `toldUpTo` and below `firstDue`. */
+  /**
+   * The subscriber has been sent all its notifications up to the sequence number `toldUpTo`. `firstDue` is the lowest
+   * number at which it may have an unsent one, or Infinity if it has none.
+   */
   toldUpTo = 0;
   firstDue = Infinity;
   toldAtMs = -Infinity;
   isResting = false;
-  /** Answers the question that waits. */
+  /** Sends the response to the subscriber's open long poll. Undefined if it has none. */
   waiting: ((reply?: Unsubscribed) => void) | undefined;
   cancelCall = (): void => {};
 
@@ -73,7 +97,10 @@ class Subscriber {
 
 export class Subscriptions {
   readonly #topics = new TopicMap<Topic>();
-  /** By instance, because a node that replaces another has its name, and counts its starts anew. */
+  /**
+   * The subscribers, keyed by instance ID rather than name. A node that replaces another has the same name, but counts
+   * its starts from the beginning, so its requests would seem outdated.
+   */
   readonly #subscribers = new Map<number, Subscriber>();
   #deletedAt = 0;
 
@@ -113,7 +140,10 @@ export class Subscriptions {
     subscriber.waiting = end;
   }
 
-  /** Called before the log gets the notice. */
+  /**
+   * Schedules a message to each subscriber whose topics include the changed key. It must be called before the
+   * notification is appended to the log.
+   */
   noted({ id, number }: Notice): void {
     for (const topic of this.#topics.covering(id)) {
       (this.#topics.get(topic) as Topic).newest = number;
@@ -122,12 +152,18 @@ export class Subscriptions {
     }
   }
 
-  /** The log has dropped the notice for room. */
+  /**
+   * Called when the log has dropped a notification to save memory. The topics that include its key are complete only
+   * above its number from now on.
+   */
   dropped({ id, number }: Notice): void {
     for (const topic of this.#topics.covering(id)) (this.#topics.get(topic) as Topic).floor = number;
   }
 
-  /** The bucket was deleted, and the log has begun anew. So each node must begin its subscription again. */
+  /**
+   * Called when the log was emptied, for example because the bucket was deleted. Each subscriber is notified, and must
+   * begin its subscription again.
+   */
   restarted(): void {
     const { floor } = this.log;
     this.#deletedAt = floor;
@@ -135,7 +171,10 @@ export class Subscriptions {
     for (const subscriber of this.#subscribers.values()) if (!subscriber.isEnded) this.#makeDue(subscriber, floor);
   }
 
-  /** Forgets the subscriptions that were not renewed, and the topics that have long had none. */
+  /**
+   * Forgets the subscriptions that were not renewed in time, and the topics that have had no subscriber for a long
+   * time.
+   */
   forgetOld(): void {
     const nowMs = this.options.environment.clock.monotonicMs();
     for (const [instance, subscriber] of this.#subscribers) {
@@ -146,7 +185,7 @@ export class Subscriptions {
     this.forgetTopics(nowMs - limits.watchKeptMs);
   }
 
-  /** Those without subscribers. */
+  /** Forgets the topics that have no subscribers, if their last subscriber left before `leftBeforeMs`. */
   forgetTopics(leftBeforeMs = Infinity): void {
     for (const [topic, { subscribers, leftAtMs }] of this.#topics.entries()) {
       if (subscribers > 0 || leftAtMs >= leftBeforeMs) continue;
@@ -160,11 +199,11 @@ export class Subscriptions {
     this.forgetTopics();
   }
 
-  /** The number above which the reply must look for the subscriber's notices. */
+  /** The sequence number above which the log must be searched for the subscriber's new notifications. */
   #startOf({ toldUpTo, firstDue }: Subscriber, { step, after }: Subscribe): number {
     const { head } = this.log;
     if (step === "begin") return head;
-    // The last reply was lost.
+    // If the subscriber is behind what it was sent, the last response was lost, and its notifications are sent again.
     return after < toldUpTo ? after : Math.min(firstDue - 1, head);
   }
 
@@ -193,7 +232,11 @@ export class Subscriptions {
     return { kind: "subscribed", boot, deletedAt: this.#deletedAt, upTo, notices, reached, next };
   }
 
-  /** Fills the page with the wanted notices up to `start`, the newest first. The node asks again for those that do not fit. */
+  /**
+   * Fills `page` with the older notifications, up to the number `start`, that the subscriber wants for newly added
+   * topics, newest first. For each topic, it returns the number above which the subscriber then has all of them. The
+   * subscriber asks again for those that did not fit.
+   */
   #reachBack(wishes: readonly TopicWish[], start: number, page: NoticePage): TopicReach[] {
     const spans = new Map<number, { readonly after: number; readonly upTo: number }>();
     let lowest = Infinity;
@@ -228,7 +271,10 @@ export class Subscriptions {
     this.#callAfter(subscriber, GATHER_MS);
   }
 
-  /** A node that neither waits nor rests is about to ask. */
+  /**
+   * Tells the subscriber of new notifications after a delay: by responding to its open long poll, or, if it is idle, by
+   * sending it `changes-due`. A subscriber in neither state is about to send a request anyway.
+   */
   #callAfter(subscriber: Subscriber, delayMs: number): void {
     subscriber.cancelCall = this.options.environment.clock.after(delayMs, () => {
       if (!subscriber.isResting) return subscriber.waiting?.();
@@ -237,7 +283,7 @@ export class Subscriptions {
     });
   }
 
-  /** The node has given up the question that waits, and needs no reminder. */
+  /** Ends the subscriber's open long poll, which it has abandoned, and cancels any scheduled message to it. */
   #interrupt(subscriber: Subscriber): void {
     subscriber.cancelCall();
     subscriber.isResting = false;
@@ -250,7 +296,7 @@ export class Subscriptions {
     for (const topic of subscriber.topics) this.#leave(subscriber, topic);
   }
 
-  /** Returns false if there is no room. */
+  /** Subscribes the subscriber to a topic. Returns false if the memory budget for subscriptions is used up. */
   #enter(subscriber: Subscriber, topic: number): boolean {
     const { room } = this.options;
     const { floor, head } = this.log;

@@ -1,6 +1,8 @@
 /**
- * A mirror of the notices that this node's watchers need (decision 98). It subscribes to their topics, and then rests until
- * the member says that one of them has changed. Topics come and go, so it knows for each how far back the log has it (I1371).
+ * A local copy of just those change notifications of one member that this node's watchers need (decision 98). It
+ * subscribes to their *topics*, the watched keys and prefixes, and then stays idle until the member says that one of
+ * them has changed. Topics are added and removed over time, so it tracks for each one how far back its log is complete
+ * (I1371).
  */
 import { TOPICS_MAX, type Subscribe, type Subscribed, type TopicWish } from "../../wire/subscription-messages.js";
 import type { Notice } from "../../wire/watch-messages.js";
@@ -11,13 +13,16 @@ import { TopicMap } from "./topics.js";
 
 export interface TopicMirrorOptions extends MirrorOptions {
   readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
-  /** Sends the member a step that needs no answer. */
+  /** Sends the member a message that ends a subscription, without waiting for a response. */
   readonly tell: (member: string, end: Subscribe) => void;
-  /** The number of this node's start. */
+  /** Identifies this node's current run, by the number of times it has started. */
   readonly boot: number;
 }
 
-/** Stands for the member's newest number. */
+/**
+ * A placeholder for the member's newest sequence number. A topic that is wanted from `NOW` needs no older
+ * notifications.
+ */
 const NOW = Number.MAX_SAFE_INTEGER;
 
 export function endOf({ boot, moments }: TopicMirrorOptions, bucket: string): Subscribe {
@@ -27,18 +32,30 @@ export function endOf({ boot, moments }: TopicMirrorOptions, bucket: string): Su
 
 export class TopicMirror extends Mirror {
   declare readonly options: TopicMirrorOptions;
-  /** The log has all notices of a topic above its number. */
+  /** For each topic, the sequence number above which the log has all of its notifications. */
   #from = new TopicMap<number>();
-  /** The topics of which no earlier notices can be had. */
+  /** The topics for which no notifications older than `#from` can be fetched any more. */
   readonly #exhausted = new Set<number>();
-  /** What the member has not confirmed yet: the topics to add, with the number above which their notices are wanted. */
+  /**
+   * The topics to subscribe to that the member has not confirmed yet, each with the sequence number above which its
+   * notifications are wanted.
+   */
   readonly #wanted = new Map<number, number>();
-  /** And the topics to remove, with the moment at which their last watcher had gone. */
+  /**
+   * The topics to unsubscribe from that the member has not confirmed yet, each with the moment (see `Moments`) at which
+   * it was given up.
+   */
   readonly #removed = new Map<number, number>();
   #isSubscribed = false;
-  /** The member's start as gossip knew it at the last question. */
+  /**
+   * How often the member had started, according to gossip, at the time of the last request. A different number means
+   * that it has restarted since.
+   */
   #gossipedBoot: number | undefined;
-  /** By both clocks, because the monotonic one stands still while the machine is suspended. */
+  /**
+   * When the subscription must be renewed. It is kept on both clocks, because the monotonic clock stands still while
+   * the machine is suspended.
+   */
   #renewAt = { monotonicMs: Infinity, wallMs: Infinity };
 
   constructor(options: TopicMirrorOptions, member: string, instance: number, listener: MirrorListener) {
@@ -50,7 +67,10 @@ export class TopicMirror extends Mirror {
     if (!this.#wanted.has(topic)) this.#want(topic, NOW);
   }
 
-  /** The member learns of it with the next question, which a write to the topic causes at the latest. */
+  /**
+   * Unsubscribes from a topic. No message is sent for that: the member is told with the next request, which happens at
+   * the latest when the topic is written to.
+   */
   remove(topic: number): void {
     this.#wanted.delete(topic);
     this.#removed.set(topic, this.options.moments.next());
@@ -69,7 +89,10 @@ export class TopicMirror extends Mirror {
     return undefined;
   }
 
-  /** A member that has restarted knows no subscription, and sends nothing. So the mirror must notice that itself (I1372). */
+  /**
+   * Renews an idle subscription if it is about to expire, or if the member may have restarted. A restarted member has
+   * forgotten its subscriptions and sends nothing, so the mirror must detect that itself (I1372).
+   */
   check(): void {
     const { environment, membership, moments } = this.options;
     const { clock, self } = environment;
@@ -114,7 +137,8 @@ export class TopicMirror extends Mirror {
       }
       if (reply.kind !== "subscribed" || reply.reached.length !== added.length) return "retry";
       this.#take(question, reply);
-      // A notice that the log was to get as an earlier one may have been replaced by one that is still to come.
+      // The mirror is not complete yet. An older notification for a newly added topic may have been superseded by a
+      // newer one for the same key, which is in a response still to come.
       if (reply.next === "more" && added.length > 0) this.completeAt = 0;
       if (reply.next !== "more" && hasAllTopics) this.completeAt = askedAt;
       return reply.next === "rest" && this.#wanted.size === 0 ? "rest" : "ask";
@@ -146,7 +170,8 @@ export class TopicMirror extends Mirror {
     for (const [topic, removedAt] of this.#removed) if (removedAt < turn) this.#removed.delete(topic);
     for (const [at, { from, isFloor }] of reached.entries()) {
       const { topic } = added[at] as TopicWish;
-      // The next question removes it. If it is watched again, that question must also add it.
+      // The next request unsubscribes from this topic, so do not record it as subscribed. If it is watched again
+      // meanwhile, that request must add it again.
       if (this.#removed.has(topic)) continue;
       listener.beforeReach(topic);
       if (!this.#exhausted.has(topic)) this.#from.set(topic, Math.min(from, this.#from.get(topic) ?? NOW));
@@ -155,7 +180,7 @@ export class TopicMirror extends Mirror {
     }
     log.merge(entries);
     log.head = upTo;
-    // At random, so that the renewals of a cluster do not come all at once.
+    // Choose a random time for the renewal, so that the subscriptions of a cluster are not all renewed at once.
     const { clock, rng } = this.options.environment;
     const restMs = LEASE_MS * (0.5 + 0.4 * rng.float());
     this.#renewAt = { monotonicMs: clock.monotonicMs() + restMs, wallMs: clock.wallMs() + restMs };
@@ -166,7 +191,10 @@ export class TopicMirror extends Mirror {
     this.hurry(this.options.moments.next());
   }
 
-  /** The log stays valid up to its head until the member has answered. */
+  /**
+   * Makes the next request begin a new subscription, for all watched topics. Until the member responds, the log remains
+   * valid up to its newest entry.
+   */
   #subscribeAnew(): void {
     this.#isSubscribed = false;
     for (const topic of this.listener.topics()) if (!this.#wanted.has(topic)) this.#wanted.set(topic, NOW);

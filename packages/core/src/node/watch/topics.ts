@@ -1,7 +1,9 @@
 /**
- * Topics: what a watch covers, as one number. Each scope is a beginning of the bytes "key, 0xff, sort key", and its topic is
- * the length and the hash of that beginning. So a topic's size does not depend on its key. Scopes that collide only cost
- * needless notices, because each watcher compares the names again.
+ * A *topic* is a single number that identifies the keys which a watch covers.
+ *
+ * Every watch covers a prefix of the byte string "key, 0xff, sort key", and its topic combines the length and the hash
+ * of that prefix. So a topic has a fixed size, however long its key is. If two prefixes collide, that only causes
+ * needless notifications, because each watcher also compares the actual names.
  */
 import { idOf, isItem, keyStartOf, slashOf } from "../../base/key-id.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -9,7 +11,9 @@ import type { WatchScope } from "../../wire/watch-messages.js";
 
 const KEY_END = 0xff;
 const HASHES = 2 ** 32;
-/** FNV-1a gives the hashes of all beginnings in one pass. */
+/**
+ * The parameters of the FNV-1a hash, which is used because it yields the hashes of all prefixes of a key in one pass.
+ */
 const FNV = { basis: 0x811c9dc5, prime: 0x01000193 };
 
 function extended(hash: number, byte: number): number {
@@ -22,10 +26,13 @@ export function topicOf(primitives: Primitives, { bucket, key, prefix }: WatchSc
   return bytes.length * HASHES + bytes.reduce(extended, FNV.basis);
 }
 
-/** A map by topics that finds those of a key, in a time that does not depend on their number. */
+/**
+ * A map keyed by topics (watched prefixes). It finds all topics that cover a given key in a time that does not depend
+ * on the number of topics.
+ */
 export class TopicMap<T> {
   readonly #values = new Map<number, T>();
-  /** How many topics have each length. */
+  /** For each prefix length, how many topics in the map have it. */
   readonly #lengths = new Map<number, number>();
 
   get size(): number {
@@ -49,7 +56,7 @@ export class TopicMap<T> {
     return this.#values;
   }
 
-  /** The topics here that cover the key with this id. */
+  /** The topics in this map that cover the key with this ID. */
   covering(id: Uint8Array): number[] {
     const topics: number[] = [];
     const start = keyStartOf(id, slashOf(id));

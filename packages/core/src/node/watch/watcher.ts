@@ -1,6 +1,9 @@
 /**
- * One watcher on the serving node: moves its cursors over the mirrors, and makes pages of the keys that it passes. All that
- * matters is in its position, so the node may forget it between two pages. It has no queue: a slow watcher only falls behind (I427).
+ * One watcher, on the node that serves it. It advances its cursors through the local copies of the members' change
+ * notifications, reads the changed keys, and returns them as pages.
+ *
+ * All essential state is in its position, which the client holds, so the node may forget the watcher between two pages.
+ * It has no queue: a slow watcher only falls behind (I427).
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import type { KeyNames } from "../../base/key-id.js";
@@ -19,22 +22,26 @@ export interface WatcherOptions {
   readonly membership: Pick<Membership, "memberTable" | "seemsAlive">;
   readonly moments: Moments;
   readonly reads: SharedReads;
-  /** On how many members each acknowledged write of the bucket is, at least. */
+  /** The least number of members that store each acknowledged write of the bucket. */
   readonly copiesOf: (bucket: string) => number;
 }
 
-/** `reset`: changes may be lost. `level`: the watcher has had all notices of its keys. Otherwise its next changes, which may be none. */
+/**
+ * The result of one step of a watcher. `reset` means that it may have missed changes, so its client must list the keys
+ * again. `level` means that it has processed all notifications for its keys. Otherwise the result is its next changes,
+ * which may be none.
+ */
 export type WatchStep = "reset" | "level" | readonly KeyChange[];
 
 const PAGE = { noticesMax: 384, bytesMax: 1024 * 1024 };
-/** How many notices of a member one step looks at. */
+/** The most notifications from each member that one step of a watcher examines. */
 const LOOKS_MAX = 8_192;
 
 export class Watcher {
   readonly topic: number;
-  /** The moment at which it came to this node. */
+  /** When the watcher came to this node, as a value of the node's event counter (`Moments`). */
   readonly #since: number;
-  /** The moment at which a cursor last broke, or later. */
+  /** A moment (see `Moments`) at or after the last time that one of the watcher's cursors skipped notifications. */
   #brokenAt: number;
 
   constructor(
@@ -48,7 +55,7 @@ export class Watcher {
     if (position.broken.size > 0) feed.hurry(this.#brokenAt);
   }
 
-  /** A watcher at the ends of the mirrors. */
+  /** Creates a watcher that starts after all change notifications that this node has received so far. */
   static atEnd(options: WatcherOptions, feed: Feed, scope: WatchScope): Watcher {
     const watcher = Math.floor(options.environment.rng.float() * 2 ** 32);
     const position: Position = { watcher, cursors: new Map(), broken: new Set(), awaited: new Set() };
@@ -59,7 +66,10 @@ export class Watcher {
     return fresh;
   }
 
-  /** Only while the watcher is level. */
+  /**
+   * Moves the cursors past all notifications received so far. It may be called only when none of the skipped ones
+   * concern this watcher's keys.
+   */
   skipAhead(): void {
     for (const mirror of this.feed.mirrors.values()) {
       const cursor = this.#cursorIn(mirror);
@@ -68,11 +78,15 @@ export class Watcher {
     if (this.position.broken.size > 0 && this.#hasHeardAll()) this.position.broken.clear();
   }
 
-  /** After a failure, the watcher must be made anew from its last position. */
+  /**
+   * Finds the watcher's next notifications, reads their keys, and advances its cursors. After a failure this object
+   * must be discarded, and a new one created from the last position that the client was given.
+   */
   step(done: Reply<WatchStep>): void {
     if (this.#mayHaveLost()) return done(ok("reset"));
     const found: Heard[] = [];
-    // The oldest come first. But a member's earlier notices may be heard last, and its cursor could not pass the others without them.
+    // Process notifications in the order in which they arrived, but never before an earlier-numbered one from the same
+    // member. Those may arrive later, and the member's cursor could not advance without them.
     const ranks = new Map<Heard, number>();
     const reached = new Map<Mirror, { readonly cursor: Cursor; number: number }>();
     let isAtEnd = true;
@@ -99,7 +113,7 @@ export class Watcher {
     const mends = isAtEnd && this.position.broken.size > 0 && this.#hasHeardAll();
     found.sort((a, b) => (ranks.get(a) as number) - (ranks.get(b) as number));
     this.#read(found, (outcome) => {
-      // The oldest key would hold up all others for ever, and only a reset may pass it by.
+      // If the oldest key stays unreadable, it would block all others forever. Only a reset may skip it.
       if (!outcome.ok) return done(this.options.reads.isUnreadable((found[0] as Heard).name) ? ok("reset") : outcome);
       const { changes, left } = outcome.value;
       for (const { mirror, notice } of left) {
@@ -112,7 +126,10 @@ export class Watcher {
     });
   }
 
-  /** Reads the keys of the first notices, as many as fit a page. `left` are the other notices. */
+  /**
+   * Reads the keys of the first notifications in `found`, as many as fit into a page. `left` are the notifications that
+   * remain for a later page.
+   */
   #read(found: Heard[], done: Reply<{ readonly changes: KeyChange[]; readonly left: Heard[] }>): void {
     const byKey = new Map<string, Heard[]>();
     const left: Heard[] = [];
@@ -132,7 +149,7 @@ export class Watcher {
     const ended = (): void => {
       if (--open > 0) return;
       const changes: KeyChange[] = [];
-      // A value may have grown since its notice.
+      // Check the page's size again, because a value may have grown since its notification.
       let sentBytes = 0;
       for (const [at, outcome] of outcomes.entries()) {
         if (!outcome.ok && at === 0) return done(outcome);
@@ -150,7 +167,10 @@ export class Watcher {
     ended();
   }
 
-  /** Adds the read to the page, unless the watcher has had it. */
+  /**
+   * Adds the result of a read to the page's `changes`, unless this watcher has already been sent it. Returns whether it
+   * was added.
+   */
   #take({ change, sentTo, awaited }: SharedRead, changes: KeyChange[]): boolean {
     for (const instance of awaited ?? []) this.position.awaited.add(instance);
     if (change === undefined || sentTo.has(this.#since)) return false;
@@ -159,15 +179,21 @@ export class Watcher {
     return true;
   }
 
-  /** Undefined if the mirror has not heard of the start to which the cursor belongs, or still lacks notices above the cursor (I1371). */
+  /**
+   * The watcher's cursor for this mirror's member, if it can be advanced now. Undefined if the cursor and the mirror
+   * refer to different runs of the member, or if the mirror still lacks notifications above the cursor (I1371).
+   */
   #cursorIn(mirror: Mirror): Cursor | undefined {
     const cursor = this.position.cursors.get(mirror.instance);
     return cursor?.boot === mirror.boot && mirror.follows(this.topic, cursor.number) ? cursor : undefined;
   }
 
   /**
-   * Moves each cursor to where its member has notices. It *breaks* if that skips any. Each acknowledged write is named by W
-   * members, so none is lost while fewer than W cursors are broken (I426).
+   * Whether the watcher may have missed a change, so that it must be reset.
+   *
+   * Each cursor is first moved to the oldest notification that is still available from its member. A cursor is *broken*
+   * if that skips any, as after the member has restarted. Every acknowledged write is reported by at least W members,
+   * so none is missed while fewer than W cursors are broken (I426).
    */
   #mayHaveLost(): boolean {
     const { membership, copiesOf } = this.options;
@@ -205,7 +231,10 @@ export class Watcher {
     this.feed.hurry(this.#brokenAt);
   }
 
-  /** Whether the mirrors have all that the members named up to the last break. Once the watcher has that, it lacks nothing. */
+  /**
+   * Whether the mirrors have every notification that any member had when one of the watcher's cursors last skipped
+   * some. Once the watcher has processed those, the other members have made up for the gap, and it has missed nothing.
+   */
   #hasHeardAll(): boolean {
     const isHeard = (mirror: Mirror): boolean =>
       mirror.completeAt > this.#brokenAt && this.#cursorIn(mirror) !== undefined;

@@ -1,4 +1,7 @@
-/** The serving node's side of watching (decision 74): checks a request for a page, and finds its watcher and its bucket's feed. */
+/**
+ * Serves clients' watch requests (decision 74). It validates each request for a page of changes, and finds or creates
+ * its watcher, and the state that all watchers of its bucket share.
+ */
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import { isOrderedKind } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
@@ -22,12 +25,12 @@ export interface WatchesOptions extends FeedOptions, WatcherOptions {
   readonly buckets: Pick<Buckets, "kindOf">;
   readonly catchUp: Pick<CatchUp, "whenDone">;
   readonly stats: WatchStats;
-  /** Why this node accepts no requests, if it does not. */
+  /** The error with which this node currently refuses all requests, or undefined if it accepts them. */
   readonly refusal: () => Outcome<never> | undefined;
 }
 
 const LOOK_MS = 1_000;
-/** How long a topic, and a watcher between two pages, stay in memory without a request. */
+/** How long a watched topic, and a watcher between two pages, stay in memory without a request. */
 const IDLE_MS = 20_000;
 
 const TOO_MANY = fail("overloaded", `${limits.watchersMax} watchers wait at this node already; ask another node`);
@@ -39,7 +42,10 @@ export class Watches implements WatchApi {
   readonly #texts: PositionTexts;
   readonly #feeds = new Map<string, Feed>();
   readonly #polls = new Set<Poll>();
-  /** By their last cursor, the oldest first. A watcher that is found here shares reads and is spared repeats. */
+  /**
+   * The watchers that are between two pages, keyed by the cursor that they last returned, oldest first. A watcher that
+   * is resumed from here can use cached reads, and is not sent the same change twice.
+   */
   readonly #between = new Map<string, { readonly watcher: Watcher; readonly atMs: number }>();
   #cancelLook: (() => void) | undefined;
 
@@ -52,7 +58,10 @@ export class Watches implements WatchApi {
     return this.#polls.size;
   }
 
-  /** Only a first page depends on the kind of its bucket, which a paused member may not know yet (I445). */
+  /**
+   * Serves a request for a page of changes. A first request waits until this node has caught up on bucket settings,
+   * because it depends on whether the bucket is ordered, which a node that was paused may not know yet (I445).
+   */
   watch(query: WatchQuery, reply: Reply<ClientWatched>, hangup?: Hangup): void {
     if (query.cursor !== "") this.#poll(query, reply, hangup);
     else this.#options.catchUp.whenDone(limits.clockWaitMs, () => this.#poll(query, reply, hangup));
@@ -81,12 +90,18 @@ export class Watches implements WatchApi {
     poll.continue(watcher, Math.min(query.waitMs, limits.watchWaitMs));
   }
 
-  /** A member has notices for this node. A subscription that is not known here is from an earlier start, or its end was lost. */
+  /**
+   * Handles a member's message that it has new change notifications for this node. If this node does not know the
+   * subscription, it tells the member to end it: it is from before a restart, or the message that ended it was lost.
+   */
   hearDue(bucket: string, member: string, instance: number): void {
     if (this.#feeds.get(bucket)?.hearDue(instance) !== true) this.#options.tell(member, endOf(this.#options, bucket));
   }
 
-  /** Sends the waiting watchers to other nodes. */
+  /**
+   * Fails all waiting watch requests with `why`, so that their clients continue at other nodes, and stops fetching
+   * notifications.
+   */
   stop(why: Outcome<never>): void {
     this.#cancelLook?.();
     for (const poll of this.#polls) poll.end(why);
@@ -96,7 +111,8 @@ export class Watches implements WatchApi {
 
   #refusal(query: WatchQuery): Outcome<never> | undefined {
     const { buckets, refusal } = this.#options;
-    // A watch outlives the deletion of its bucket, and so its order.
+    // A watch continues after its bucket is deleted, when the bucket no longer counts as ordered. So only a first
+    // request is checked against that setting.
     const problem = scopeProblem(query, query.cursor !== "" || isOrderedKind(buckets.kindOf(query.bucket)));
     if (problem !== undefined) return fail("bad-parameter", problem);
     if (this.#polls.size >= limits.watchersMax) return TOO_MANY;
@@ -104,7 +120,10 @@ export class Watches implements WatchApi {
     return refusal();
   }
 
-  /** An empty page from a node that hears few members means little, and a client may know a better node. */
+  /**
+   * Whether the page is empty, and this node can reach fewer than half of the members. Such a page does not show that
+   * nothing has changed, so the request fails instead, and the client can try a better-connected node.
+   */
   #isInVain({ isReset, changes }: Page): boolean {
     if (isReset || changes.length > 0) return false;
     const { environment, membership } = this.#options;

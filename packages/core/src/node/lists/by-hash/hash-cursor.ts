@@ -1,6 +1,9 @@
 /**
- * The order and the cursors of lists up to release 0.2: by hash, then by id. This folder serves only members and cursors
- * of that release. A position here is the group, a zero that keeps it inside its partition's span, the hash and the id.
+ * The cursors of key lists up to release 0.2, which were sorted by key hash, and then by ID. This folder serves only
+ * members and cursors of that release.
+ *
+ * To fit the code for newer lists, a position here consists of the hash's upper 16 bits (its *group*), a zero byte that
+ * keeps the position inside its partition's span, the whole hash, and the ID.
  */
 import { decodeBase64url, encodeBase64url } from "../../../base/base64url.js";
 import { MalformedError, Reader, u64At, Writer } from "../../../base/bytes.js";
@@ -25,14 +28,19 @@ export function positionByHash(hash: bigint, id: Uint8Array): Uint8Array {
   return writer.take();
 }
 
-/** `cut` is the start of a partition, or lies right behind a position. */
+/**
+ * Converts a boundary between positions into the hash and ID after which a 0.2 list request continues. `cut` must be
+ * the start of a partition, or lie directly after a position.
+ */
 export function placeAt(cut: Uint8Array): Pick<ListKeys, "fromHash" | "afterId"> {
   if (cut.length <= ID_AT) return { fromHash: 0n, afterId: NOTHING };
   return { fromHash: u64At(cut, HASH_AT), afterId: cut.subarray(ID_AT, -1) };
 }
 
 export class HashCursor {
-  /** Only in a list that names each key of an ordered bucket once. */
+  /**
+   * The keys that the list has already returned. Set only for a list that returns each key of an ordered bucket once.
+   */
   readonly named: NamedKeys | undefined;
 
   constructor(
@@ -42,7 +50,10 @@ export class HashCursor {
     this.named = isOfKeys ? new NamedKeys(environment.primitives) : undefined;
   }
 
-  /** What is left to list. Undefined if the text is no such cursor. */
+  /**
+   * Decodes a cursor in the format of release 0.2 into the span that is left to list. Undefined if the text is not such
+   * a cursor.
+   */
   open(cursor: string): Span | undefined {
     const { partitions } = this.environment.identity;
     try {
@@ -59,7 +70,7 @@ export class HashCursor {
     }
   }
 
-  /** Translates the cursor with which a page has ended. */
+  /** Converts the internal cursor with which a page has ended into the format of release 0.2. */
   from(cursor: string): string {
     const { from } = restAt(ALL, NOTHING, cursor) as Span;
     const { fromHash, afterId } = placeAt(from);

@@ -1,4 +1,7 @@
-/** An owner's side of a list by hash. The order on disk is another one, so it reads the partition's records. */
+/**
+ * Serves an owner's part of a key list that is sorted by hash, as in release 0.2. The sorted index has a different
+ * order, so this scans the partition's records instead.
+ */
 import { compareBytes, startsWith } from "../../../base/bytes.js";
 import { isRegister, kindOfId } from "../../../base/key-id.js";
 import { ballotIn, expiryIn, hasIntent } from "../../../consensus/register.js";
@@ -48,8 +51,8 @@ export class HashLists {
       const local = this.node.replica.decode(record);
       const body = local && this.node.deleted.remainsOf(record.key, local.body);
       if (local !== undefined && (local.reaped === true || body === undefined)) return true;
-      // A damaged record is listed with digest 0, which no healthy record has. The lister then reads that key from all
-      // owners.
+      // A damaged or otherwise doubtful record is listed with digest 0, which no healthy record has. The coordinator
+      // then reads that key individually.
       const isWhole = local !== undefined && !local.incomplete && body === local.body && isTelling(local);
       const live = isWhole ? this.node.states.liveCount(local.body, nowMs) : 0;
       keys.push({ id: record.key, digest: isWhole ? local.digest : 0n, live });
@@ -63,14 +66,17 @@ export class HashLists {
         this.node.placements.isSyncing(request.partition);
       const say = (isSure: boolean): void => answer({ kind: "listed", status: isSure ? "ok" : "unknown", keys, more });
       if (unknown || !wantsRegisters) return say(!unknown);
-      // A vote counts when it is on disk.
+      // Flush before responding, because a vote counts only once it is on disk.
       this.node.storage.apply({}, (error) =>
         say(error === undefined && this.node.votingRights.mayPromise(request.partition)),
       );
     });
   }
 
-  /** Reads records from `fromHash` on, without those up to `afterId`, which were on an earlier page. */
+  /**
+   * Scans the partition's records from `fromHash` on. At that hash, it skips the IDs up to `afterId`, which were on an
+   * earlier page.
+   */
   #page(from: MessageOf<"list">, take: (record: StoredRecord) => boolean, done: (damaged: number) => void): void {
     this.node.replica.scan(
       from.partition,
@@ -88,8 +94,9 @@ export class HashLists {
 }
 
 /**
- * Whether a majority of such records tells if the register has a value (I359): as for a read, they must be votes of the
- * present owners. An intent or an expired value leaves the answer to a read.
+ * Whether a register's record can count toward a majority that shows, without a read, whether the key has a value
+ * (I359). As in a read, it must be a vote from the partition's current epoch. If it has an intent or an expired value,
+ * the key must be read individually.
  */
 function isPlainVote({ body, voted }: LocalRecord, { epoch, phase }: Placement, nowMs: number): boolean {
   if (voted !== true || phase !== STABLE || ballotIn(body).epoch !== epoch || hasIntent(body)) return false;

@@ -1,4 +1,7 @@
-/** A list in the order of hashes. It asks with the message of release 0.2, one for each partition, and translates the answers. */
+/**
+ * Coordinates a key list that is sorted by hash, to continue a cursor of release 0.2. It sends that release's `list`
+ * message, one for each partition, and converts the responses into the current format.
+ */
 import { hashOfId } from "../../../base/key-id.js";
 import { spanOfPart } from "../../../ordering/item-positions.js";
 import { PagePacker, type PageEntry } from "../../../ordering/owner-page.js";
@@ -36,9 +39,11 @@ export class HashWalk extends NameWalk {
 
   protected override asking(): Asking {
     const { ask } = super.asking();
-    // Each partition may bring a whole page, and all that follows a cut one is lost.
+    // Ask for a single partition again after an owner's response was truncated. Each partition may return a whole page,
+    // and the responses for all partitions after a truncated one are wasted.
     this.partitionsMax = this.#wasCut ? 1 : Math.min(32, 2 * this.partitionsMax);
-    // Tombstones and further items of a key count for the owners' limit.
+    // Raise the limit after each truncated response. Tombstones and further items of the same key count toward the
+    // owners' limit, but add nothing to the page.
     if (this.#wasCut) this.#rounds++;
     this.#wasCut = false;
     const limit = Math.max(ask.limit, Math.min(PASSED_AT_ONCE, ask.limit * 2 ** this.#rounds));

@@ -1,21 +1,28 @@
 /**
- * The keys of an ordered bucket that a list has named already (I404). Their items come in the order of their hashes, mixed
- * with those of other keys with the same first 16 bits. So a cursor must remember the keys with its own 16 bits.
+ * Remembers which keys of an ordered bucket a list by hash has already returned, so that each is listed only once
+ * (I404). A key's items share the first 16 bits of their hashes, but are interleaved with the items of other keys that
+ * have the same 16 bits. So a cursor must carry the keys already returned for the 16 bits at which it stands.
  */
 import type { Reader, Writer } from "../../../base/bytes.js";
 import { hashesBeside, sortStartOf } from "../../../base/key-id.js";
 import type { Primitives } from "../../../base/primitives.js";
 
-/** A cursor must fit into a URL. With more than about 20 million keys, one may therefore be named again on a later page. */
+/**
+ * The most keys that a cursor remembers, because it must fit into a URL. In a bucket with more than about 20 million
+ * keys, a key may therefore be listed again on a later page.
+ */
 const REMEMBERED_MAX = 384;
 
 export class NamedKeys {
-  /** The hashes from which items get their first 16 bits. */
+  /**
+   * The hashes of the keys that were listed, computed without sort keys. All items of a key take their first 16 bits
+   * from this hash.
+   */
   readonly #hashes = new Set<bigint>();
 
   constructor(readonly primitives: Primitives) {}
 
-  /** Whether the item's key was named already. */
+  /** Whether the key of this item has already been listed. */
   has(id: Uint8Array): boolean {
     return this.#hashes.has(this.#hashOf(id));
   }
@@ -28,7 +35,7 @@ export class NamedKeys {
     return this.primitives.hash64(id.subarray(0, sortStartOf(id)));
   }
 
-  /** Writes those that may have items from `hash` on. */
+  /** Writes into a cursor those listed keys that may still have items at or after `hash`. */
   write(writer: Writer, hash: bigint): void {
     const { from, to } = hashesBeside(hash);
     const hashes = [...this.#hashes].filter((each) => each >= from && each <= to).slice(0, REMEMBERED_MAX);
@@ -36,7 +43,11 @@ export class NamedKeys {
     for (const each of hashes) writer.u64(each);
   }
 
-  /** @throws MalformedError */
+  /**
+   * Restores the listed keys from a cursor.
+   *
+   * @throws MalformedError if the cursor is invalid
+   */
   read(reader: Reader): void {
     for (let left = reader.count(); left > 0; left--) this.#hashes.add(reader.u64());
   }
