@@ -1,6 +1,8 @@
 /**
- * Makes an administrative change on a majority of the members (I231, decision 61). Every such change is a fact that
- * this member publishes. Before, it exchanges facts with a majority, so that it knows each change that was acknowledged.
+ * Makes an administrative change durable on a majority of the members (I231, decision 61). Every such change is a fact
+ * that this member publishes.
+ *
+ * Before the change, this member exchanges facts with a majority, so that it knows every change that was acknowledged.
  * Afterwards it does so again, until a majority has the new fact on disk, and the members that are up apply it.
  */
 import { Writer } from "../../base/bytes.js";
@@ -35,31 +37,49 @@ export interface AdminQuorumOptions {
 }
 
 export interface ChangeRules {
-  /** Undefined for a change that the node makes of its own accord. */
+  /**
+   * Who asked for the change, so that it can be refused if they have given up. Undefined for a change that the node
+   * makes by itself.
+   */
   readonly requester?: Requester | undefined;
-  /** Of which members a majority is needed. By default, all. */
+  /** Selects the members of which a majority is needed. By default, all members count. */
   readonly counts?: (name: string) => boolean;
-  /** Make the change also without a majority, and report that it is not certain. */
+  /** Whether to make the change even without a majority. The response then says that it is not certain to last. */
   readonly isUrgent?: boolean;
-  /** Hear all members that are up before the change, not only a majority. */
+  /** Whether to exchange facts with all members that are up before the change, instead of only a majority. */
   readonly hearsAll?: boolean;
-  /** See {@link AdminQuorum.releaseRefusal}. */
+  /**
+   * The name of a feature of release 0.4 that the change uses. If set, the change is refused while any member runs an
+   * older release. See {@link AdminQuorum.releaseRefusal}.
+   */
   readonly novelty?: string | undefined;
 }
 
-/** How long a member that seems up may take after a majority has answered. It is probably hung then. */
+/**
+ * Once a majority has responded, how long to wait for the other members that seem up. One that takes longer is probably
+ * hung.
+ */
 const GRACE_MS = 1_000;
-/** Members that can't be reached get this long, because a connection may just be opening. */
+/**
+ * How long to keep trying when too few members are reachable for a majority, because a connection may be just opening.
+ */
 const REACH_MS = limits.redialMaxMs + 500;
-/** How long members that seem up may take, if they are needed for the majority. */
+/** How long to wait for members that seem up, if they are needed for the majority. */
 const WAIT_MS = 8_000;
 const RETRY_MS = 50;
-/** The first answer often shows only what the member lacks, so some attempts follow without a pause. */
+/**
+ * How many rounds of gossip with a member are tried without a pause. The first response often only shows which facts
+ * the member lacks.
+ */
 const QUICK_ATTEMPTS = 4;
 
 const everyMember = (): boolean => true;
 
-/** Each wait has a number. An exchange serves all waits that began before it, so concurrent changes share their exchanges. */
+/**
+ * One pending wait for a majority of the members to be in sync with this one. Waits are numbered in the order in which
+ * they begin. An exchange of facts counts for all waits that began before it, so concurrent changes share their
+ * exchanges.
+ */
 interface Wait {
   readonly number: number;
   readonly sinceMs: number;
@@ -73,29 +93,37 @@ interface Tally {
   readonly needed: number;
   readonly received: number;
   readonly missing: readonly string[];
-  /** If enough members have answered, but this member could not store what they told: the reason, in words. */
+  /**
+   * Set if enough members have responded, but this member could not store their facts. It gives the reason in words.
+   */
   readonly ownProblem?: string;
 }
 
 interface Partner {
-  /** The last wait that an exchange has served, and the last one during which the member could not be reached. */
+  /**
+   * The number of the latest `Wait` for which an exchange of facts with this member has completed. `failed` is the
+   * latest one during which the member could not be reached.
+   */
   served: number;
   failed: number;
-  /** The last wait for which the member has answered, and the last one for which this member's disk had no room then. */
+  /**
+   * The number of the latest `Wait` for which the member has responded, whether or not its facts are on this node's
+   * disk yet. `unstored` is the latest one for which this node's disk had no room for them.
+   */
   answered: number;
   unstored: number;
-  /** What the member has answered during the running attempt; undefined if there is none. */
+  /** The member's gossip responses in the running attempt. Undefined if no attempt is running. */
   acks: Ack[] | undefined;
 }
 
 export class AdminQuorum {
   readonly #options: AdminQuorumOptions;
   readonly #waits = new Set<Wait>();
-  /** By instance, while there are waits. */
+  /** The state of the exchange with each other member, by instance ID. It is kept only while there are waits. */
   readonly #partners = new Map<number, Partner>();
   #last = 0;
   #isTicking = false;
-  /** The highest stamp that a member has reported, unless it was too far ahead. */
+  /** The highest timestamp that any member has reported, ignoring those that were implausibly far in the future. */
   newestStamp = NO_STAMP;
 
   constructor(options: AdminQuorumOptions) {
@@ -104,8 +132,11 @@ export class AdminQuorum {
   }
 
   /**
-   * `make` begins when a majority has been heard, unless the requester has given up by then. It checks the change, and ends when
-   * its facts are on this member's disk. If it waits before it publishes them, it must ask {@link lateRefusal} again.
+   * Runs an administrative change: synchronizes facts with a majority, runs `make`, and then waits until a majority has
+   * the new facts.
+   *
+   * `make` is not run if the requester has given up by then. It must validate the change, and end when its facts are on
+   * this member's disk. If it waits for anything before publishing them, it must check {@link lateRefusal} again.
    */
   *change<T>(make: Task<Outcome<T>>, rules: ChangeRules = {}): Task<Outcome<T>> {
     const { scope } = this.#options;
@@ -113,7 +144,8 @@ export class AdminQuorum {
 
     const before = yield* this.#hear("a majority to tell its changes", counts, () => hearsAll);
     const isMet = before.received >= before.needed;
-    // An urgent change would wait for this member's disk too, while another member can make it at once.
+    // Even an urgent change fails if the problem is this member's own disk. It would only wait for that disk, while
+    // another member can make the change at once.
     if (!isMet && (!isUrgent || before.ownProblem !== undefined))
       return this.lateRefusal(rules.requester) ?? notMet(before, "none");
 
@@ -122,7 +154,8 @@ export class AdminQuorum {
     const late = this.lateRefusal(rules.requester);
     if (late !== undefined) return late;
 
-    // A write cannot be taken back, so `make` is a task of its own, and goes on when a hanging disk does.
+    // Run `make` as a task of its own, because a write cannot be taken back. If the disk hangs, the request fails, but
+    // `make` continues once the disk recovers.
     const made = waitFor<Outcome<T>>(undefined, (done) => void scope.start(make, done));
     const outcome = yield* first(this.#untilDiskHangs(), made);
     if (!outcome.ok) return isMet || outcome.failure.effect === "unknown" ? outcome : notMet(before, "none");
@@ -136,7 +169,8 @@ export class AdminQuorum {
   }
 
   /**
-   * Hearing the others shows whether this member's disk hangs. But a forced removal or a cluster of one hears no other member,
+   * Returns a failure once this member's disk is found to hang, and otherwise waits forever. The exchange of facts
+   * before a change usually reveals a hanging disk. But a forced removal or a single-node cluster has no such exchange,
    * and the disk may also begin to hang later.
    */
   *#untilDiskHangs(): Task<Outcome<never>> {
@@ -147,31 +181,43 @@ export class AdminQuorum {
     return unwritten(environment.self);
   }
 
-  /** The first half of a change: succeeds when this member knows each change that was acknowledged. */
+  /**
+   * Exchanges facts with a majority of the members, as before a change. On success, this member knows every
+   * administrative change that was acknowledged before the call.
+   */
   *hearMajority(): Task<Outcome<true>> {
     const tally = yield* this.#hear("a majority to tell its changes", everyMember, () => false);
     return tally.received >= tally.needed ? ok(true) : notMet(tally, "none");
   }
 
-  /** Refuses what release 0.4 has introduced while a member runs an earlier one. `novelty` is its name, in the plural. */
+  /**
+   * Returns a refusal if any member runs a release older than 0.4, for a feature that 0.4 introduced. `novelty` is the
+   * feature's name for the message, in the plural.
+   */
   *releaseRefusal(novelty: string): Task<Outcome<never> | undefined> {
     const { membership, releases } = this.#options;
     const earlier = (): string[] =>
       membership.memberTable.members().flatMap(({ name }) => (releases.protocolOf(name) < 4 ? name : []));
-    // The facts of a member that has just joined or was just upgraded may not have arrived.
+    // Catch up with all members first. The facts of one that has just joined or was just upgraded may not have arrived
+    // yet.
     if (earlier().length > 0) yield* this.reachAll();
     if (earlier().length === 0) return undefined;
     const detail = `${novelty} need every member to run release 0.4 or later; upgrade ${earlier().join(", ")}`;
     return fail("bad-parameter", detail);
   }
 
-  /** Whether every member has all facts of this one on disk. */
+  /**
+   * Exchanges facts with all members, and returns whether every one of them now has all of this member's facts on disk.
+   */
   *reachAll(): Task<boolean> {
     const { missing } = yield* this.#hear("all members to store this member's changes", everyMember, everyMember);
     return missing.length === 0;
   }
 
-  /** Waits for a majority of the members that `counts` names, and a little longer for those that `awaits` names. */
+  /**
+   * Exchanges facts until a majority of the members selected by `counts` is in sync with this one, or that has failed.
+   * It then waits a little longer for the members selected by `awaits`. `what` describes the wait to operators.
+   */
   #hear(what: string, counts: Wait["counts"], awaits: Wait["awaits"]): Task<Tally> {
     return waitFor(what, (done) => {
       const sinceMs = this.#options.environment.clock.monotonicMs();
@@ -182,7 +228,10 @@ export class AdminQuorum {
     });
   }
 
-  /** Begins the exchanges that are due, and ends the waits that are decided. */
+  /**
+   * Starts an exchange of facts with each member that needs one, and completes the waits whose outcome is known. It
+   * repeats itself while any wait is left.
+   */
   #tick(): void {
     const { environment, membership, scope } = this.#options;
     for (const { name, instance } of membership.memberTable.members()) {
@@ -220,7 +269,8 @@ export class AdminQuorum {
       const acks = yield* this.#gossipOnce(name, partner);
       partner.failed = acks === undefined ? this.#last : 0;
       if (acks === undefined) return this.#decide();
-      // Only the first digest counts: later ones may tell of facts that arrived after the member's flush.
+      // Use only the member's first digest of this node's facts. A later one may include facts that arrived after the
+      // member's fsync.
       const known = acks.flatMap(({ digests }) => digests).find(({ instance }) => instance === own.instance);
       const last = acks.at(-1);
       if (known !== undefined && !isAhead(own, known) && last !== undefined && isWhole(last)) break;
@@ -240,13 +290,17 @@ export class AdminQuorum {
     );
   }
 
-  /** One round of gossip, and then a question that the member answers when its disk has caught up. Undefined if it does not. */
+  /**
+   * Runs one round of gossip with the member, followed by a request to which it responds once its facts are on disk.
+   * Returns the member's gossip responses, or undefined if it does not respond.
+   */
   *#gossipOnce(name: string, partner: Partner): Task<readonly Ack[] | undefined> {
     const { environment, facts, peers } = this.#options;
     const acks: Ack[] = (partner.acks = []);
     const syn = facts.gossip.syn();
     const writer = new Writer(environment.primitives.text);
-    // A member answers an old heartbeat with its digest of the sender.
+    // Send an outdated heartbeat on purpose. That makes the member include its digest of this node's facts in the
+    // response.
     encodeGossip(writer, { ...syn, self: { ...syn.self, heartbeat: 0 } });
     peers.tell(name, { kind: "gossip", payload: writer.take() });
     const reply = yield* ask(peers, name, { kind: "facts-kept", deleted: [] }, WAIT_MS);
@@ -315,7 +369,7 @@ function notMet({ needed, received, missing, ownProblem }: Tally, effect: Effect
         "lost";
   if (ownProblem !== undefined) {
     const state = effect === "none" ? result : "the change applies, but is not confirmed";
-    // Also for a full disk: after this code, clients try another member.
+    // Use `storage-failed` even for a full disk, because that code makes clients try another member.
     return fail("storage-failed", `${ownProblem}: ${state}; send the change to another member`, effect);
   }
   const detail =

@@ -1,6 +1,6 @@
 /**
- * Admits a new member (Dynamo §4.8.1). The member that the joiner has asked records the join on its disk. Gossip then
- * tells the others.
+ * Admits a new member (Dynamo §4.8.1). The member that the joining node has contacted records the join on its disk, and
+ * gossip then tells the others.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { memberProblem } from "../../base/names.js";
@@ -25,7 +25,10 @@ import { ask } from "../rpc/waits.js";
 import type { AdminRequests } from "./requests.js";
 
 const NOT_KEPT = fail("storage-failed", "this member could not write the join to its disk; ask another");
-/** How long a member whose name a joiner wants may take to show that it still runs. */
+/**
+ * If a joining node has the name of a member that seems up, how long that member has to respond, to show that it is
+ * still running.
+ */
 const ALIVE_MS = 1_000;
 
 export interface AdmissionOptions {
@@ -41,8 +44,8 @@ export interface AdmissionOptions {
 export class Admission {
   readonly #options: AdmissionOptions;
   /**
-   * Joiners whose join is being written to disk, by name and instance, with their requests. A joiner repeats its
-   * request if it gets no reply.
+   * The joining nodes whose join is being written to disk, keyed by name, instance and token, with the callbacks of
+   * their requests. There can be several, because a joining node repeats its request if it gets no response.
    */
   readonly #waiting = new Map<string, Reply<Message>[]>();
 
@@ -50,7 +53,10 @@ export class Admission {
     this.#options = options;
   }
 
-  /** After `join-refused` the joiner gives up. After any other failure it asks another member, or asks again. */
+  /**
+   * Handles a node's request to join the cluster. The failure `join-refused` makes that node give up. After any other
+   * failure it asks again, here or at another member.
+   */
   admit(join: Join, { hello: { credential: token } }: Link, reply: Reply<Message>): void {
     if (join.protocol < 3) return reply(refused(tooEarly(join.protocol === 1 ? "0.1.0" : "0.2.0")));
     if (join.protocol < 4 && this.#options.linkFacts.all().some(({ terms }) => isNarrow(terms)))
@@ -74,10 +80,12 @@ export class Admission {
     const { access, identity, log } = environment;
     const { memberTable } = membership;
     const joiner = { name: join.name, instance: join.instance, token };
-    // If this folder is an old copy, the new member would only know what the copy knows, and would confirm it.
+    // If this node's data directory is an old copy, the new member would know only what the copy knows, and would then
+    // confirm the copy as current.
     if (boot.isInQuestion)
       return fail("overloaded", "this member is still asking the others whether its data directory is an old copy");
-    // The new member would take the missing owners for removed, and their partitions for empty.
+    // With an incomplete membership log, the new member would take the missing owners for removed, and their partitions
+    // for empty.
     if (memberTable.isIncomplete)
       return fail("overloaded", "this member has lost a part of the membership log, and waits for the others");
     const problem = memberProblem(join.name) ?? placingProblem(join);
@@ -85,7 +93,7 @@ export class Admission {
     const refusal = access.joinProblem(joiner);
     if (refusal !== undefined) return refusal.isFinal ? refused(refusal.why) : fail("unauthorized", refusal.why);
     const known = memberTable.members().find((member) => member.name === join.name);
-    // It is a member already. The reply to its first request was lost, so it asked again.
+    // The node is already a member. The response to its first request was lost, so it has asked again.
     if (known?.instance === join.instance) return ok(this.#welcome());
     if (known !== undefined && membership.seemsOf(join.name) !== "down") return yield* this.#turnAway(join.name);
 
@@ -99,7 +107,11 @@ export class Admission {
     return ok(this.#welcome());
   }
 
-  /** A member that was just killed still seems up. So the joiner is refused only if the member answers, and else asks again. */
+  /**
+   * Rejects a joining node that has the name of a member which seems up. A member that was just killed still seems up
+   * for a while. So the rejection is final only if that member responds, and otherwise the joining node is told to ask
+   * again.
+   */
   *#turnAway(name: string): Task<Outcome<never>> {
     const { environment, peers } = this.#options;
     const taken = refused(`a member named ${name} is up; choose another name, or stop that one`);

@@ -1,6 +1,6 @@
 /**
- * Reports from each member's HTTP server, for example about its clients' requests. The node only transports them
- * between members, as JSON; the server that asked for them reads and checks them.
+ * Collects reports from each member's HTTP server, for example about its clients' requests. The node only carries them
+ * between members, as JSON. The server that asked for them parses and validates them.
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import type { Task } from "../../base/task.js";
@@ -21,18 +21,26 @@ export interface ApiReportsOptions extends Members {
   readonly order: Pick<OwnOrder, "progress" | "sharesOf">;
   readonly journal: JournalReport;
   readonly linkedWithDead: () => readonly string[];
-  /** Undefined while the member is counting its keys. */
+  /**
+   * Whether this member has tombstones or expired values in the bucket. Undefined while it is still counting its keys.
+   */
   readonly hasDead: (bucket: string) => boolean | undefined;
 }
 
-/** With a bucket's name behind it. The report says how much of each of its indexes the member has built. */
+/**
+ * The prefix of a report topic, which a bucket's name follows. The report says how much of each of that bucket's
+ * indexes the member has built.
+ */
 export const INDEXES_TOPIC = "indexes/";
 
-/** With a bucket's name behind it. The report says whether the member has tombstones or expired values there, or is null. */
+/**
+ * The prefix of a report topic, which a bucket's name follows. The report says whether the member has tombstones or
+ * expired values in that bucket, or is null while it is still counting its keys.
+ */
 export const DEAD_TOPIC = "dead/";
 
 export class ApiReports implements Reports {
-  /** A node without an HTTP server has no reports. */
+  /** Produces this node's reports on the topics of its HTTP server, which sets it. The default produces none. */
   source: ReportSource = () => undefined;
   readonly #options: ApiReportsOptions;
 
@@ -45,7 +53,9 @@ export class ApiReports implements Reports {
     return { kind: "report-said", json: this.#jsonOf(topic) ?? "" };
   }
 
-  /** The node knows some topics itself. */
+  /**
+   * This member's report on a topic, as JSON. The node serves some topics itself, and passes all others to `source`.
+   */
   #jsonOf(topic: string): string | undefined {
     const { jobs, order, journal, linkedWithDead, hasDead } = this.#options;
     if (topic === JOBS_TOPIC) return JSON.stringify(jobs.view());
@@ -64,7 +74,10 @@ export class ApiReports implements Reports {
     return ok(yield* this.gather(topic, timeoutMs));
   }
 
-  /** The reports of the members that answer and have one. */
+  /**
+   * Asks all reachable members for their report on a topic. The result is keyed by member name, and lacks those that
+   * did not respond or have no such report.
+   */
   *gather(topic: string, timeoutMs: number): Task<ReadonlyMap<string, string>> {
     const options = this.#options;
     const replies = yield* askMembers(options, reachable(options), { kind: "report", topic }, timeoutMs, (answer) =>

@@ -1,4 +1,6 @@
-/** Asks the members a question for a report. This node answers like the others. */
+/**
+ * Sends a request to several members, to collect their responses for a report. This node responds to it like any other.
+ */
 import type { Task } from "../../base/task.js";
 import type { Message } from "../../wire/messages.js";
 import type { Environment } from "../environment.js";
@@ -16,7 +18,10 @@ export function allNames({ membership }: Members): string[] {
   return membership.memberTable.members().map(({ name }) => name);
 }
 
-/** A report does not wait for members that seem to be down. */
+/**
+ * The names of this node and all members that seem alive. Reports ask only these, so that they do not wait for members
+ * that are down.
+ */
 export function reachable(members: Members): string[] {
   return allNames(members).filter((name) => name === members.environment.self || members.membership.seemsAlive(name));
 }

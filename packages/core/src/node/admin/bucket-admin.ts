@@ -30,7 +30,10 @@ export interface BucketAdminOptions {
 
 /** How long it may take to find out that a bucket has no keys. */
 const EMPTY_CHECK_MS = 5_000;
-/** The rest of a member's room for facts is kept for other changes, above all the removal of a dead member. */
+/**
+ * Buckets are deleted, and links added, only while a member's facts use at most this fraction of the space allowed for
+ * them. The rest is reserved for other changes, above all the removal of a dead member.
+ */
 export const FULLNESS_MAX = 0.75;
 const TOO_MANY = fail(
   "overloaded",
@@ -58,11 +61,15 @@ export class BucketAdmin {
     const refusal = changeRefusal(bucket, linkFacts.of(bucket), altered);
     if (refusal === undefined) return yield* this.apply(bucket, edit, requester);
     if (parts?.merge === undefined || parts.mode === "patch") return refusal;
-    // A link decides the rules, but each site has indexes of its own.
+    // The bucket takes its merge rules from a linked site, so drop the declared rules. Apply the rest, because each
+    // site has its own indexes.
     return yield* this.#set(bucket, { ...edit, parts: { ...parts, merge: undefined } }, requester);
   }
 
-  /** The step of {@link set} on this member, without regard to the bucket's links. */
+  /**
+   * Validates a change of settings, and publishes it on this member. This is the local step of {@link set}, without its
+   * quorum, and without checking whether a link to another site forbids the change.
+   */
   *apply(bucket: string, edit: BucketEdit, requester?: Requester): Task<Outcome<true>> {
     const { buckets, quorum } = this.#options;
     const change = buckets.wholeChangeOf(bucket, edit);
@@ -78,7 +85,10 @@ export class BucketAdmin {
     );
   }
 
-  /** A bucket stays ordered until it is deleted, so no later change can contradict a local index. */
+  /**
+   * Returns why the change's indexes are not allowed, if they are not. A local index requires an ordered bucket.
+   * Checking that here is enough, because a bucket stays ordered until it is deleted.
+   */
   *#indexesRefusal(bucket: string, { indexes, ordered }: BucketChange): Task<Outcome<never> | undefined> {
     const { buckets, quorum } = this.#options;
     const named = Object.entries(indexes ?? {});
@@ -90,18 +100,20 @@ export class BucketAdmin {
       const detail = `the index ${local} is local, which needs an ordered bucket; set ordered in the same change, or run ${bucketCommand(bucket, "--ordered")} while ${bucket} is empty`;
       return fail("bad-parameter", detail);
     }
-    // A member of 0.3 would pass the setting on, but keep no entries, and end the connection of a client that searches (I1005).
+    // A member that runs release 0.3 would gossip the setting, but maintain no index entries, and would close the
+    // connection of a client that sends a find (I1005).
     return yield* quorum.releaseRefusal("indexes");
   }
 
-  /** Only an empty bucket changes its kind (I355). */
+  /** Refuses a change that makes a bucket strongly consistent or ordered, unless the bucket is empty (I355). */
   *#keysRefusal(bucket: string, change: BucketChange): Task<Outcome<never> | undefined> {
     const { buckets, lister, quorum } = this.#options;
     const gained = kindGained(buckets.config(bucket), change);
     if (gained === "") return undefined;
     const has = yield* hasKeys(lister, bucket, EMPTY_CHECK_MS);
     if (has.ok && !has.value) return undefined;
-    // Another member may have been asked for the same meanwhile. Those that know of it list no keys of the old kind any more.
+    // Before refusing, catch up with all members, because the same change may have been made on another one meanwhile.
+    // Members that know of it no longer list keys of the old kind, which makes the check above fail.
     yield* quorum.reachAll();
     if (kindGained(buckets.config(bucket), change) === "") return undefined;
     const detail = `only an empty bucket can become ${gained}, and ${bucket} has keys; import them into a new bucket, or delete this one first`;
@@ -126,7 +138,10 @@ export class BucketAdmin {
     return undefined;
   }
 
-  /** When this answers, members that are up show nothing of the bucket. They remove its records in the background. */
+  /**
+   * Deletes a bucket. When this returns, no member that is up shows any of its keys. The members remove its records in
+   * the background.
+   */
   *delete(bucket: string, requester?: Requester): Task<Outcome<BucketConfig>> {
     if (bucket === SYSTEM_BUCKET)
       return fail("bad-parameter", `${SYSTEM_BUCKET} belongs to the cluster itself, and can't be deleted`);
@@ -134,10 +149,11 @@ export class BucketAdmin {
     return yield* this.remove(bucket, NO_STAMP, requester);
   }
 
-  /** {@link delete} for any bucket. The deletion's stamp exceeds `floor`. */
+  /** Like {@link delete}, but also for the buckets of tables. The deletion gets a timestamp above `floor`. */
   *remove(bucket: string, floor: Stamp, requester?: Requester): Task<Outcome<BucketConfig>> {
     const { quorum, buckets, afterDeletion } = this.#options;
-    // The deletion's stamp must exceed those of all members' writes, also where a clock is a little ahead.
+    // Ask all members first, because the deletion's timestamp must exceed those of all their writes, even where a clock
+    // is slightly ahead.
     const outcome = yield* quorum.change(this.#publishDeletion(bucket, floor, requester), {
       hearsAll: true,
       requester,
@@ -157,7 +173,10 @@ export class BucketAdmin {
     return yield* wait((done) => buckets.delete(bucket, above, done, () => quorum.lateRefusal(requester)));
   }
 
-  /** Answers when this member's facts are on its disk, and says of which deleted buckets it still has records. */
+  /**
+   * Handles another member's `facts-kept` request. It responds once this member's facts are on its disk, and says which
+   * of the `deleted` buckets still have records or old settings here.
+   */
   handle({ deleted }: AskFactsKept, answer: (message: Message) => void): void {
     const { facts, membership, buckets, bucketSweeper } = this.#options;
     facts.whenKept(
@@ -174,7 +193,10 @@ export function hasKeys(lister: Pick<KeyLister, "hasKeys">, bucket: string, time
   return waitFor(`the owners to tell whether ${bucket} has keys`, (done) => lister.hasKeys(bucket, timeoutMs, done));
 }
 
-/** What the change makes of the bucket, in words; empty if its kind stays. */
+/**
+ * The properties that the change newly gives the bucket, as text for a message: "ordered", "consistent", or both. Empty
+ * if it gives neither.
+ */
 function kindGained(config: BucketConfig, { consistency, ordered }: BucketChange): string {
   const isOrdering = ordered === true && config.ordered !== true;
   const isMakingConsistent = consistency === "consistent" && config.consistency !== "consistent";

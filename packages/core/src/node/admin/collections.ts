@@ -1,6 +1,7 @@
 /**
- * Finds the keys of ordered buckets of which this node has the most items, for the risk report (I405). The counts know
- * how many items each group has, and the order tells whose they are.
+ * Finds the keys of ordered buckets that have the most items on this node, for the risk report (I405). The node's
+ * counters know how many items each *group* has: the keys whose hashes share their first 16 bits. The sorted index then
+ * tells to which keys those items belong.
  */
 import { startsWith } from "../../base/bytes.js";
 import { countedAs, idPrefixOf, isOrderedKind, namesOf, sortStartOf } from "../../base/key-id.js";
@@ -24,19 +25,25 @@ export interface CollectionsOptions {
 }
 
 const ENTRIES_AT_ONCE = 1_024;
-/** The keys with more items share what their group has beyond the counted ones. */
+/**
+ * Counting a key's items stops at this number. The keys that reach it are each credited with an equal share of the
+ * items in their hash group that were not counted.
+ */
 const COUNTED_MAX = 4_096;
-/** A group is counted again when its items have changed by this share. */
+/** The items of a hash group are counted again only when their total has changed by at least this fraction. */
 const CHANGE_MIN = 1 / 256;
 
-/** The keys that were found among the `items` of one group. */
+/**
+ * The cached result for one hash group, the keys whose hashes share their first 16 bits: its total number of `items`,
+ * and how many each key has.
+ */
 interface Group {
   readonly items: number;
   readonly collections: readonly CollectionSize[];
 }
 
 interface Tally {
-  /** Without a sort key. */
+  /** The key's ID, without a sort key. */
   readonly id: Uint8Array;
   items: number;
   isCut: boolean;
@@ -44,7 +51,10 @@ interface Tally {
 
 export class Collections {
   readonly #options: CollectionsOptions;
-  /** By their first hash. The console asks every few seconds. */
+  /**
+   * The results of the last call, keyed by the first hash of each hash group. They are cached because the console asks
+   * every few seconds.
+   */
   #groups = new Map<bigint, Group>();
 
   constructor(options: CollectionsOptions) {
@@ -69,7 +79,10 @@ export class Collections {
     return shown.sort((a, b) => b.items - a.items).slice(0, COLLECTIONS_NAMED);
   }
 
-  /** The order may still have dead items, so no key is given more than its group has. */
+  /**
+   * Turns the counts from the sorted index into the size of each key. `total` is the number of live items in the keys'
+   * hash group. The index may still list deleted or expired items, so no key is credited with more than that.
+   */
   #sizes(tallies: readonly Tally[], total: number): CollectionSize[] {
     const uncounted = Math.max(0, total - tallies.reduce((sum, { items }) => sum + items, 0));
     const share = Math.round(uncounted / tallies.filter(({ isCut }) => isCut).length);
@@ -79,7 +92,10 @@ export class Collections {
     });
   }
 
-  /** Gives undefined while the order is being built. */
+  /**
+   * Counts the items of each key in the hash group that begins at `hash`, by reading the sorted index. Returns
+   * undefined while that index is being built.
+   */
   *#tally(hash: bigint): Task<Tally[] | undefined> {
     const { environment, buckets, stats, order } = this.#options;
     const partition = partOfHash(hash, environment.identity.partitions);

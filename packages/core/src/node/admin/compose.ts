@@ -59,7 +59,7 @@ type OfRepair = Pick<Options, "antiEntropy" | "recordRepair">;
 type Parts = Omit<Options, MadeHere | OfLinks | keyof (OfRequests & OfRepair & OfNode)> & { readonly repair: OfRepair };
 
 interface OfNode {
-  /** Runs before the deletion of a bucket is answered. */
+  /** Lets the APIs remove their own data about a deleted bucket, before the deletion is acknowledged. */
   readonly afterDeletion: (bucket: string, done: () => void) => void;
   readonly lister: KeyLister;
 }
@@ -109,11 +109,17 @@ export function composeAdmin(parts: Parts, { intake, replicaService }: OfRequest
     repairAdmin: new RepairAdmin(node),
     explainer: new Explainer({ ...node, fallbacksOf }),
     valueHistory: new MembersHistory(node),
-    /** For the handshake of a link, which changes the link's facts. */
+    /**
+     * Runs `make` as an administrative change on a majority of the members. The handshake of a link uses it to change
+     * the link's facts.
+     */
     onQuorum<T>(make: (done: Reply<T>) => void, reply: Reply<T>): void {
       requests.run(quorum.change<T>(waitFor("the change of a link", make)), reply, "unknown");
     },
-    /** The links are composed later, because they make administrative changes themselves. */
+    /**
+     * Creates the administration of links to other sites. It is a separate step because the links are created after
+     * these parts: they make administrative changes themselves.
+     */
     administerLinks({ links, linked, reports, positions }: LinkingParts): LinkAdmin {
       riskReport.links = () => links.list();
       const adoption = new LinkAdoption({ ...changing, overview, linked });

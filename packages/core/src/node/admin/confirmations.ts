@@ -1,6 +1,6 @@
 /**
- * A member that has not heard of a table, a bucket's kind or a token may only have missed its creation. So it hears a
- * majority before it says that there is none (I520).
+ * A member that does not know a table, a bucket's kind or a token may just have missed its creation. So before it tells
+ * a client that there is none, it exchanges facts with a majority of the members (I520).
  */
 import { fail, type Outcome } from "../../base/failure.js";
 import type { Scope } from "../../base/scope.js";
@@ -27,7 +27,10 @@ const UNHEARD = fail(
 
 export class Confirmations {
   readonly #options: ConfirmationsOptions;
-  /** They share the next exchange: the running one may have begun before the change that they ask about. */
+  /**
+   * The callers that wait for an exchange of facts with a majority. They share the next exchange, not the running one,
+   * which may have begun before the change that they are asking about.
+   */
   readonly #waiting = new Set<Reply<true>>();
   #isRunning = false;
 
@@ -35,7 +38,11 @@ export class Confirmations {
     this.#options = options;
   }
 
-  /** For a decision that cannot wait. It is false until the silence of the others is noticed. */
+  /**
+   * Whether this member may have missed changes, because it is still catching up or sees no majority. It is for
+   * decisions that cannot wait for an exchange of facts. After a network partition, it stays false until the silence of
+   * the others is detected.
+   */
   seemsCutOff(): boolean {
     const { catchUp, membership } = this.#options;
     return !catchUp.isDone() || !membership.seesMajority();

@@ -8,7 +8,9 @@ import type { ConflictEntry, ListedConflicts, MessageOf } from "../../wire/messa
 import type { ConflictQuery, ConflictView, ConflictViews } from "../api/api.js";
 import { placesInOrder } from "../conflicts/conflict-page.js";
 
-/** The request to each member. Undefined if the cursor is invalid. */
+/**
+ * Builds the request for a page of conflicts that is sent to each member. Undefined if the query's cursor is invalid.
+ */
 export function conflictRequest(
   { text }: Primitives,
   query: ConflictQuery,
@@ -64,7 +66,10 @@ export function mergeConflicts(
   };
 }
 
-/** Owners of a partition count the same keys, so the highest of their sums stands for it. */
+/**
+ * Adds up the members' counts of conflicts without counting replicas twice. All owners of a partition count the same
+ * keys, so the highest of their counts is used for that partition.
+ */
 function totalOf(
   pages: readonly ListedConflicts[],
   countsOf: (page: ListedConflicts) => readonly (ListedConflicts["counts"] | undefined)[],

@@ -1,6 +1,6 @@
 /**
- * The deletion of a bucket is a fact that hides the bucket's older versions. The member that published it withdraws it when no
- * member needs it any more, so that deletions do not take space for ever (I234).
+ * The deletion of a bucket is a gossiped fact that hides the bucket's older versions. The member that published it
+ * withdraws it once no member needs it any more, so that deletions do not take up space forever (I234).
  */
 import { stampMs, type Stamp } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
@@ -18,7 +18,7 @@ export interface DeletionExpiryOptions extends Members {
   readonly bucketAdmin: Pick<BucketAdmin, "handle">;
 }
 
-/** The stamps of deletions, by bucket. */
+/** The timestamps of bucket deletions, keyed by bucket name. */
 type Deletions = ReadonlyMap<string, Stamp>;
 
 /** How many deletions one message asks about. */
@@ -44,7 +44,11 @@ export class DeletionExpiry {
     }
   }
 
-  /** Asks all members which deletions they have carried out. A string says why that is not known. */
+  /**
+   * Asks all members which of this member's bucket deletions they have carried out, and returns those that all have.
+   * Returns a string with the reason if that cannot be determined now, and undefined if there is no deletion to ask
+   * about.
+   */
   *#findFinished(): Task<Deletions | string | undefined> {
     const { environment, membership, buckets, quorum, bucketAdmin } = this.options;
     const open = [...buckets.ownDeletions()].filter(([bucket, stamp]) => this.#finished.get(bucket) !== stamp);
@@ -63,13 +67,14 @@ export class DeletionExpiry {
     );
     for (const said of replies.values())
       for (const bucket of said.kind === "facts-kept-said" ? said.unfinished : message.deleted) asked.delete(bucket);
-    // A member that has joined meanwhile may have received old keys.
+    // If a member has joined meanwhile, it was not asked, and may have received old keys of a deleted bucket.
     return membership.memberTable.members() === members ? asked : "the membership has changed during the round";
   }
 
   /**
-   * Old states of the bucket may still be in messages, so this waits until those have expired. It also waits until every member's
-   * clock has passed the deletion's stamp, because without the fact only the clock gives new writes a higher one.
+   * Withdraws the facts of deletions that all members have carried out. Old states of a bucket may still be in messages
+   * in transit, so this first waits until those have expired. It also requires that every member's clock has passed the
+   * deletion's timestamp, because without the fact, only the clock gives new writes a later one.
    */
   *#withdraw(deletions: Deletions): Task {
     const { environment, buckets } = this.options;

@@ -1,6 +1,7 @@
 /**
- * `explain`: shows the state of a key on each of its owners, and what fallbacks store for them. It asks all of them and
- * changes nothing (I21). `agree` compares only the owners, because fallbacks have not handed over their copies yet.
+ * Implements `explain`: shows the state of a key on each of its owners, and what fallbacks store for them. It asks all
+ * of them, and changes nothing (I21). `agree` compares only the owners, because a fallback's copy is just waiting to be
+ * handed over.
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import { stampMs } from "../../base/hlc.js";
@@ -57,7 +58,8 @@ export class Explainer {
         // Registers have no fallbacks.
         this.#ask(isRegister(id) ? [] : fallbacks, { kind: "peek", id }, deadlineAtMs),
       ]);
-      // An owner refuses if it knows other owners of the partition. When both sides agree on them, all are asked again.
+      // An owner refuses if it has a different assignment for the partition. Once both nodes have the same one, all
+      // owners are asked again.
       const isLevel = yield* waitFor<boolean>("the key's current owners", (done) =>
         fence.reconcileFirst(partition, owners, done),
       );
@@ -71,7 +73,10 @@ export class Explainer {
     }
   }
 
-  /** Gives the replies in the order of `names`, not in that of their arrival. */
+  /**
+   * Sends the request to the named members, and returns their responses in the order of `names`, rather than in the
+   * order of arrival.
+   */
   *#ask(names: readonly string[], request: ReplicaRequest, deadlineAtMs: number): Task<Gathered> {
     const { peers, replicaService } = this.#options;
     const replies = yield* gather(peers, names, request, deadlineAtMs, (say) => replicaService.handle(request, say));
@@ -92,7 +97,8 @@ export class Explainer {
     const parsed = states.receive(reply.body);
     if (parsed === undefined) return { ...about, reply: "error", digest: null, siblings: [] };
     const register = isRegisterBody(reply.body) ? decodeRegister(environment.primitives.text, reply.body) : undefined;
-    // A claim or a refused write leaves a record also for a key that never had a value. That is no delete.
+    // A transaction's intent or a refused write creates a record even for a key that never had a value. That must not
+    // be shown as a tombstone.
     const isUnwritten = register !== undefined && compareBallots(register.content.version, NO_BALLOT) === 0;
     const siblings = (isUnwritten ? [] : versionsOf(parsed.state)).map(({ dot, stamp, deleted }) => ({
       dot: formatDot(dot),

@@ -21,7 +21,10 @@ export interface IndexReportOptions extends Members {
   readonly apiReports: Pick<ApiReports, "gather">;
 }
 
-/** A member that hangs still seems alive for a while, and a page of the console must not wait for it. */
+/**
+ * The longest wait for other members. One that hangs still seems alive for a while, and the console must not wait for
+ * it.
+ */
 const ASK_MS = 1_000;
 
 export function* indexReport(
@@ -63,7 +66,11 @@ export function* indexReport(
   return ok(views);
 }
 
-/** For each index; none if the documents cannot be read. It reads documents and not entries, so it need not wait for a build. */
+/**
+ * Reads the bucket's first documents, and counts for each index how many have a value at each of its paths. The result
+ * is empty if they cannot be read. This reads the documents rather than the index, so it works before the index is
+ * built.
+ */
 function* samplesOf(
   { ranges, states }: IndexReportOptions,
   bucket: string,
@@ -92,7 +99,10 @@ function* samplesOf(
   }));
 }
 
-/** `json`: a member's shares by the ids of the indexes. */
+/**
+ * Extracts the build progress of one index, from 0 to 1, from a member's report. `json` maps index IDs to their
+ * progress. Returns null if the member sent no valid report.
+ */
 function shareIn(json: string | undefined, id: string): number | null {
   try {
     const share = (JSON.parse(json ?? "") as Record<string, unknown>)[id];

@@ -5,12 +5,15 @@ import type { JobsView, JobView, MemberJobs } from "../api/jobs.js";
 import type { Jobs } from "../jobs.js";
 import { allNames, askMembers, reachable, type Members } from "./ask-members.js";
 
-/** The jobs travel as a report in JSON (api-reports.ts). A member of 0.3 knows that message, and answers it with an empty report. */
+/**
+ * The topic under which members send their jobs, as a JSON report (api-reports.ts). A member that runs release 0.3 does
+ * not know the topic, and responds with an empty report.
+ */
 export const JOBS_TOPIC = "jobs";
 
 export function* jobsReport(members: Members & { readonly jobs: Jobs }, timeoutMs: number): Task<Outcome<JobsView>> {
   const { self } = members.environment;
-  // Taken before this task waits, so that the report does not show itself.
+  // Take this node's view before the task waits, so that the report does not list its own wait.
   const own = members.jobs.view();
   const others = reachable(members).filter((name) => name !== self);
   const replies = yield* askMembers(members, others, { kind: "report", topic: JOBS_TOPIC }, timeoutMs, () => {});
@@ -21,7 +24,8 @@ export function* jobsReport(members: Members & { readonly jobs: Jobs }, timeoutM
     const jobs = jobsIn(said.json);
     return jobs === undefined ? { node, state: "unsupported", jobs: [] } : { node, state: "reported", jobs };
   };
-  // A node that is joining or has left is not in the table, but its jobs may be the reason for the question.
+  // Include this node even if it is not in the member table, as when it is joining or has left. Its jobs may be why the
+  // operator asks.
   return ok({ members: [...new Set([...allNames(members), self])].map(viewOf) });
 }
 

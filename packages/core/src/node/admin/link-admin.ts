@@ -1,4 +1,4 @@
-/** The operator's functions for links. All entrances use them, so they check all arguments. */
+/** The operator's functions for links to other sites. All APIs call them, so they validate all their arguments. */
 import { tokenIdOf } from "../../access/token.js";
 import { Writer } from "../../base/bytes.js";
 import { durationText } from "../../base/duration-text.js";
@@ -38,16 +38,22 @@ export interface LinkAdminOptions extends LinkChecksOptions {
 
 const NEW_TERMS = { to: "", insecure: false, keepDeletesMs: linkLimits.keepDeletesMs, mergeAt: 0, resyncs: 0 };
 const OWN_CLUSTER = fail("link-refused", "both ends of the link are the same cluster; add the link at the other site");
-/** A poor connection may break during the call, and a site that has just started may not be ready. */
+/**
+ * How often, and for how long, adding a link tries to reach the other site. It retries because a poor connection may
+ * break, and a site that has just started may not be ready.
+ */
 const PROBE = { rounds: 3, pauseMs: 1_000, withinMs: 20_000 };
 const RIVALS = { attempts: 5, pauseMs: 300 };
 
-/** `id`: that of the known link, or a new one. */
+/**
+ * A function that makes one change to a link. `known` is the existing link of that name, if any, and `id` is its ID, or
+ * a new one if there is none.
+ */
 type Make = (id: string, known: SiteLink | undefined) => Task<Outcome<true>>;
 
 export class LinkAdmin implements LinkAdminApi {
   readonly #checks: LinkChecks;
-  /** The changes on this member, of which the first runs. */
+  /** The queue of link changes on this member. The first is running, and the others wait for their signals. */
   readonly #turns: Signal[] = [];
 
   constructor(readonly options: LinkAdminOptions) {
@@ -105,7 +111,10 @@ export class LinkAdmin implements LinkAdminApi {
     );
   }
 
-  /** Asks the other site's addresses in turn which buckets it offers. If none answers, this gives the first failure of the last round. */
+  /**
+   * Tries the other site's addresses one after another, and returns its greeting, which says which buckets it offers.
+   * If no address responds, this returns the first failure of the last round.
+   */
   *#probe(name: string, target: Parameters<Links["probe"]>[0]): Task<Outcome<Greeting>> {
     const { clock, identity } = this.options.environment;
     const { links } = this.options;
@@ -128,7 +137,10 @@ export class LinkAdmin implements LinkAdminApi {
     }
   }
 
-  /** The terms are published last, because the link exists with them. */
+  /**
+   * Adds or renews a link on the site that connects. Its `terms` are published after all its other facts, because the
+   * link exists as soon as they do.
+   */
   *#add(
     id: string,
     known: SiteLink | undefined,
@@ -156,18 +168,23 @@ export class LinkAdmin implements LinkAdminApi {
       ...(merge === true && { mergeAt: tokenAt }),
       ...(merge === "first" && !known && { mergeAt: FIRST_MERGE }),
     };
-    // New terms also end the long pause that follows refused calls.
+    // Publish the terms even if they are unchanged when the link is blocked, because that ends the long pause which
+    // follows refused connections.
     const hasNewTerms =
       !known || !this.#callsAs(known, order) || merge === true || reports.view(known).state === "blocked";
     let made: Outcome<true> = ok(true);
-    // A paired link adopts in its handshake, which first checks that the other site is still the same.
+    // Take over the other site's bucket settings here only if the link has never connected. Otherwise its next
+    // handshake does that, after checking that the other site is still the same cluster.
     if (greeting && !known?.pairing) made = yield* adoption.adopt({ ...known, id, terms }, greeting);
     if (made.ok && (known?.ca ?? "") !== ca)
       made = yield* wait<Outcome<true>>((done) => linkFacts.publish(id, "ca", ca, done));
     return made.ok && hasNewTerms ? yield* this.#publish(id, terms) : made;
   }
 
-  /** For a link's handshake, inside its administrative change. */
+  /**
+   * Gives the link's buckets the other site's settings, during the link's handshake. The caller must already be inside
+   * an administrative change.
+   */
   adopt(link: SiteLink, greeting: Greeting, reply: Reply<true>): void {
     this.options.requests.run(this.options.adoption.adopt(link, greeting), reply, "unknown");
   }
@@ -179,7 +196,7 @@ export class LinkAdmin implements LinkAdminApi {
   *#preview(name: string, order: StandingOrder): Task<Outcome<LinkChange>> {
     const { links, quorum } = this.options;
     if (links.admit(order.token)) return OWN_CLUSTER;
-    // This member may only have missed that the link was made.
+    // If the link is unknown here, catch up with a majority first. This member may just have missed its creation.
     const heard = this.#named(name).length > 0 ? ok(true) : yield* quorum.hearMajority();
     if (!heard.ok) return heard;
     const wanted = { name, buckets: order.buckets, ...narrowingOf(order), calls: true };
@@ -212,7 +229,7 @@ export class LinkAdmin implements LinkAdminApi {
     return yield* this.#publish(known.id, { ...known.terms, ...change });
   }
 
-  /** This revokes a token, so the members that can be reached apply it also without a majority. */
+  /** Removes a link. That revokes its token, so it is applied on all reachable members even without a majority. */
   remove(name: string, reply: Reply<true>, requester?: Requester): void {
     const { quorum, requests } = this.options;
     requests.take(quorum.change(this.#endAll(name), { isUrgent: true, requester }), reply, "unknown");
@@ -230,7 +247,7 @@ export class LinkAdmin implements LinkAdminApi {
   *#end(link: SiteLink): Task<Outcome<true>> {
     const { linkFacts, positions } = this.options;
     const kept = yield* wait<Outcome<true>>((done) => linkFacts.publish(link.id, "removed", true, done));
-    // Facts can't be removed, but the largest can be emptied.
+    // Facts cannot be removed, but the largest one, the CA certificates, can be emptied.
     if (kept.ok && link.ca) linkFacts.publish(link.id, "ca", "", () => {});
     if (kept.ok && link.pairing) positions.forget(link);
     return kept;
@@ -241,8 +258,9 @@ export class LinkAdmin implements LinkAdminApi {
   }
 
   /**
-   * If two members make links that exclude each other, at least one hears of the other in its quorum, and takes its own back.
-   * Both may do so. A random pause before the next attempt lets one of them win.
+   * Runs a change to a link as an administrative change, and handles concurrent ones. If two members create links that
+   * conflict, at least one learns of the other's link through its quorum, and removes its own. Both may do so. A random
+   * pause before the next attempt lets one of them win.
    */
   *#change(name: string, make: Make, requester: Requester | undefined): Task<Outcome<LinkView>> {
     const { environment, quorum, linkFacts, reports } = this.options;
@@ -265,7 +283,10 @@ export class LinkAdmin implements LinkAdminApi {
     }
   }
 
-  /** This member makes one change at a time, so that each is checked against the result of the one before. */
+  /**
+   * Runs `make` after all earlier link changes on this member have ended, so that each change is checked against the
+   * result of the previous one.
+   */
   *#inTurn(name: string, newId: string, make: Make, requester: Requester | undefined): Task<Outcome<true>> {
     const turn = new Signal();
     if (this.#turns.push(turn) > 1) {
@@ -279,7 +300,10 @@ export class LinkAdmin implements LinkAdminApi {
     return outcome;
   }
 
-  /** There are several if a member has lost its majority while it made one. The one that counts is first. */
+  /**
+   * The links with this name, with the one that is in effect first. There can be several if a member lost contact with
+   * the majority while it was creating one.
+   */
   #named(name: string): SiteLink[] {
     const all = this.options.linkFacts.all().filter(({ terms }) => terms.name === name);
     const rank = (link: SiteLink): number => Number(successorOf(link, all) !== undefined);

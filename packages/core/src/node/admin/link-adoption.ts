@@ -1,4 +1,7 @@
-/** Gives a link's buckets the settings of the inviting site, unless that would lose versions or break other links (I663). */
+/**
+ * Gives a link's buckets the settings that they have at the site which issued the invitation, unless that would lose
+ * versions or break other links (I663).
+ */
 import { fail, type Outcome } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
 import { bucketCommand } from "../../base/names.js";
@@ -23,7 +26,10 @@ export interface LinkAdoptionOptions {
 export class LinkAdoption {
   constructor(readonly options: LinkAdoptionOptions) {}
 
-  /** Must run inside an administrative change. It checks all buckets before it changes one. */
+  /**
+   * Applies the other site's settings, from its `greeting`, to the link's buckets. It checks all buckets before it
+   * changes any, and must run inside an administrative change.
+   */
   *adopt(link: SiteLink, greeting: Greeting): Task<Outcome<true>> {
     const { linked, linkFacts, bucketAdmin } = this.options;
     const all = linked.adoptions(link, greeting);

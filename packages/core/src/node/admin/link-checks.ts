@@ -1,4 +1,4 @@
-/** Says why a link can't be made or renewed, by what this site has. */
+/** Checks whether a link to another site can be created or renewed, given this site's buckets and its other links. */
 import { fail, type Outcome } from "../../base/failure.js";
 import { NO_STAMP } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
@@ -52,7 +52,10 @@ const COUNTING = { attempts: 20, pauseMs: 100 };
 export class LinkChecks {
   constructor(readonly options: LinkChecksOptions) {}
 
-  /** `known`: the link that has this name already. */
+  /**
+   * Returns why the wanted link cannot be created or renewed, or undefined if it can. `known` is the existing link of
+   * the same name, if any.
+   */
   *refusalOf(wanted: WantedLink, known: SiteLink | undefined): Task<Outcome<never> | undefined> {
     let refusal = namesRefusal(wanted) ?? (known ? renewalRefusal(wanted, known) : this.#siteRefusal());
     if (wanted.readOnly && wanted.merge) refusal ??= NO_READ_ONLY_MERGE;
@@ -90,7 +93,8 @@ export class LinkChecks {
       return (calls ? widerProblem(bucket, link.terms, wanted) : widerProblem(bucket, wanted, link.terms)) ?? [];
     });
     if (wider !== undefined) return refused(wider);
-    // A bucket with keys, or with other links, may have values whose tombstones the other site has reaped (I649).
+    // Without `merge`, the connecting site's bucket must be unused. A bucket with keys, or with other links, may hold
+    // values that the other site has deleted and whose tombstones it has removed, and those would come back (I649).
     const mustBeUnused = calls && !merge;
     const mayBeTable = links.length === 0 && this.#namesTable(bucket);
     if (mustBeUnused && links.length > 0) return used(bucket, "is linked", wanted);
@@ -102,10 +106,13 @@ export class LinkChecks {
     return !has.value && mayBeTable ? refused(tableProblem(bucket)) : undefined;
   }
 
-  /** A tombstone of an earlier copy would hide the inviting site's value, and could not delete it there. */
+  /**
+   * Whether any member has tombstones or expired values in the bucket, which rules out a read-only link. A tombstone
+   * left from an earlier copy would hide the other site's value here, and could never be sent there to delete it.
+   */
   *#hasDead(bucket: string): Task<boolean> {
     const { environment, buckets, apiReports } = this.options;
-    // The link waits for the end of this deletion.
+    // The bucket was just deleted. Its tombstones go with it, and the link waits until that deletion is complete.
     if (buckets.deletedAt(bucket) !== NO_STAMP) return false;
     for (let attempt = 1; ; attempt++) {
       const reports = [...(yield* apiReports.gather(DEAD_TOPIC + bucket, limits.requestTimeoutMs)).values()];
@@ -114,7 +121,10 @@ export class LinkChecks {
     }
   }
 
-  /** As on the command line, a bucket with the table's name goes first. */
+  /**
+   * Whether `name` refers to a table of the DynamoDB API rather than a bucket. As on the command line, a configured
+   * bucket of the same name takes precedence.
+   */
   #namesTable(name: string): boolean {
     const configured = this.options.buckets.configured();
     const isItsBucket = (bucket: string): boolean =>

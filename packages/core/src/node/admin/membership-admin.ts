@@ -25,18 +25,27 @@ import type { RiskReport } from "./risk-report.js";
 
 /** How long members may take to report how much data they have. */
 const WEIGH_MS = 10_000;
-/** An estimate of how long a change takes that moves no data. */
+/** The estimated duration of a membership change that moves no data. */
 const PHASES_MS = 1_000;
-/** How long a cancelled leave waits for the member's word that it has not gone already, and how often it looks. */
+/**
+ * After a leave is canceled, how long to wait for all members to agree on the ring, which shows that the member has not
+ * already left. `STAY_LOOK_MS` is the interval between checks.
+ */
 const STAY_MS = 3_000;
 const STAY_LOOK_MS = 50;
 const LOGGED = { leaving: "member leaves", staying: "member stays", removed: "member removed" } as const;
 
 type Weights = ReadonlyMap<number, PartitionWeight>;
-/** By member, the partitions in which it may lack writes that it has voted for, as after a start with an empty folder. */
+/**
+ * For each member, the partitions in which it may have lost writes that it voted for, as after a start with an empty
+ * data directory.
+ */
 type Emptied = ReadonlyMap<string, ReadonlySet<number>>;
 
-/** What the members have told of their data. `unknown`: those that did not answer. */
+/**
+ * What the members have reported about their data: the size of each partition, and where they may have lost writes.
+ * `unknown` lists the members that did not respond.
+ */
 interface Survey {
   readonly weights: Weights;
   readonly unknown: readonly string[];
@@ -64,8 +73,8 @@ export class MembershipAdmin {
   }
 
   /**
-   * Records that the member shall leave, and answers when a majority has this on disk. The member then moves its data to
-   * the others and ends.
+   * Records that the member is to leave the cluster, and responds when a majority has that on disk. The member then
+   * transfers its data to the others, and shuts down.
    */
   leave(name: string, requester?: Requester): Task<Outcome<ChangeView>> {
     return this.#options.quorum.change(this.#leave(name, requester), { requester });
@@ -78,13 +87,14 @@ export class MembershipAdmin {
     return yield* this.#record({ kind: "leaving", name }, plan.value, requester);
   }
 
-  /** Takes a leave back (I337). The member gets its partitions again. */
+  /** Cancels a member's leave (I337). The member gets its partitions back. */
   *cancelLeave(name: string, requester?: Requester): Task<Outcome<StayView>> {
     const { environment, membership, quorum } = this.#options;
     const { clock } = environment;
     const outcome = yield* quorum.change(this.#cancelLeave(name, requester), { requester });
     if (!outcome.ok) return outcome;
-    // A member that held nothing any more may have removed itself at the same moment. Its ring then differs from this one.
+    // A leaving member that had no data left may have removed itself at the same moment. Its ring then differs from
+    // this node's, so wait until all members agree on the ring.
     const untilMs = clock.monotonicMs() + STAY_MS;
     while (membership.memberTable.isMember(name)) {
       if (membership.allKnowRing() || clock.monotonicMs() >= untilMs) return outcome;
@@ -105,8 +115,9 @@ export class MembershipAdmin {
   }
 
   /**
-   * Removes a member. That is how a cluster whose majority is dead gets a new one, so members that are seen to be down
-   * do not count. With `force`, the member may still be alive, and no other has to answer.
+   * Removes a member from the cluster. This is also how a cluster recovers when most of its members are dead, so
+   * members that are known to be down do not count toward the required majority. With `force`, the member may still be
+   * alive, and no other member has to respond.
    */
   remove(name: string, flags: RemovalFlags, requester?: Requester): Task<Outcome<RemovalView>> {
     const { membership, quorum } = this.#options;
@@ -160,7 +171,8 @@ export class MembershipAdmin {
     const moves = movesTo(after, (partition) => placements.of(partition).reads, weights, lost, unknown);
     const most = Math.max(0, ...moves.arrivals.map(({ bytes }) => bytes));
     const expectedMs = PHASES_MS + Math.ceil((most / limits.backgroundBytesPerSecondMax) * 1_000);
-    // A member that has just died does not seem down yet.
+    // Also treat the members that did not respond (`unknown`) as down, because one that has just died does not seem
+    // down yet.
     const awaited = rebalancing.waitingFor(after, unknown).filter(({ name }) => name !== lost);
     const losesWrites = lost !== undefined && this.#losesWrites(lost, [], emptied);
     const warnings = this.#warnings(change, moves);
@@ -185,7 +197,10 @@ export class MembershipAdmin {
     };
   }
 
-  /** Whether a majority of some set of owners would be removed or empty (I363). */
+  /**
+   * Whether removing the member `name` could lose acknowledged writes in strongly consistent buckets. That is so if,
+   * with it, a majority of some partition's owners would be removed, in `alsoGone`, or without their data (I363).
+   */
   #losesWrites(name: string, alsoGone: readonly string[], emptied: Emptied): boolean {
     const { environment, membership, placements, buckets } = this.#options;
     if (!buckets.hasConsistent) return false;
@@ -199,7 +214,10 @@ export class MembershipAdmin {
     return false;
   }
 
-  /** If all other members are up, an operator cannot see which owners are meant. */
+  /**
+   * The warning that removing this member may lose writes. If that is only because other owners have lost data, it says
+   * so, since those members are up and the operator could not tell what is meant.
+   */
   #lossText(name: string): string {
     const loss =
       `Without ${name}, some partitions lose the majority of their replicas, and consistent buckets may lose ` +
@@ -251,7 +269,7 @@ export class MembershipAdmin {
     return foldRing([...ring.events, eventOf(change, authored, instance)], ring.config, ring);
   }
 
-  /** Gives `view` when the event is on this member's disk. */
+  /** Records a membership event, and returns `view` once the event is on this member's disk. */
   *#record<View>(
     event: { kind: "leaving" | "staying"; name: string } | { kind: "removed"; name: string; instance: number },
     view: View,
@@ -267,7 +285,10 @@ export class MembershipAdmin {
     return fail("storage-failed", "this member could not write the change to its disk; ask another", "unknown");
   }
 
-  /** Asks the members how much data they have. A partition weighs what the member with most of it reports. */
+  /**
+   * Asks the members how much data they have. A partition's size is taken from the member that reports the most keys
+   * for it.
+   */
   *#survey(change: MemberChange): Task<Survey> {
     const options = this.#options;
     // A member that is being removed is not asked, because its copies cannot be moved.

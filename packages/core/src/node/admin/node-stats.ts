@@ -38,7 +38,10 @@ export interface CountingParts {
   readonly readRepair: ReadRepair;
 }
 
-/** The numbers that the coordinator counts. */
+/**
+ * The statistics that come from the parts of the node that serve requests, and that the caller of `nodeStats` must
+ * supply.
+ */
 export type RequestStats = Pick<
   NodeStats,
   | "orderBuilt"

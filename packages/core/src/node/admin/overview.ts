@@ -1,4 +1,4 @@
-/** Lists that every member is asked for: the buckets, and the keys in conflict. */
+/** Builds the lists for which every member is asked: the buckets, and the keys with conflicts. */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { sleep, type Task } from "../../base/task.js";
@@ -19,10 +19,16 @@ export interface OverviewOptions extends Members {
   readonly buckets: Pick<Buckets, "configured">;
 }
 
-/** How often a list looks whether this node has counted its keys, and for how long at most. */
+/**
+ * How often a list checks whether this node has finished counting its keys after a start. `COUNT_WAIT_MS` is the
+ * longest that it waits for that.
+ */
 const COUNT_POLL_MS = 20;
 const COUNT_WAIT_MS = 1_000;
-/** Monitors ask for the report of risks all day, so it causes no merges of more keys. */
+/**
+ * The risk report says how many conflicts do not merge automatically only if there are at most this many conflicts.
+ * Finding that out means merging each key, and monitoring systems request the report all day.
+ */
 const SORTED_MAX = 500;
 
 export class Overview {
@@ -33,8 +39,9 @@ export class Overview {
   }
 
   /**
-   * All buckets by name. Each member counts the copies that it holds, so their sum is divided by the number of copies
-   * that the answering members have of a partition on average.
+   * Lists all buckets with their numbers of keys, sorted by name. Each member counts the replicas that it stores. So
+   * the sum of their counts is divided by the average number of replicas that the responding members have of a
+   * partition.
    */
   *listBuckets(timeoutMs: number): Task<Outcome<readonly BucketCount[]>> {
     const { buckets, membership, placements } = this.#options;
@@ -44,7 +51,8 @@ export class Overview {
     const hasWhole = [...replies.values()].some((said) => said.kind === "inventoried" && !said.isPartial);
     for (const [member, inventory] of replies) {
       if (inventory.kind !== "inventoried") continue;
-      // The numbers of a member that is still counting would lower the average. Its names of buckets are right.
+      // Ignore the numbers of a member that is still counting its keys, because they would lower the total. Its bucket
+      // names are still used.
       const isUsed = !hasWhole || !inventory.isPartial;
       if (isUsed) answered.add(member);
       for (const { name, keys } of inventory.buckets)
@@ -74,13 +82,17 @@ export class Overview {
     return ok(named.sort((a, b) => (a.name < b.name ? -1 : 1)));
   }
 
-  /** The conflicts that any reachable owner has. One that was just resolved may still be among them. */
+  /**
+   * Lists a page of the conflicts that any reachable owner has. A conflict that was just resolved may still be among
+   * them.
+   */
   *listConflicts(query: ConflictQuery, timeoutMs: number): Task<Outcome<ConflictViews>> {
     const { primitives, clock } = this.#options.environment;
     const request = conflictRequest(primitives, query, clock.wallMs());
     if (request === undefined)
       return fail("bad-parameter", "the cursor is not one that a list of conflicts gave; start again without it");
-    // The others may have started with this node, and only their inventories tell that they are still counting.
+    // If this node is still counting its keys, the others may have started at the same time. Only their responses to
+    // `inventory` reveal whether they are still counting too.
     const isCounting = this.#options.replicaService.isCounting();
     const stepMs = isCounting ? timeoutMs / 2 : timeoutMs;
     const areCounting = isCounting && this.#isPartial(yield* this.#askInventories(stepMs), "inventoried");
@@ -102,7 +114,10 @@ export class Overview {
     return { conflicts, undecided: isKnown ? Math.min(conflicts, page.value.total) : undefined };
   }
 
-  /** A small store is counted within moments of the start, so this waits a little for that. */
+  /**
+   * Asks all reachable members for their buckets and key counts. If this node is still counting its keys, it first
+   * waits briefly, because a small store is counted within moments of the start.
+   */
   *#askInventories(timeoutMs: number): Task<Gathered> {
     const { environment, replicaService } = this.#options;
     let waitedMs = 0;

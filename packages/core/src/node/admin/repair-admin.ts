@@ -1,6 +1,6 @@
 /**
- * Starts anti-entropy on request (`/v1/repair`): tells all members to compare their hash trees with the other owners'
- * now, and shows their progress.
+ * Runs anti-entropy at an operator's request (`/v1/repair`): tells all members to compare their Merkle trees with those
+ * of the other owners now, and reports their progress.
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import type { Task } from "../../base/task.js";
@@ -10,7 +10,7 @@ import type { AntiEntropy } from "../anti-entropy/anti-entropy.js";
 import type { RepairMemberView, RepairView } from "../api/api.js";
 import { allNames, askMembers, type Members } from "./ask-members.js";
 
-/** How long members may take to answer. */
+/** How long to wait for the members' responses. */
 const ANSWER_MS = 2_000;
 
 export interface RepairAdminOptions extends Members {
@@ -24,14 +24,17 @@ export class RepairAdmin {
     this.#options = options;
   }
 
-  /** Another member asks this one to start, or only for its progress. */
+  /** Responds to a member with this node's anti-entropy progress. If `start` is true, it first starts a repair. */
   handle(start: boolean, answer: (message: Message) => void): void {
     const { antiEntropy } = this.#options;
     if (start) antiEntropy.repairNow();
     answer(antiEntropy.status);
   }
 
-  /** Asks all members. One that cannot be reached compares its trees by itself when it has returned. */
+  /**
+   * Asks all members for their anti-entropy progress, and if `start` is true, to start a repair. A member that is
+   * unreachable compares its trees by itself when it is back.
+   */
   *ask(start: boolean): Task<Outcome<RepairView>> {
     const names = allNames(this.#options);
     const replies = yield* askMembers(this.#options, names, { kind: "repair", start }, ANSWER_MS, (answer) =>
@@ -73,7 +76,7 @@ function memberView(node: string, said: RepairStatus | undefined): RepairMemberV
   };
 }
 
-/** Adds up the answers. The repair is finished when the last member has finished. */
+/** Adds up the members' progress. The repair is finished when the last member has finished. */
 function repairView(members: readonly RepairMemberView[]): RepairView {
   const sum = (of: (member: RepairMemberView) => number): number =>
     members.reduce((total, member) => total + of(member), 0);

@@ -1,6 +1,6 @@
 /**
- * Asks all members what could be lost right now, and combines their answers (`GET /v1/risk`, I56). The rules are in
- * replication/risk.ts.
+ * Asks all members which data is at risk of being lost right now, and combines their responses (`GET /v1/risk`, I56).
+ * The rules are in replication/risk.ts.
  */
 import { withKeyHidden, type MayList } from "../../access/rights.js";
 import { ok, type Outcome } from "../../base/failure.js";
@@ -59,7 +59,7 @@ export interface RiskReportOptions extends Members {
 export class RiskReport {
   readonly #options: RiskReportOptions;
   readonly #startedAtMs: number;
-  /** Set when the links are composed. */
+  /** Returns the state of this cluster's links to other sites. It is set later, when the links are created. */
   links: () => readonly LinkRisk[] = () => [];
 
   constructor(options: RiskReportOptions) {
@@ -67,7 +67,7 @@ export class RiskReport {
     this.#startedAtMs = options.environment.clock.monotonicMs();
   }
 
-  /** This member's own answer. */
+  /** Responds with this member's own part of the risk report. */
   own(answer: (said: Message) => void): void {
     const { scope, collections } = this.#options;
     scope.start(collections.largest(), (largest) => answer({ ...this.#known(), collections: largest }));
@@ -83,7 +83,8 @@ export class RiskReport {
       kind: "risk-said",
       upMs: wholeMs(nowMs - this.#startedAtMs),
       filling: partitions.filter((partition) => placements.isSyncing(partition)),
-      // A removal cannot be taken back, so for it a folder that may be an old copy has lost its votes.
+      // If this data directory may be an old copy, report all its partitions as having lost their votes. The removal of
+      // a member is decided from this list, and cannot be undone.
       emptied: partitions.filter((partition) =>
         placements.isFolderInQuestion ? placements.isOwner(partition) : placements.isEmptied(partition),
       ),
@@ -105,7 +106,7 @@ export class RiskReport {
   }
 
   *ask(timeoutMs: number, mayList: MayList): Task<Outcome<RiskView>> {
-    // All questions go out at once, so a silent member uses up the time only once.
+    // Send all requests at once, so that a member which does not respond costs only one timeout.
     const [reported, { replies, conflicts }] = yield* all([this.#askReports(timeoutMs), this.#askRisks(timeoutMs)]);
     return ok(this.#assess(replies, { ...conflicts, ...reported }, mayList));
   }
@@ -173,7 +174,7 @@ export class RiskReport {
   }
 }
 
-/** Rounds a time for the message, which can only contain whole numbers from 0. */
+/** Rounds a duration for a message, whose fields can hold only non-negative integers. */
 function wholeMs(ms: number): number {
   return Math.max(0, Math.round(ms));
 }

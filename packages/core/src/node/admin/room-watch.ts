@@ -1,6 +1,7 @@
 /**
- * While this member's disk is full, asks the others whether theirs are, too (I251). A full member is not ready, so that
- * load balancers send writes elsewhere. When writes fail everywhere, that would only end reads and backups as well.
+ * While this member's disk is full, asks the others whether theirs are full too (I251). A member with a full disk
+ * normally reports that it is not ready, so that load balancers send writes elsewhere. But if writes fail everywhere,
+ * it stays ready, because otherwise reads and backups would stop as well.
  */
 import { IDLE, Signal, sleep, type Task } from "../../base/task.js";
 import { majority } from "../../quorum/needed.js";
@@ -18,10 +19,14 @@ export class RoomWatch {
 
   constructor(private readonly options: RoomWatchOptions) {}
 
-  /** Whether this member's disk is full, while enough others have room for a quorum of writes. */
+  /**
+   * Whether this member should report that it is not ready: its disk is full, while enough other members have room to
+   * form a write quorum.
+   */
   get shouldStepAside(): boolean {
     const { storage } = this.options;
-    // Such a member reaches no other, so it has no quorum even for reads.
+    // A member whose disk had no room even to record its start does not connect to the others, so it has no quorum even
+    // for reads.
     if (storage.isStartUnrecorded && allNames(this.options).length > 1) return true;
     return storage.isFull && !this.#isShortEverywhere;
   }
@@ -34,7 +39,7 @@ export class RoomWatch {
     storage.look();
     for (;;) {
       if (!storage.isFull) yield* refused.wait(IDLE);
-      // The store is still inside the call that reports the refused write.
+      // Continue from a timer, because the store is still inside the call that reports the refused write.
       yield* sleep(environment.clock, 0, IDLE);
       while (storage.isFull) {
         this.#isShortEverywhere = !(yield* this.#haveOthersRoom());

@@ -1,4 +1,8 @@
-/** Finds the keys of another kind that this node has in consistent and ordered buckets (plans/stray-fence.ts), for the risk report. */
+/**
+ * Finds this node's *stray* keys, for the risk report. A stray was written by a member that had not yet learned that
+ * its bucket is strongly consistent or ordered. It has an ID of the wrong kind, so no read finds it
+ * (plans/stray-fence.ts).
+ */
 import { countedAs, keyIdOfBytes, keyKinds, namesOf, type KeyKind } from "../../base/key-id.js";
 import type { Scope } from "../../base/scope.js";
 import { wait, type Task } from "../../base/task.js";
@@ -20,14 +24,17 @@ const LOGGED_MAX = 1_000;
 
 export class Strays {
   readonly #options: StraysOptions;
-  /** How many each bucket had when they were last logged. */
+  /** How many stray keys each bucket had when they were last counted. */
   readonly #logged = new Map<string, number>();
 
   constructor(options: StraysOptions) {
     this.#options = options;
   }
 
-  /** Counts them by bucket, and logs their names if there are new ones. */
+  /**
+   * Counts the stray keys (those with an ID of the wrong kind for their bucket) in each bucket, and logs their names if
+   * the number has grown.
+   */
   count(): RiskSaid["strays"] {
     const { buckets, stats, scope } = this.#options;
     if (buckets.kinds.size === 0) return [];

@@ -1,6 +1,7 @@
 /**
- * The overwritten values and discarded candidates of a key, from all members (decision 56). Each member has what it replaced itself. Former owners and
- * fallbacks are asked too.
+ * Collects a key's history from all members: its overwritten values, and the conflicting values that writes have
+ * discarded (decision 56). Each member keeps only what was replaced on it, so former owners and fallbacks are asked
+ * too.
  */
 import type { TextCodec } from "../../base/bytes.js";
 import { ok, type Outcome } from "../../base/failure.js";

@@ -92,7 +92,10 @@ export function placeView(placements: Placements, partition: number): PlaceView 
   };
 }
 
-/** The roots of the hash trees. Partitions whose tree is missing or may be wrong are left out. */
+/**
+ * The root hashes of this node's Merkle trees, by partition. Partitions whose tree is missing or may be wrong are left
+ * out.
+ */
 export function digestsView(placements: Placements, forest: Forest): DigestsView {
   const partitions: Record<string, string> = {};
   for (let partition = 0; partition < placements.ring.partitions; partition++) {
@@ -115,7 +118,10 @@ export function ringTable(placements: Placements, memberTable: MemberTable, valu
   return { kind: "ring-table", version: ring.version, members, owners, valueBytesMax };
 }
 
-/** For a client that reaches only a URL, and whose user must not learn the members' addresses (I1040). */
+/**
+ * A ring without members, for a client that connects through a URL, and whose user must not learn the members'
+ * addresses (I1040).
+ */
 export function emptyRingTable({ ring }: Placements, valueBytesMax: number): RingTable {
   return { kind: "ring-table", version: ring.version, members: [], owners: [[]], valueBytesMax };
 }

@@ -1,4 +1,4 @@
-/** Gives the dispatcher each part that handles messages. */
+/** Creates the dispatcher, and gives it all the parts of the node that handle messages. */
 import type { AdminParts } from "../admin/compose.js";
 import type { NodeApi } from "../api/api.js";
 import { Dispatcher, type DispatcherOptions } from "../dispatch.js";

@@ -1,4 +1,7 @@
-/** What a node is made from: its ports, what its start has read from the data folder, and the functions of its APIs. */
+/**
+ * What a node is built from: its ports, the metadata that was read from the data directory at startup, and the
+ * functions of its APIs.
+ */
 import type { Journal } from "../../receipts/journal.js";
 import type { KeyFunction } from "../api/functions.js";
 import type { Network } from "../../ports/network.js";
@@ -29,11 +32,15 @@ export interface NodeOptions {
   readonly recorderOf: RecorderOf | undefined;
   readonly isFromRelease02?: boolean | undefined;
   /**
-   * The record of this start, which is already on disk, and its random number, by which it differs from the start of a
-   * copy of the data folder.
+   * The record that counts this start of the node, which is already on disk. `start`, below, is a random number that
+   * distinguishes this start from one made from a copy of the data directory.
    */
   readonly boot: BootRecord;
-  /** The last tick of each earlier start, and the marks of other members' ticks by instance. */
+  /**
+   * The last *tick* of each of this node's earlier runs. A tick is a counter that a node advances as it writes, so that
+   * other members can detect an old copy of its disk. `witnessed` has the ticks that this node remembers of other
+   * members, by instance ID.
+   */
   readonly ticks: readonly Tick[];
   readonly witnessed: Map<number, readonly TickMark[]>;
   readonly start: number;

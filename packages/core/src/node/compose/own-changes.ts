@@ -1,4 +1,4 @@
-/** Creates the part of a member that notes the changes of watched buckets. */
+/** Creates the part of a member that records the changes to watched buckets. */
 import type { Upkeep } from "../consensus/upkeep.js";
 import type { Jobs } from "../jobs.js";
 import { Expiries, type ExpiriesOptions } from "../watch/expiries.js";

@@ -71,7 +71,7 @@ import { composeRegisters } from "./registers.js";
 
 export class NodeParts {
   readonly environment: Environment;
-  /** The environment's clock. */
+  /** The cluster's clock, which is the same object as `environment.clock`. */
   readonly clock: ClusterClock;
   readonly jobs: Jobs;
   readonly storage: WatchedStorage;
@@ -135,18 +135,19 @@ export class NodeParts {
   readonly rebalancing: Rebalancing;
   readonly readRepair: ReadRepair;
   readonly repairWaits: RepairWaits;
-  /** The memory of all pages that are being collected. */
+  /** The memory used by all pages of range queries, scans and lists that this node is filling at the moment. */
   readonly heldPages = { bytes: 0 };
   readonly #onFatal: NodeOptions["onFatal"];
-  /** Whether a flush has failed. The store then accepts no more writes. */
+  /** Whether an fsync has failed. The store then accepts no more writes. */
   failed = false;
-  /** Whether the node has ended, and the operator was told why. */
+  /** Whether the node has stopped because of a fatal error, which was reported to the operator. */
   ended = false;
 
   constructor(options: NodeOptions) {
     const { storage, facts, assignments, tags, promises, journal } = options;
     const { self, identity, settings, primitives } = options.environment;
-    // All parts get this clock, and none the machine's.
+    // All parts get this clock, which is checked against those of the other members. None uses the machine's clock
+    // directly.
     const believesMachine = options.environment.clock.isStopped === true;
     const clock = new ClusterClock(options.environment.clock, () => reactions.timeWentBack(this), believesMachine);
     const environment = { ...options.environment, clock };
@@ -541,7 +542,8 @@ export class NodeParts {
   }
 
   /**
-   * What the next start needs to know. Call this when everything that was written is on disk, or is known not to be.
+   * Builds the record of this shutdown, which the next start reads. Call this only when every write is on disk, or is
+   * known to have failed.
    */
   shutdownRecord(): BootRecord {
     return this.boot.shutdownRecord(!this.failed);

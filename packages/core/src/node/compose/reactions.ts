@@ -1,4 +1,4 @@
-/** What some parts of a node must do when something happens in another one. */
+/** Event handlers that connect the parts of a node: what some parts must do when something happens in another. */
 import type { Journal } from "../../receipts/journal.js";
 import { isRegister, type KeyId } from "../../base/key-id.js";
 import type { InFlightEpochs } from "../../replication/in-flight-epochs.js";
@@ -47,7 +47,7 @@ interface Parts {
   readonly rebalancing: Rebalancing;
 }
 
-/** The work that this member still has to do for others. */
+/** The work that this member still owes to others: hints to deliver, and partition transfers. */
 export function backlog(parts: Parts): Backlog {
   return { ...parts.hints.backlog, oldestTransferMs: parts.rebalancing.transfers.oldestSinceMs ?? 0 };
 }
@@ -74,13 +74,19 @@ export function reportProgress(parts: Parts): void {
   });
 }
 
-/** Entries were mended, or undone by a full disk, of which their listeners have not heard. */
+/**
+ * Called when entries of the sorted index have changed without their listeners being told, because they were repaired,
+ * or rolled back on a full disk. Everything that is derived from them is computed again.
+ */
 export function entriesChanged(parts: Parts): void {
   parts.entryCount.recount();
   parts.upkeep.reload();
 }
 
-/** A clock that was ahead is right again. Keys that were counted as expired may be live. */
+/**
+ * Called when the time has gone back, because a clock that was ahead has been corrected. Keys that were counted as
+ * expired may be alive again.
+ */
 export function timeWentBack(parts: Parts): void {
   parts.environment.log("warn", "the time went back, because a clock was ahead; keys are counted again");
   parts.changes.invalidate();
@@ -88,7 +94,8 @@ export function timeWentBack(parts: Parts): void {
 }
 
 /**
- * A record was lost, possibly with dots that other members have. So no existing actor may create another dot (I5).
+ * Called when a damaged record is found. The lost record may have had dots that other members know. So all of this
+ * node's actors are retired, or one of them could create the same dot again (I5).
  */
 export function foundDamage(parts: Parts, key: KeyId): void {
   parts.environment.log("error", "damaged record", { partition: key.partition });
@@ -98,14 +105,17 @@ export function foundDamage(parts: Parts, key: KeyId): void {
   if (parts.placements.of(key.partition).all.length === 1) lostRecord(parts, key);
 }
 
-/** Only a linked site may still have the key. Its id is empty if that was lost too. */
+/**
+ * Called when a key's record is lost on all its owners, so that only a linked site may still have it. The key's `id` is
+ * empty if that was lost too.
+ */
 export function lostRecord(parts: Parts, { id }: KeyId): void {
   if (id.length === 0 || parts.linkHolds.isLinked(id)) parts.linkLosses.found();
 }
 
 /**
- * Any key of the partition may be lost. So this node proves none absent until it has merged the partition from the
- * other owners again (I27).
+ * Called when a partition has unreadable records whose keys are unknown, so that any of its keys may be lost. This node
+ * then reports none of them as absent until it has merged the partition from the other owners again (I27).
  */
 export function foundUnreadable(parts: Parts, partition: number): void {
   parts.environment.log("error", "records that cannot be read", { partition });
@@ -116,8 +126,9 @@ export function foundUnreadable(parts: Parts, partition: number): void {
 }
 
 /**
- * The folder is an old copy that stays in use. It may lack any write or vote from before it was put back, so this node
- * neither votes nor proves a key absent until it has merged each partition from the other owners (I1533).
+ * Called when this node's data directory turns out to be an old copy, but the node keeps running. It may lack any write
+ * or vote from before the copy was restored. So it neither votes nor reports a key as absent until it has merged each
+ * partition from the other owners (I1533). `witness` is the member that revealed this.
  */
 export function foundMissingWrites(parts: Parts, witness: string): void {
   const { log, identity } = parts.environment;

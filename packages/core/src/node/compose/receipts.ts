@@ -1,4 +1,4 @@
-/** Creates the parts that search and copy the journal. */
+/** Creates the parts that search the journal of receipts, and copy it between members. */
 import { DeletedTables, type DeletedTablesOptions } from "../receipts/deleted-tables.js";
 import { DotSearch, type DotSearchOptions } from "../receipts/dot-search.js";
 import { JournalCopies, type JournalCopiesOptions } from "../receipts/journal-copies.js";

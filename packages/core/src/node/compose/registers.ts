@@ -19,7 +19,8 @@ type Parts = Omit<RegistersOptions, "scope" | "time" | "mergeFrom" | "hasLeft" |
 export function composeRegisters(parts: Parts, reapTime: ReapTime): Registers {
   const { environment, deadlines, epochs, calls, peers, membership, placements, fence, buckets } = parts;
   const { replica, deleted, promises, votingRights, journal } = parts;
-  // Deleting an expired value cannot be undone, so a leap of the clock is doubted as it is for reaping (I83).
+  // Deleting an expired value cannot be undone. So after the clock has jumped ahead, the earlier time still applies, as
+  // it does for the removal of tombstones (I83).
   const time = (nowMs: number): TimeBounds => {
     if (!parts.clock.isKnown) return { earliestMs: 0, latestMs: nowMs };
     const doubt = membership.clockDoubt;

@@ -1,4 +1,7 @@
-/** Creates the part of a node that runs transactions, and lets registers ask it about the intents that they meet. */
+/**
+ * Creates the part of a node that runs transactions, and connects it to the registers, which call it when a read or
+ * write finds a transaction's intent.
+ */
 import { FunctionCalls } from "../transactions/function-calls.js";
 import { Transactions } from "../transactions/transactions.js";
 import type { NodeOptions } from "./node-options.js";

@@ -1,4 +1,7 @@
-/** Creates the two sides of watching: a member's own changes, and the pages that any node serves. */
+/**
+ * Creates the part of a node that serves watchers their pages of changes, and connects it to the members' change
+ * notifications.
+ */
 import { limits } from "../../base/limits.js";
 import { majority, neededReplies } from "../../quorum/needed.js";
 import type { WatchStats } from "../api/watch.js";
@@ -37,7 +40,8 @@ export function composeWatch(parts: NodeParts, requests: RequestParts): WatchPar
     const { n, w } = buckets.config(bucket);
     const owners = Math.min(n, membership.memberTable.members().length);
     const needed = neededReplies(w, n, owners);
-    // A read of a majority can show a write that fewer than W have.
+    // Use at most a majority, even if W is higher, because a read from a majority can show a write that fewer than W
+    // replicas have.
     return Math.min(needed.kind === "needed" ? needed.count : owners, majority(owners));
   };
   const isStray = (id: Uint8Array): boolean => buckets.isStray(id);

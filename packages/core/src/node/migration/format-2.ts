@@ -1,7 +1,7 @@
 /**
- * Converts the records of a data folder of format 2 (decision 47). There, a state ends with a list of past operations:
- * a count, and 60 bytes for each. Everything before that list is a state of today, so a record shows by itself whether
- * it still has to be converted.
+ * Converts the records of a data directory of format 2 (decision 47). In that format, a state ends with a list of past
+ * operations: a count, and 60 bytes for each. Everything before that list is the same as in the current format, so each
+ * record shows by itself whether it still has to be converted.
  */
 import { MalformedError, Reader } from "../../base/bytes.js";
 import { limits } from "../../base/limits.js";
@@ -27,7 +27,7 @@ export class Format2Records {
     readonly partitions: number,
   ) {
     this.#encoder = new RecordEncoder(primitives);
-    // Only contexts need the secret.
+    // An empty secret will do, because it is needed only for causal contexts.
     this.#states = new States(primitives, new Uint8Array());
   }
 
@@ -39,7 +39,10 @@ export class Format2Records {
     });
   }
 
-  /** Undefined for a record that is converted already, and for a damaged one, which the node heals as it heals any other. */
+  /**
+   * Returns the write that replaces a record with its converted form. Undefined for a record that is already converted,
+   * and for a damaged one, which the node later repairs like any other.
+   */
   convert({ partition, hash, key, value }: StoredRecord): RecordWrite | undefined {
     const { primitives, tags } = this;
     const old = decodeRecord(primitives, hash, value);
@@ -53,9 +56,11 @@ export class Format2Records {
       key: new Uint8Array(key),
       value: this.#encoder.encode(hash, record).slice(),
       digest: treeDigest(record),
-      // Format 2 did not mark a value that raced a delete.
+      // Compute the record's summary for the store's index again, because format 2 did not flag a value that is
+      // concurrent with a delete.
       mark: markOf(this.#states.summary(key, body)),
-      // A number that is not on disk might be given to another bucket.
+      // Use the bucket's number (`tag`) only if that is already on disk. Otherwise the same number might later be given
+      // to another bucket.
       tag: tags.factFor(tag) === undefined ? tag : NO_TAG,
       isCold: true,
     };
@@ -63,8 +68,10 @@ export class Format2Records {
 }
 
 /**
- * The operations are dropped, not given to a version as those it replaced: two replicas may know different ones, and
- * would then hold different bytes for one dot (I5).
+ * Returns a format-2 state without its list of past operations, or undefined if it has no such list or is malformed.
+ *
+ * The operations are simply dropped, rather than attached to a version as the writes that it replaced. Two replicas may
+ * know different ones, and would then store different bytes for the same dot (I5).
  */
 function withoutPastOperations(primitives: Primitives, body: Uint8Array): Uint8Array | undefined {
   try {

@@ -1,4 +1,7 @@
-/** The identity and the first records of an empty data folder: a founder makes them up, and a joiner takes them from a seed's welcome. */
+/**
+ * Creates the identity and the first metadata records of an empty data directory. A node that bootstraps a cluster
+ * generates them, and a node that joins one takes them from the seed's `welcome` message.
+ */
 import { MalformedError } from "../../base/bytes.js";
 import { stampAt } from "../../base/hlc.js";
 import { limits } from "../../base/limits.js";
@@ -30,14 +33,20 @@ import type { StartOptions } from "./start-options.js";
 const SECRET_BYTES = 32;
 const JOINED: MetaWrite = { name: joiningMetaName, value: undefined };
 
-/** Who this node is, and what it must store before it takes part. A folder that was used before has stored all of it. */
+/**
+ * This node's identity, and the metadata records that it must store before it takes part in the cluster. `firstRecords`
+ * is empty for a data directory that was used before.
+ */
 export interface Identified {
   readonly identity: Identity;
   readonly firstRecords: readonly MetaWrite[];
   readonly memberKey?: Uint8Array | undefined;
 }
 
-/** The founder is the only member, and owns every partition. */
+/**
+ * Generates the identity and first records of a node that bootstraps a new cluster. It is the only member, and owns
+ * every partition.
+ */
 export function asFounder(
   options: StartOptions,
   instance: number,
@@ -70,7 +79,10 @@ export function asFounder(
   return { identity, firstRecords, memberKey: credentials.draw(entropy) };
 }
 
-/** A joiner begins with what the seed knows: the cluster's facts, and the owners of each partition. */
+/**
+ * Builds the identity and first records of a node that has joined a cluster. It begins with what the seed sent: the
+ * cluster's metadata, and the owners of each partition.
+ */
 export function asJoiner(options: StartOptions, instance: number, welcome: Welcome): Identified | StartFailure {
   const { primitives, name } = options;
   const { clusterId, secret, partitions, replicas, memberKey } = welcome;

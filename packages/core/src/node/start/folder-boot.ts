@@ -1,4 +1,6 @@
-/** Counts a start in the data folder, and then reads everything that a node keeps in memory. */
+/**
+ * Records a new start of the node in its data directory, and then loads all the metadata that the node keeps in memory.
+ */
 import { assert } from "../../base/assert.js";
 import { wait, type Task } from "../../base/task.js";
 import type { Faults } from "../../ports/faults.js";
@@ -44,7 +46,7 @@ export interface FolderBootOptions extends Pick<
   readonly storage: WatchedStorage;
   readonly faults: Faults;
   readonly identity: Identity;
-  /** Identifies this process, also among earlier starts of the same node. */
+  /** A random number that identifies this process, and distinguishes it from earlier runs of the same node. */
   readonly process: number;
   /** Whether the store has lost records whose keys are unknown. */
   readonly hasLosses: boolean;
@@ -65,13 +67,16 @@ type Loaded = Pick<
   | "addresses"
 >;
 
-/** Everything that was read from the data folder. */
+/** Everything that was read from the data directory at startup. */
 export type Known = Counted & Loaded & Pick<NodeOptions, "facts">;
 
 /** The log names at most this many of the invalid facts. */
 const SKIPPED_SHOWN = 10;
 
-/** `firstRecords`: those of a new folder, which are written in one batch with its first start. */
+/**
+ * Records this start in the data directory, and loads its metadata. For a new directory, `firstRecords` are its initial
+ * records, which are written in the same batch as the first start.
+ */
 export function* bootFolder(
   options: FolderBootOptions,
   firstRecords: readonly MetaWrite[],
@@ -97,24 +102,25 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
     decodeStartHistory(primitives, outcome, boot.boot - 1),
   );
   const history = [...earlier, { boot: boot.boot, start }];
-  // All copies of a folder share its first start.
+  // The first start needs no entry in the history, which serves to tell copies of a directory apart: all copies have
+  // the same first start.
   if (last !== undefined) records.push(encodeStartHistory(primitives, history));
   const meta = [...records, ...firstRecords];
 
-  // The journal must note the losses before the store forgets them.
+  // Load the journal first. It must take note of lost records before the write below makes the store forget about them.
   yield* wait<void>((done) => journal.load({ hasLosses, isFirstStart: last === undefined }, done));
   if (journal.wasDamaged)
     log("warn", "deduplication records are damaged; the retry of an earlier write may fail with outcome-unknown", {});
   if (hasLosses) {
-    // Records that transfers have brought may be lost too. So no partition counts as complete, and this node proves no
-    // key absent, until it has merged them all again (I63).
+    // The lost records may include some that were transferred from other members. So no partition counts as complete,
+    // and this node does not report any key as absent, until it has merged all partitions again (I63).
     const nothing = new SyncedPartitions().encode(primitives, identity.partitions);
     meta.push(nothing, ...(yield* checkpointRemovals(options)), FORGET_FEED_HISTORY, UNCOUNTED_LOSS);
   }
 
-  // The number of starts is flushed twice before any other member hears of this start. If the last flush before a crash
-  // is damaged, it looks like an incomplete write and is removed. With a single copy, the next start would have the same
-  // number as this one, and the others would take the folder for a copy.
+  // The number of starts is written and fsynced twice before any other member learns of this start. If the last write
+  // before a crash is damaged, recovery takes it for an incomplete write and removes it. With a single copy, the next
+  // start would then get the same number as this one, and the other members would take the data directory for a copy.
   const error =
     (yield* write(options, hasLosses ? { meta, heard: true } : { meta })) ?? (yield* write(options, { meta: records }));
   if (error === undefined) return { boot, start, journal, ticks, history };
@@ -128,7 +134,10 @@ function* countStart(options: FolderBootOptions, firstRecords: readonly MetaWrit
   return { boot, start, journal, ticks, history };
 }
 
-/** It reads the machine's clock until the node gives it the cluster's. */
+/**
+ * Creates the journal of receipts. It uses the machine's clock until the node exists and replaces that with the
+ * cluster's clock.
+ */
 function newJournal(options: FolderBootOptions): Journal {
   const { primitives, storage, settings, identity, clock: machine } = options;
   const clock = {
@@ -158,7 +167,10 @@ function* loadFacts(options: FolderBootOptions, { boot, start, history }: Counte
   return facts;
 }
 
-/** The node can do without any of these records, so damage among them does not end the start. */
+/**
+ * Loads the remaining metadata. The node can run without any of these records, so damage to them does not stop it from
+ * starting.
+ */
 function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loaded> {
   const { storage, primitives, log, identity, hasLosses } = options;
   const synced = yield* readMeta(options, syncedMetaName, (_, outcome) => SyncedPartitions.decode(primitives, outcome));
@@ -171,7 +183,8 @@ function* loadRest(options: FolderBootOptions, { boot }: BootRecord): Task<Loade
   if (damaged > 0) log("error", "damaged assignments; the other members send them again", { count: damaged });
   const checkpoints = yield* wait<Checkpoints>((done) => Checkpoints.load(primitives, storage, done));
   const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
-  // If records were lost, later notes may be among them.
+  // The notes say to which members this node has sent copies of keys. If the store has lost records, newer notes may be
+  // among them, so the remaining ones cannot be trusted.
   const notes = hasLosses
     ? new Map()
     : yield* wait<Loaded["notes"]>((done) => loadNotes(primitives, storage, boot, done));

@@ -1,4 +1,4 @@
-/** Reads and writes a data folder's metadata, for the tasks that run before a node exists. */
+/** Helpers that read and write a data directory's metadata, for the tasks that run before the node exists. */
 import type { Primitives } from "../../base/primitives.js";
 import { wait, type Task } from "../../base/task.js";
 import type { Batch, MetaWrite, ReadOutcome, Storage, StorageError } from "../../ports/storage.js";
@@ -17,12 +17,18 @@ export function readMeta<T>(
   return wait((done) => storage.getMeta(name, (outcome) => done(decode(primitives, outcome))));
 }
 
-/** Waits until the batch is durable, or has failed. It may use the last bytes of a full disk. */
+/**
+ * Writes a batch, and waits until it is durable or has failed. It may use the space that is reserved on a full disk for
+ * starting the node.
+ */
 export function write({ storage }: Folder, batch: Batch): Task<StorageError | undefined> {
   return wait((done) => storage.apply({ ...batch, reserve: "start" }, done));
 }
 
-/** The writes that make all unfinished transfers begin again. */
+/**
+ * Returns the writes that delete the saved progress of all unfinished partition transfers, so that those start from the
+ * beginning.
+ */
 export function checkpointRemovals({ storage }: Folder): Task<readonly MetaWrite[]> {
   return wait((done) => Checkpoints.removals(storage, done));
 }

@@ -1,22 +1,26 @@
 /**
- * Elects the founder of a cluster among new nodes that all have the same seeds, including themselves (decision 32). The
- * node at the first address, in alphabetical order, founds the cluster. Before that, every other one must have
- * confirmed that it is waiting with the same list of seeds, and that it reaches this node at that address.
+ * Elects the node that bootstraps a cluster (its *founder*), among new nodes that all have the same list of seeds,
+ * including themselves (decision 32). The founder is the node at the alphabetically first address. Before it
+ * bootstraps, every other node must have confirmed that it is waiting with the same list of seeds, and that it reaches
+ * this node at that address.
  */
 import type { Address } from "../../ports/network.js";
 import type { Waiting } from "../../wire/messages.js";
 
 /**
- * How long an answer is valid, counted from its question. After that the other node may have been restarted with other
- * seeds.
+ * How long another node's response is valid, counted from when the request was sent. After that, the other node may
+ * have been restarted with different seeds.
  */
 const FRESH_MS = 5_000;
 /**
- * How long a node waits after its start before it founds a cluster. By then all answers of its earlier process have
- * expired.
+ * How long a node waits after its start before it bootstraps a cluster. By then, all responses that it gave before a
+ * restart have expired.
  */
 const SETTLING_MS = 6_000;
-/** If an address leads to this node and to another one within this time, it counts for neither. */
+/**
+ * If a seed address leads both to this node and to another one within this time, it is ambiguous, and this node does
+ * not bootstrap a cluster.
+ */
 const CHANGED_MS = 10_000;
 
 export interface ElectionOptions {
@@ -35,7 +39,7 @@ export interface Obstacle {
 
 export class FounderElection {
   readonly #options: ElectionOptions;
-  /** Without duplicates, and sorted, so that all nodes have the same order. */
+  /** The seeds, sorted and without duplicates, so that all nodes have the same order. */
   readonly #seeds: readonly Address[];
   readonly #places = new Map<Address, Place>();
   readonly #changedAtMs = new Map<Address, number>();
@@ -45,19 +49,25 @@ export class FounderElection {
     this.#seeds = [...new Set(options.seeds)].toSorted();
   }
 
-  /** The answer to other nodes that ask this one to let them join. */
+  /**
+   * What this node responds while it is waiting, when another node asks to join: its list of seeds, and which instance
+   * it has found at the first of them.
+   */
   get answer(): Waiting {
     const first = this.#places.get(this.#seeds[0] as Address)?.waiting;
     const found = first === "this node" ? this.#options.instance : (first?.instance ?? 0);
     return { kind: "waiting", instance: this.#options.instance, first: found, seeds: this.#seeds };
   }
 
-  /** The addresses of nodes that are waiting too. They must be asked again before their answers expire. */
+  /**
+   * The addresses of the other nodes that are waiting for a cluster too. They must be asked again before their
+   * responses expire.
+   */
   get others(): readonly Address[] {
     return this.#waiting().map(([seed]) => seed);
   }
 
-  /** Stores what was found at an address. */
+  /** Records what is at a seed's address: this node itself, or another node that is waiting, with its response. */
   found(address: Address, waiting: Waiting | "this node", askedAtMs: number): void {
     const before = this.#places.get(address);
     const isOther = before !== undefined && (before.waiting === "this node") !== (waiting === "this node");

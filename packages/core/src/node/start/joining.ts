@@ -1,6 +1,7 @@
 /**
- * Asks to become a member (Dynamo §4.8.1): one seed after the other, until one admits this node or replies that no member would. Nodes that find only
- * each other elect the founder of their cluster (founder-election.ts).
+ * Asks to become a member of a cluster (Dynamo §4.8.1). It tries one seed after another, until one admits this node or
+ * refuses it permanently. If the seeds are all new nodes themselves, they elect one to bootstrap the cluster
+ * (founder-election.ts).
  */
 import { first, Signal, sleep, type Task } from "../../base/task.js";
 import type { Clock } from "../../ports/clock.js";
@@ -17,9 +18,12 @@ import { StartFailure } from "./start-failure.js";
 const RETRY_MS = 300;
 /** How often the log says what this node is waiting for. */
 const OBSTACLE_MS = 15_000;
-/** A token that was just created reaches all members within this time. After it, one that no seed knows is wrong. */
+/**
+ * A newly created join token reaches all members within this time. If the seeds still reject this node's token after
+ * that, the token is wrong.
+ */
 const TOKEN_SPREADS_MS = 10_000;
-/** The number of questions whose answers are still accepted. */
+/** How many of the most recent join requests are remembered, so that late responses can be matched to their seeds. */
 const QUESTIONS_MAX = 1_000;
 
 export interface JoiningOptions {
@@ -29,13 +33,16 @@ export interface JoiningOptions {
   readonly name: string;
   readonly settings: NodeSettings;
   /**
-   * This node's instance id, which is already on disk. After an interrupted start the node asks as the same instance.
-   * Otherwise the cluster would count it as a second node.
+   * This node's instance ID, which is already on disk. After an interrupted start, the node must ask to join with the
+   * same ID, or the cluster would count it as a second node.
    */
   readonly instance: number;
 }
 
-/** A seed has admitted this node, or it must found the cluster, or no member would admit it. */
+/**
+ * How an attempt to join ends: a seed has admitted this node (`Welcome`), it was elected to bootstrap the cluster, or
+ * it was refused permanently.
+ */
 export type JoinOutcome = Welcome | "elected" | StartFailure;
 
 interface JoinAttempt {
@@ -48,12 +55,12 @@ export class Joining {
   readonly #options: JoiningOptions;
   readonly #election: FounderElection;
   readonly #questions = new Map<number, JoinAttempt>();
-  /** The number of questions so far. The number of a question is its request id. */
+  /** How many join requests have been sent. Each request's ID is its number in that count. */
   #asked = 0;
   #toldAtMs = Number.NEGATIVE_INFINITY;
-  /** When a seed first did not know this node's token. */
+  /** When a seed first rejected this node's join token as unknown. */
   #unknownSinceMs: number | undefined;
-  /** What a seed has told this node to wait for. */
+  /** The reason that a seed has given why this node cannot join yet. */
   #obstacle: Obstacle | undefined;
   #outcome: JoinOutcome | undefined;
   readonly #decided = new Signal();
@@ -65,12 +72,15 @@ export class Joining {
     this.#election = new FounderElection({ seeds: settings.seeds, instance, startedAtMs: clock.monotonicMs() });
   }
 
-  /** The answer to another node that asks this one to let it join. Undefined if this node is not waiting any more. */
+  /**
+   * What this node responds when another new node asks it to be admitted. Undefined once this node is no longer waiting
+   * itself.
+   */
   get answer(): Waiting | undefined {
     return this.#outcome === undefined ? this.#election.answer : undefined;
   }
 
-  /** Asks the seeds in turn, without waiting for each one's answer, until an answer decides. */
+  /** Sends join requests to the seeds in rotation, without waiting for each response, until there is an outcome. */
   *run(): Task<JoinOutcome> {
     const { settings, clock } = this.#options;
     const { seeds } = settings;
@@ -94,17 +104,23 @@ export class Joining {
     network.send(seed, { requestId: this.#asked, deadlineMs: RETRY_MS, message });
   }
 
-  /** The node at `address` has refused the connection. */
+  /**
+   * Called when the node at `address` has refused the connection. If that node is this very process, the address is
+   * this node's own, which matters for the election.
+   */
   refused(address: Address, kind: RefusalKind): void {
     if (kind === "own-process") this.#found(address, "this node", this.#options.clock.monotonicMs());
   }
 
-  /** Takes an answer. It may be that to an earlier question, because a seed may answer after the next one was asked. */
+  /**
+   * Handles a response to a join request. It need not be for the latest request, because a seed may respond after the
+   * next one was asked.
+   */
   take(requestId: number, message: Message): void {
     if (this.#outcome !== undefined || requestId < 1 || requestId > this.#asked) return;
     const { clock, log } = this.#options;
     if (message.kind === "welcome") {
-      // The message's bytes are borrowed from the connection.
+      // Copy the message's byte arrays, because they point into the connection's buffer, which is reused.
       const secret = message.secret.slice();
       const gossip = message.gossip.slice();
       const owners = message.owners.slice();
@@ -146,7 +162,10 @@ export class Joining {
     this.#decided.wake();
   }
 
-  /** Logs what this node waits for: a seed's first reason at once, and otherwise at intervals. */
+  /**
+   * Logs why this node has not joined yet. The first reason that a seed gives is logged at once, and everything else
+   * only at intervals.
+   */
   #tell(obstacle?: Obstacle): void {
     const nowMs = this.#options.clock.monotonicMs();
     const isNews = obstacle !== undefined && this.#obstacle === undefined;

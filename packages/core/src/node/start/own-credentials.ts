@@ -1,4 +1,7 @@
-/** What this node keeps to prove who it is: as a joiner its token, as a member the key that all members have. */
+/**
+ * The credentials with which this node authenticates to others: the join token while it is joining, and afterwards the
+ * key that all members share.
+ */
 import { derivedKey, MEMBER_KEY_BYTES } from "../../access/member-proof.js";
 import type { Primitives } from "../../base/primitives.js";
 import { wait, type Task } from "../../base/task.js";
@@ -16,7 +19,10 @@ export class OwnCredentials {
     this.#memberKey = options?.memberKey;
   }
 
-  /** Undefined where members prove nothing. */
+  /**
+   * The key with which members authenticate to each other: the stored one, or else one derived from the cluster's
+   * secret. Undefined if members do not authenticate, as in the simulator.
+   */
   keyOf({ secret }: Identity): Uint8Array | undefined {
     return this.#options && (this.#memberKey ?? derivedKey(this.#primitives, secret));
   }
@@ -25,12 +31,17 @@ export class OwnCredentials {
     return this.#options?.joinToken;
   }
 
-  /** A founder draws the key. */
+  /**
+   * Generates the members' shared key, for a node that bootstraps a cluster. Undefined if members do not authenticate.
+   */
   draw(entropy: (count: number) => Uint8Array): Uint8Array | undefined {
     return this.#options && entropy(MEMBER_KEY_BYTES);
   }
 
-  /** Writes the key to disk, before this node takes part in the cluster. Gives false if that fails. */
+  /**
+   * Writes the members' shared key to disk, which must happen before this node takes part in the cluster. Returns false
+   * if that fails.
+   */
   *keep(key: Uint8Array | undefined): Task<boolean> {
     const options = this.#options;
     if (options === undefined || key === undefined) return true;

@@ -1,6 +1,7 @@
 /**
- * Declares that a member goes on from this data folder, which may be an old copy (decisions 25 and 103). The node
- * continues as the same member with all its records. But since these may be old, it creates dots only with new actors.
+ * Implements `kvorum reinstate`: allows a member to start from this data directory, although it may be an old copy
+ * (decisions 25 and 103). The node continues as the same member, with all its records. But because those may be out of
+ * date, it creates dots only with new actors.
  */
 import type { Primitives } from "../../base/primitives.js";
 import { run, wait, type Task } from "../../base/task.js";
@@ -16,15 +17,18 @@ import { higherPromises } from "./restoring.js";
 
 export interface Reinstated {
   readonly name: string;
-  /** Why the folder was refused, or that it was not. */
+  /** Why the data directory had been refused, or a text that says that it had not been. */
   readonly reason: string;
 }
 
 type Result = Reinstated | StorageError | "fine" | "unreadable";
 
 /**
- * `wallMs` is the current time. The number of starts continues from its seconds. So if several copies of a folder are
- * reinstated, the other members accept the last one. Returns `fine` if no member has used the folder yet.
+ * Allows a member to start from a data directory that may be an old copy. `done` gets `fine` if no member has used the
+ * directory yet.
+ *
+ * The directory's count of starts jumps to `wallMs`, the current time, in seconds. So if several copies of a directory
+ * are reinstated, the other members accept the one that was reinstated last.
  */
 export function reinstate(
   primitives: Primitives,
@@ -58,7 +62,10 @@ function* allowAgain(folder: Folder, wallMs: number): Task<Result> {
   return error ?? { name: identity.name, reason: refusal ?? "declared before any refusal" };
 }
 
-/** The folder is known to lack something. So the node neither votes nor proves a key absent before it has merged every partition. */
+/**
+ * The metadata writes that reinstate a data directory which other members have refused as an old copy. It is known to
+ * lack data, so the node neither votes nor reports a key as absent until it has merged every partition from the others.
+ */
 function afterRefusal(primitives: Primitives, partitions: number): MetaWrite[] {
   return [
     { name: disownedMetaName, value: undefined },
@@ -68,9 +75,13 @@ function afterRefusal(primitives: Primitives, partitions: number): MetaWrite[] {
 }
 
 /**
- * Members that were all reinstated have no marks of each other, and go on as after a power cut (I1531). Any mark of an
- * earlier start is ahead of the ticks written here. So a member that was not reinstated makes this node merge every
- * partition before it votes (I1532).
+ * The metadata writes that reinstate a data directory before anyone has refused it, as when all members are restored
+ * from disk snapshots.
+ *
+ * Members detect an old copy by *ticks*, a counter that each node advances as it writes, and that other members
+ * remember. This deletes the ticks that it remembers of the others, so members that were all reinstated continue as
+ * after a power failure (I1531). It also resets its own ticks, so that any remembered one is ahead of them. A member
+ * that was not reinstated therefore makes this node merge every partition before it votes (I1532).
  */
 function* withAllOthers({ primitives, storage }: Folder, lastBoot: number, counted: number): Task<MetaWrite[]> {
   const ticks = [0, lastBoot, counted].map((boot) => ({ boot, tick: 0 }));

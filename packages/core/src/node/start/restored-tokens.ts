@@ -11,18 +11,24 @@ import { storedFacts } from "../membership/facts/fact-store.js";
 import { isKnownVersion, linkPrefix, tokenPrefix } from "../membership/facts/facts.js";
 import { readLinkFact } from "../membership/link-facts.js";
 
-/** It has no secret, and no hash of one. */
+/**
+ * A token that is valid again after a restore, as it is shown to the operator. It contains neither the token's secret
+ * nor a hash of it.
+ */
 export interface RestoredToken {
   readonly name: string;
-  /** A link's token has none. */
+  /** The token's ID. The token of a link to another site has none. */
   readonly id?: string;
-  /** `link`: the token with which another site calls this one. */
+  /** The kind of token. `link` is the token with which another site connects to this one. */
   readonly kind: TokenRecord["kind"] | "link";
-  /** The command that revokes it. */
+  /** The command that revokes the token. */
   readonly revoke: string;
 }
 
-/** `metas`: the facts of each restored data folder, by name. */
+/**
+ * Lists the tokens and link invitations that are valid in a restored cluster. `metas` has the metadata records of each
+ * restored data directory, keyed by record name.
+ */
 export function restoredTokens(
   primitives: Primitives,
   metas: readonly ReadonlyMap<string, Uint8Array | undefined>[],
@@ -45,7 +51,8 @@ export function restoredTokens(
   );
   for (const { id, part } of parts.sort((a, b) => a.stamp - b.stamp)) links.set(id, { ...links.get(id), ...part });
   for (const { terms, removed } of links.values()) {
-    // Only an inviting site, which has no address to call, accepts a token.
+    // Only the site that issued the invitation accepts a token. Its link has no address (`to`), because the other site
+    // connects to it.
     if (terms?.to !== "" || removed !== undefined) continue;
     tokens.push({ name: terms.name, kind: "link", revoke: `kvorum link remove ${operands(terms.name)}` });
   }

@@ -1,7 +1,7 @@
 /**
- * Gives a restored data folder a new identity, so that it does not count as the member from which it was copied (I25,
- * decision 14). If all members of a cluster are restored, they form a new cluster. If a single member is restored, it
- * joins as a new instance and receives its data from the others.
+ * Gives a restored data directory a new identity, so that it does not count as the member from which it was copied
+ * (I25, decision 14). If all members of a cluster are restored, they form a new cluster. If a single member is
+ * restored, it joins as a new instance and receives its data from the others.
  */
 import type { Primitives } from "../../base/primitives.js";
 import { run, wait, type Task } from "../../base/task.js";
@@ -31,9 +31,15 @@ import {
 import { bootMetaName, decodeBoot, encodeBoot } from "../replica/actors.js";
 import { checkpointRemovals, readMeta, write, type Folder } from "./folder.js";
 
-/** A restore adds this many starts: more than a member can have between its own backup and the last backup of the others. */
+/**
+ * A restore adds this to a member's count of starts. It is more than the member can have been started between its own
+ * backup and the last backup of any other member.
+ */
 const BOOTS_BETWEEN = 1_000_000;
-/** The same for the terms of a partition. */
+/**
+ * A restore adds this to the round of each partition's consensus promise. It is more than the number of terms that can
+ * have begun between the backups of two members.
+ */
 const TERMS_BETWEEN = 1_000;
 
 /** The member from which a copy was made. */
@@ -49,10 +55,11 @@ export function copyOf(primitives: Primitives, identity: Uint8Array | undefined)
 }
 
 /**
- * Makes the copy in `storage` a member of a new cluster. The new cluster's id and secret are computed from the old ones
- * and `label`. So the copies of all members form one cluster if they get the same label, and it does not accept frames
- * and contexts of the old one. Each copy has all that its member had acknowledged, so quorums answer as after a power
- * cut (I503). `wallMs`: the time of the restore.
+ * Makes the copy in `storage` a member of a new cluster. `wallMs` is the time of the restore.
+ *
+ * The new cluster's ID and secret are derived from the old ones and `label`. So the copies of all members form one
+ * cluster if they get the same label, and that cluster rejects the old one's messages and causal contexts. Each copy
+ * has everything that its member had acknowledged, so quorums give the same results as after a power failure (I503).
  */
 export function beginNewCluster(
   primitives: Primitives,
@@ -71,14 +78,15 @@ function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<
   if (typeof identity !== "object" || typeof boot !== "object") return "unreadable";
   const { former } = yield* readMeta(folder, addressesMetaName, decodeAddresses);
   const renamed = renamedIdentity(primitives, identity, label);
-  // After the copy was made, the member may have created further dots, which copies of other members contain. The new
-  // dots differ from those because the boot number is much higher. It also exceeds the numbers that the other copies know.
+  // After the copy was made, the member may have created further dots, which the copies of other members contain. New
+  // dots differ from those because the count of starts is now much higher. It also exceeds the counts that the other
+  // copies know for this member.
   const later = { ...boot, boot: boot.boot + BOOTS_BETWEEN, clean: false, unproven: [] };
   const meta = [
     encodeIdentity(primitives, renamed),
     encodeBoot(primitives, later),
     encodeAddresses(primitives, { former, original: yield* originalMembers(folder, identity) }),
-    // The folder may have been refused as a copy. In the new cluster it is none.
+    // The data directory may have been refused as a copy in the old cluster. That does not apply in the new one.
     { name: disownedMetaName, value: undefined },
     ...(yield* higherPromises(folder, identity, wallMs)),
     ...(yield* checkpointRemovals(folder)),
@@ -86,7 +94,10 @@ function* moveToNewCluster(folder: Folder, label: string, wallMs: number): Task<
   return (yield* write(folder, { meta })) ?? { name: renamed.name, cluster: clusterIdText(renamed.clusterId) };
 }
 
-/** The members at the addresses that the copy has stored. */
+/**
+ * The members of the original cluster with their addresses, as far as the copy knows them. The restored node uses this
+ * to avoid connecting to the original cluster.
+ */
 function* originalMembers({ primitives, storage }: Folder, identity: Identity): Task<AddressRecord["original"]> {
   const published = yield* wait<PublishedEntry[]>((done) =>
     readStored(primitives, storage, identity.instance, addressKey, done),
@@ -94,14 +105,17 @@ function* originalMembers({ primitives, storage }: Folder, identity: Identity): 
   return published.flatMap(({ instance, value }) => {
     const fact = decodeAddressFact(primitives, value);
     if (fact === undefined) return [];
-    // Other copies may know a few later starts of the original.
+    // Other copies may know of a few later starts of the original member. So put the boundary halfway to the restored
+    // member's count of starts.
     return { instance, address: fact.address, restoredFrom: (fact.starts.at(-1)?.boot ?? 0) + BOOTS_BETWEEN / 2 };
   });
 }
 
 /**
- * Copies that were made one by one may hold votes of terms that this copy has not seen. It promises a higher term, so that
- * no such vote outranks a write of the new cluster when its member is started late.
+ * Returns the writes that raise this member's consensus promise for every partition far above its current one.
+ *
+ * Copies that were made at different times may hold votes from terms that this copy has not seen. With the higher
+ * promise, no such vote can outrank a write of the new cluster, even if the member that holds it is started late.
  */
 export function* higherPromises(
   { primitives, storage }: Folder,
@@ -110,7 +124,7 @@ export function* higherPromises(
 ): Task<MetaWrite[]> {
   const table = yield* wait<AssignmentTable>((done) => AssignmentTable.load({ primitives, storage, partitions }, done));
   const promises = yield* wait<Promises>((done) => Promises.load(primitives, storage, done));
-  // A damaged promise stays so: it makes the member merge the partition again.
+  // Leave a damaged promise as it is, because the damage makes the member merge that partition again.
   const intact = table.all().filter(({ partition }) => !promises.unreadable.includes(partition));
   return intact.flatMap(({ partition, assignment }) => {
     const promise = promises.of(partition);
@@ -120,8 +134,8 @@ export function* higherPromises(
 }
 
 /**
- * Marks an empty store as that of a joining node. If it is started without seeds, it reports an error instead of
- * founding a cluster.
+ * Marks an empty store as that of a joining node. If the node is then started without seeds, it reports an error
+ * instead of bootstrapping a cluster.
  */
 export function beginJoining(
   primitives: Primitives,
@@ -143,7 +157,7 @@ function renamedIdentity(primitives: Primitives, identity: Identity, label: stri
   const bytes = room.subarray(0, size + 1);
   const clusterId = primitives.hash64(bytes, identity.clusterId) | 1n;
   const secret = new Uint8Array(identity.secret.length);
-  // In two halves, because the hash is half as long as a secret.
+  // Fill the secret in two parts, because a hash is only half as long.
   for (let at = 0; at < secret.length;) {
     bytes[0] = at;
     const part = primitives.keyedHash(identity.secret, bytes);

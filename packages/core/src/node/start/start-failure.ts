@@ -1,4 +1,4 @@
-/** Why a node does not start. A step of the start returns it in place of its result. */
+/** The reasons why a node cannot start. A step of the startup returns a `StartFailure` instead of its result. */
 import { advice } from "../../base/advice.js";
 import type { StorageError } from "../../ports/storage.js";
 import type { StartOptions } from "./start-options.js";
@@ -11,7 +11,10 @@ export class StartFailure {
   ) {}
 }
 
-/** The folder cannot tell `untold`, because the record `damaged` is. */
+/**
+ * The failure for a data directory that cannot be used because essential metadata is damaged. `untold` says in words
+ * which information is missing, and `damaged` which record held it.
+ */
 export function unusable(untold: string, damaged: string, canBeReinstated = false): StartFailure {
   const cause = `the data directory no longer records ${untold}: ${damaged} is damaged`;
   return new StartFailure("folder", `${cause}; ${advice.damaged(canBeReinstated)}`);

@@ -15,27 +15,32 @@ import type { Log } from "../environment.js";
 import type { Node } from "../node.js";
 import type { DismissClients } from "../rebalancing/departure.js";
 
-/** How a node proves who it is, and whether its cluster asks others to. */
+/** How a node authenticates to other members, and whether its cluster requires authentication. */
 export interface AccessOptions {
-  /** From now on the whole cluster asks for credentials. */
+  /** If true, the whole cluster requires credentials from now on. */
   readonly isWanted: boolean;
-  /** The token with which an empty node joins. */
+  /** The token with which a node with an empty data directory joins the cluster. */
   readonly joinToken: string | undefined;
-  /** The key by which members know each other, as it was kept. It is not in the store, so that no backup contains it. */
+  /**
+   * The shared key with which members authenticate to each other, if this node has stored one. It is kept outside the
+   * store, so that no backup contains it.
+   */
   readonly memberKey: Uint8Array | undefined;
-  /** `done` is called when the key is on disk, or could not be written. */
+  /** Stores the members' shared key. `done` is called when the key is on disk, or could not be written. */
   readonly keepMemberKey: (key: Uint8Array, done: (isKept: boolean) => void) => void;
-  /** For grants and their keys. */
+  /** The HMAC function for users' grants, and for the keys that sign them. */
   readonly hmac: Hmac;
 }
 
 export interface StartOptions {
   readonly primitives: Primitives;
-  /** The APIs' own functions on registers. Any member may have to run them, so all must have the same. */
+  /**
+   * The functions that the APIs run on keys. Any member may have to run them, so all members must have the same ones.
+   */
   readonly functions?: readonly KeyFunction[];
-  /** Says which buckets have a stream. */
+  /** Tells which buckets have a change stream, and how their changes become stream records. */
   readonly recorderOf?: RecorderOf;
-  /** Whether release 0.2 or an earlier one was the last to use the data folder. */
+  /** Whether the data directory was last used by release 0.2 or an earlier one. */
   readonly isFromRelease02?: boolean;
   readonly tables?: TableNames;
   readonly clock: Clock;
@@ -48,29 +53,42 @@ export interface StartOptions {
   readonly log: Log;
   /** Counts faults for the metrics and the log; undefined if only the node itself reports them. */
   readonly faults?: Faults;
-  /** Must be the same function on all members. Without it, no bucket has an index. */
+  /**
+   * Defines the indexes of buckets that have none in their settings, such as the DynamoDB API's tables. It must be the
+   * same function on all members.
+   */
   readonly indexesOf?: IndexesOf;
   readonly name: string;
   readonly settings: NodeSettings;
-  /** Undefined in the simulator: its members prove nothing. */
+  /** Undefined in the simulator, whose members do not authenticate. */
   readonly access?: AccessOptions;
-  /** Q and N for a new cluster; undefined for the defaults. */
+  /**
+   * The number of partitions (Q) for a new cluster, and in `replicas` the number of replicas (N). Undefined means the
+   * default.
+   */
   readonly partitions: number | undefined;
   readonly replicas: number | undefined;
   /**
-   * Called when the node exists. The caller opens its addresses and passes them to `begin`. From then on the node takes
-   * part in the cluster.
+   * Called when the node has been created. The caller must start listening, and pass its addresses to `begin`. From
+   * then on the node takes part in the cluster.
    */
   readonly onNode: (node: Node, begin: (whereabouts: AdvertisedAddresses) => void) => void;
-  /** Called when a leaving node has handed over its data. It serves requests until its clients have gone. */
+  /**
+   * Called when a leaving node has handed over its data, to send its clients to other nodes. The node keeps serving
+   * requests until they have gone.
+   */
   readonly dismissClients?: DismissClients | undefined;
   /** Called when the node has left the cluster on request, and the other members have its data. */
   readonly onDeparted?: () => void;
   /**
-   * Called when the node cannot start or continue. `config`: the settings contradict the data folder or the cluster.
-   * `folder`: this data folder must not be used. `storage`: the disk failed. `identity`: the cluster does not accept
-   * this member. `copy`: another process runs as the same member, or was started later; `reinstate` allows the folder
-   * again.
+   * Called when the node cannot start or continue. The kinds are:
+   *
+   * - `config`: the settings contradict the data directory or the cluster.
+   * - `folder`: this data directory must not be used.
+   * - `storage`: the disk has failed.
+   * - `identity`: the cluster does not accept this member.
+   * - `copy`: another process runs as the same member, or was started later from a copy. `reinstate` makes the
+   *   directory usable again.
    */
   readonly onFatal: (kind: "config" | "folder" | "storage" | "identity" | "copy", reason: string) => void;
 }

@@ -1,6 +1,7 @@
 /**
- * Starts a node from its data folder. A folder that was used before goes on where it stopped; an empty one founds a cluster or, with seeds,
- * joins one. The node's identity is on disk before it talks to any other node.
+ * Starts a node from its data directory. With a directory that was used before, the node continues where it stopped.
+ * With an empty one, it bootstraps a cluster or, if it has seeds, joins one. The node's identity is on disk before it
+ * talks to any other node.
  */
 import { Scope } from "../../base/scope.js";
 import { wait, type Task } from "../../base/task.js";
@@ -38,17 +39,23 @@ import type { StartOptions } from "./start-options.js";
 
 const STILL_STARTING = "this node is still starting";
 
-/** The network's handler for the life of the process: first for joining, then for the node. */
+/**
+ * Runs a node's startup. It also handles the network's events for the whole life of the process: first for joining, and
+ * then by passing them to the node.
+ */
 export class Starter implements NetworkHandler {
   readonly #options: StartOptions & { readonly storage: WatchedStorage; readonly faults: Faults };
-  /** Identifies this process, also among earlier starts of the same node: see {@link Hello}. */
+  /**
+   * A random number that identifies this process, and distinguishes it from earlier runs of the same node. See
+   * {@link Hello}.
+   */
   readonly #process: number;
   #identity: Identity | undefined;
   #joining: Joining | undefined;
   #node: Node | undefined;
   #access: Access | undefined;
   readonly #credentials: OwnCredentials;
-  /** Owns the start, which runs before the node and its jobs exist. */
+  /** The scope of the startup task, which runs before the node and its jobs exist. */
   readonly #scope: Scope;
 
   constructor(options: StartOptions) {
@@ -64,7 +71,10 @@ export class Starter implements NetworkHandler {
     this.#process = 1 + Math.floor(options.rng.fork("process").float() * (2 ** 48 - 1));
   }
 
-  /** The greeting that opens a connection to the address `to`, or answers the greeting `to`. */
+  /**
+   * Builds this node's handshake message. `to` is the address to which this node is connecting, or the handshake of the
+   * peer to which it is responding.
+   */
   hello(to?: Address | Hello): Hello {
     const protocol = typeof to === "object" && to.role !== "member" ? undefined : MEMBERS_PROTOCOL;
     const who = { kind: "hello", name: this.#options.name, process: this.#process, protocol } as const;
@@ -76,7 +86,9 @@ export class Starter implements NetworkHandler {
     if (to === undefined) return greeting;
     const marked = this.#withMarks(greeting, to);
     const proven: Hello = this.#access?.proofs?.greet(marked, to) ?? marked;
-    // The name travels in the credential, which the other side must not need.
+    // On the wire, the name of the member that this node expects at the address (`sought`) is appended to the
+    // credential field. So it is sent only if the other side does not rely on that field: members authenticate by a
+    // challenge instead, or need not authenticate at all.
     const hasRoom = proven.challenge !== undefined || this.#access?.isRequired !== true;
     const sought = typeof to === "string" && hasRoom ? this.#node?.expectedAt(to) : undefined;
     return sought === undefined ? proven : { ...proven, sought };
@@ -93,10 +105,13 @@ export class Starter implements NetworkHandler {
   }
 
   challenge(hello: Hello): Hello | undefined {
-    // An old member could read no challenge, but it can read why it is refused.
+    // Send no challenge to a member whose release is too old. It could not decode one, but it can read the reason for
+    // the refusal that follows.
     if (this.#node?.oldMemberRefusal(hello) !== undefined) return undefined;
     const answer = this.#node && this.#access?.proofs?.challenge(this.hello(), hello);
-    // A twin learns from the refusal of its proof that this node runs.
+    // Add the data by which members recognize copies of data directories, except for a peer with this node's own
+    // instance ID. That peer runs from a copy of this directory, and learns that this node is running when its proof is
+    // refused.
     return answer && (hello.instance === answer.instance ? answer : this.#withMarks(answer, hello));
   }
 
@@ -104,7 +119,7 @@ export class Starter implements NetworkHandler {
     return this.#access?.proofs?.prove(own, answer);
   }
 
-  /** Who may use the cluster. Undefined until `onNode` is called. */
+  /** Decides who may use the cluster, and with which permissions. Undefined until `onNode` is called. */
   get access(): Access | undefined {
     return this.#access;
   }
@@ -117,7 +132,7 @@ export class Starter implements NetworkHandler {
     this.#scope.start(this.#run(), (failure) => failure && this.#options.onFatal(failure.kind, failure.reason));
   }
 
-  /** Gives up a start that has not created its node yet, such as one that waits for seeds. */
+  /** Cancels a startup that has not created its node yet, such as one that is waiting for its seeds. */
   abandon(): void {
     this.#scope.stop();
   }
@@ -135,7 +150,8 @@ export class Starter implements NetworkHandler {
         this.#node.dispatcher.refusalOfUser(hello, certified, remote) ??
         this.#node.copyGate.admit(hello, remote)
       );
-    // This node is waiting for its seeds. Another waiting node may connect, so that they can elect a founder.
+    // This node is waiting for its seeds. Another waiting node may connect, so that they can elect one of them to
+    // bootstrap the cluster.
     const isWaiting = this.#joining?.answer !== undefined && hello.role === "joiner";
     return isWaiting ? undefined : STILL_STARTING;
   }
@@ -196,13 +212,17 @@ export class Starter implements NetworkHandler {
     const identity = yield* readMeta(this.#options, identityMetaName, decodeIdentity);
     if (identity === "damaged") return unusable("whose it is", "its identity record");
     if (identity !== undefined) return yield* this.#resume(identity);
-    // The first start stores both records in one batch. So this folder is not new, and its records belong to a cluster.
+    // The first start stores the identity and the boot record in one batch. So a data directory with only a boot record
+    // is not new: it has lost its identity, and its records belong to some cluster.
     const wasStarted = yield* readMeta(this.#options, bootMetaName, (_, { kind }) => kind !== "absent");
     if (wasStarted) return unusable("whose it is", "its identity record");
     return yield* this.#options.settings.seeds.length > 0 ? this.#join() : this.#found();
   }
 
-  /** Continues as the member whose folder this is, unless the folder is a known copy or the settings contradict it. */
+  /**
+   * Continues as the member to which this data directory belongs, unless the directory is known to be a copy, or the
+   * settings contradict it.
+   */
   *#resume(identity: Identity): Task<Identified | StartFailure> {
     const options = this.#options;
     const disowned = yield* readMeta(options, disownedMetaName, decodeDisowned);
@@ -222,7 +242,10 @@ export class Starter implements NetworkHandler {
     return { identity, firstRecords: [] };
   }
 
-  /** Founds a cluster, unless the folder was restored or has begun to join: then it belongs to an existing cluster. */
+  /**
+   * Bootstraps a new cluster. That is refused if the data directory was restored or has begun to join, because it then
+   * belongs to an existing cluster.
+   */
   *#found(): Task<Identified | StartFailure> {
     const options = this.#options;
     const isEmpty = yield* readMeta(options, joiningMetaName, (_, { kind }) => kind === "absent");
@@ -245,7 +268,7 @@ export class Starter implements NetworkHandler {
     return outcome instanceof StartFailure ? outcome : asJoiner(options, instance, outcome);
   }
 
-  /** Creates the node, which takes over the connections when the caller has opened its addresses. */
+  /** Creates the node. It takes over the network's connections once the caller of `onNode` has started listening. */
   #begin(identity: Identity, known: Known): void {
     const { primitives, clock, rng, entropy, storage, network, log, faults, settings } = this.#options;
     this.#identity = identity;
