@@ -260,7 +260,10 @@ export class AdminQuorum {
     this.#options.scope.start(this.#exchange(name, partner));
   }
 
-  /** Gossips with the member until each has all facts of the other on disk. If that fails, the next tick tries again. */
+  /**
+   * Gossips with the member until each of the two has all facts of the other on disk. If that fails, `#tick` tries
+   * again later.
+   */
   *#exchange(name: string, partner: Partner): Task {
     const { facts } = this.#options;
     const number = this.#last;

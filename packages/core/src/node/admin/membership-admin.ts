@@ -252,8 +252,8 @@ export class MembershipAdmin {
       const { reads, readsRemoved } = placements.of(partition);
       if (!reads.includes(name)) continue;
       keysBelowN += survey.weights.get(partition)?.keys ?? 0;
-      // An acknowledged write is on a majority of the owners. If the reachable owners are less than a majority, none of
-      // them may have it.
+      // An acknowledged write is on a majority of the owners. If fewer than a majority remain reachable, it is possible
+      // that none of those has it.
       const left = reads.filter((owner) => owner !== name && membership.seemsAlive(owner)).length;
       if (left < majority(reads.length + readsRemoved)) partitionsAtRisk++;
     }

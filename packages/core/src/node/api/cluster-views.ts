@@ -205,7 +205,9 @@ export interface StayView {
 }
 
 export interface RemovalView extends ChangeView {
-  /** Keys that have fewer than N replicas until they are copied. */
+  /**
+   * The number of keys that have fewer than N replicas after the removal, until they are copied to their new owners.
+   */
   readonly keysBelowN: number;
   /** Partitions with so few reachable owners that acknowledged writes may be missing. */
   readonly partitionsAtRisk: number;

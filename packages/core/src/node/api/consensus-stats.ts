@@ -6,7 +6,10 @@ export interface ConsensusStats {
    */
   terms: number;
   takeovers: number;
-  /** Prepares and proposals of this node that failed because an owner had promised a higher term. */
+  /**
+   * This node's attempts to become a proposer, and its proposals, that failed because an owner had promised a higher
+   * term.
+   */
   outranked: number;
   /**
    * How many states this node has proposed. `readRounds` counts how often it first had to read the key from a majority.

@@ -14,7 +14,7 @@ export interface LinkStatus {
    */
   readonly to: string | null;
   readonly buckets: readonly string[];
-  /** Only keys that begin with it are replicated. Null for all keys. */
+  /** Only keys that begin with this prefix are replicated. Null if all keys are. */
   readonly prefix: string | null;
   /**
    * Whether changes are replicated in one direction only: from the site that issued the invitation to the site that

@@ -80,7 +80,7 @@ export interface IndexPlace extends ItemNames {
  * sort key. The bounds apply to the first part of the index key that `equal` does not fix.
  */
 export interface IndexQuery extends PageQuery, Bounds {
-  /** {@link IndexDefinition.id} */
+  /** The index to query: its {@link IndexDefinition.id}, or its `peerId` if it has one. */
   readonly index: string;
   /** The values that the first parts of the index key must have. If it is empty, the query scans the whole index. */
   readonly equal: readonly string[];
@@ -173,7 +173,10 @@ export interface IndexReads {
   readonly own: OwnIndexEntries;
 }
 
-/** Lets background work find out that an index has nothing for it, and then wait until that may have changed. */
+/**
+ * Access to this node's own index entries. It lets a background job find out cheaply that an index has no work for it,
+ * and then wait until that may have changed.
+ */
 export interface OwnIndexEntries {
   /**
    * Finds the lowest index key on this node that is at or after `start`. `done` gets null if there is none, and

@@ -141,7 +141,10 @@ export class Request {
     this.#open++;
   }
 
-  /** Ends a part of the request. */
+  /**
+   * Ends a part of the request that `enter` has registered, or the response itself. The request is over when no part is
+   * left.
+   */
   leave(): void {
     assert(this.#open > 0, "a part of a request ends once");
     if (--this.#open === 0) this.onOver(this);

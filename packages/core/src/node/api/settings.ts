@@ -29,7 +29,7 @@ export interface NodeSettings extends MemoryLimits {
   readonly seeds: readonly string[];
   readonly gossipIntervalMs: number;
   readonly siblingsMax: number;
-  /** The most bytes that all siblings of a key may have together, without the largest one. */
+  /** The most bytes that the siblings of a key may have together, not counting the largest sibling. */
   readonly siblingsBytesMax: number;
   readonly valueBytesMax: number;
   readonly requestsInFlightMax: number;

@@ -54,8 +54,8 @@ export function backlog(parts: Parts): Backlog {
 
 export function gossipRound(parts: Parts, lateMs: number): void {
   const { clock, settings } = parts.environment;
-  // This process was paused. Messages that arrived in the meantime are handled only now, and may be older than any
-  // message should be.
+  // A round of gossip that is this late shows that the process was paused. Messages that arrived meanwhile are handled
+  // only now, and may be older than the maximum age on which the removal of tombstones relies.
   if (lateMs > settings.messageLifeMs / 2) parts.epochs.stalled(clock.monotonicMs());
   parts.knownBuckets.tick();
   parts.registers.tick();

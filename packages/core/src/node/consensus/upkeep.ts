@@ -52,7 +52,7 @@ const UNFINISHED_MAX = 16_384;
 
 export class Upkeep {
   readonly #options: UpkeepOptions;
-  /** The ids of the registers to read, by hash. */
+  /** The IDs of the registers that are queued for a read, keyed by their hashes. */
   readonly #waiting = new Map<bigint, Uint8Array>();
   /**
    * The sorted index's entries for registers that have an intent or an outbox, kept in memory and updated by each
