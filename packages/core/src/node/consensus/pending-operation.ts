@@ -60,7 +60,7 @@ export class PendingOperation implements Job {
   #deadline: Deadline | undefined;
   /** The members that have failed to run this operation. The list is cleared when all owners have been tried. */
   #passed = NOBODY;
-  #retryReasons = 0;
+  #pauses = 0;
   /**
    * How many attempts were abandoned while their proposer may still have been working on them. Each one doubles the
    * time for which the next proposer is waited for.
@@ -193,7 +193,7 @@ export class PendingOperation implements Job {
 
   #pause(): void {
     const { clock, rng } = this.parts.environment;
-    clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#retryReasons++), () => this.#route());
+    clock.after(rng.float() * Math.min(PAUSE_MS_MAX, PAUSE_MS * 2 ** this.#pauses++), () => this.#route());
   }
 
   /**
