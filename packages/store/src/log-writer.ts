@@ -20,7 +20,7 @@ export interface WriterOptions extends BatchWriterOptions {
    * the number of batches in the previous commit group.
    */
   readonly defer: (run: () => void, lastBatches: number) => void;
-  /** Called after each batch, with the number of batches in its group. */
+  /** Called after each batch, with the number of batches in its commit group so far. */
   readonly onBatch: ((batches: number) => void) | undefined;
   /**
    * Calls `go` when a commit group of this size may be written. The group may have to wait for a compaction to free
@@ -28,11 +28,11 @@ export interface WriterOptions extends BatchWriterOptions {
    */
   readonly throttle: (bytes: number, rank: WriteRank, go: () => void) => void;
   readonly budget: Pick<SpaceBudget, "makeRoom" | "wroteValues">;
-  /** Called after each group, so that the compactor can look for work. */
+  /** Called when a commit group is on disk or has failed, so that the compactor can look for work. */
   readonly onSettled: () => void;
-  /** Returns the segment for the next group: the current one, or a new one when it is full. */
+  /** Returns the segment for the next commit group: the current one, or a new one if that is full. */
   readonly nextSegment: (current: Segment) => Segment;
-  /** Called when a segment takes no more groups and all its groups are flushed. */
+  /** Called when a segment receives no more writes, and everything in it is fsynced. */
   readonly onSegmentFinished: (segment: Segment, counts: Counts) => void;
 }
 
@@ -61,7 +61,7 @@ export class LogWriter {
   #flushing: Group | undefined;
   #isScheduled = false;
   #lastBatches = 0;
-  /** Two sets of buffers: one group is filled while the other is flushed. */
+  /** Two sets of buffers, so that one commit group can be filled while the other is being written. */
   readonly #buffers: Buffers[] = [newBuffers(), newBuffers()];
   #onIdle: (() => void) | undefined;
   /**
@@ -110,7 +110,7 @@ export class LogWriter {
     return this.#flushing?.bytesAt(segment, offset, length) ?? this.#pending?.bytesAt(segment, offset, length);
   }
 
-  /** The segment's length without the groups that are not on disk yet. */
+  /** The segment's length without the commit groups that are not on disk yet. */
   flushedEnd(segment: Segment): number {
     return [this.#flushing, this.#pending].find((group) => group?.segment === segment)?.base ?? segment.end;
   }

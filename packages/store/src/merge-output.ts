@@ -38,7 +38,7 @@ export interface OutputOptions {
   readonly counts: () => Counts;
   readonly urgency: () => number;
   readonly pace: Pace;
-  /** Called after each slice with the bytes copied, and with 0 after a step that copied nothing. */
+  /** Called after each slice of the compaction with the bytes copied, and with 0 after a step that copied nothing. */
   readonly onStep: (bytes: number) => void;
 }
 

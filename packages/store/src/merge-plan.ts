@@ -192,7 +192,7 @@ interface Score {
   readonly segments: readonly SegmentStats[];
   readonly kept: number;
   readonly gained: number;
-  /** Bytes freed, as a share of the bytes read. */
+  /** The bytes that compacting these segments frees, as a fraction of the bytes that it reads. */
   readonly worth: number;
 }
 

@@ -44,8 +44,8 @@ export interface CachedRecord {
 
 export class RecordCache {
   /**
-   * The size of one of the cache's two generations. At least this many bytes can be added before older records are
-   * evicted.
+   * The size of one of the cache's two generations. A record stays cached until about this many bytes were added after
+   * it, or longer.
    */
   readonly generationBytes: number;
   #young: Generation;

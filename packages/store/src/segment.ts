@@ -7,7 +7,7 @@ import { SIZE_MAX } from "./index/entry-table.js";
 import { SharedFile } from "./shared-file.js";
 
 export class Segment extends SharedFile {
-  /** The length including groups that are not flushed yet. The next group begins here. */
+  /** The segment's length, including the commit groups that are not fsynced yet. The next group begins here. */
   end: number;
   /**
    * The number of records in this segment that the index points to, including facts. `liveUnits` is their size in units

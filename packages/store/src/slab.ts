@@ -1,7 +1,12 @@
-/** A growing buffer that holds the records of one group, so that they are appended in one piece and need no buffer each. */
+/**
+ * A growing buffer that holds the records of one commit group, so that they are appended in one piece and need no
+ * buffer each.
+ */
 
 const INITIAL_BYTES = 64 * 1024;
-/** After an unusually large group, the buffer is replaced by a small one. */
+/**
+ * If an unusually large commit group has grown the buffer beyond this size, it is replaced by a small one afterwards.
+ */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
 
 export class Slab {
@@ -26,7 +31,7 @@ export class Slab {
     return this.bytes.subarray(0, this.used);
   }
 
-  /** Empties it for the next group. */
+  /** Empties the buffer for the next commit group. */
   reset(): void {
     this.used = 0;
     if (this.bytes.length <= KEPT_BYTES_MAX) return;

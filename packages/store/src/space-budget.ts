@@ -261,7 +261,8 @@ export class SpaceBudget {
     const forDeletes = mergeBytes + SLACK_STEPS * this.#stepBytes + this.#above(RESERVED_FLOOR);
     const room = isSmallDisk ? Math.min(forDeletes, storeBytes * RESERVE_PER_STORE) : 0;
     const start = this.#startBytes;
-    // A start after a crash also writes the last batches again, and the index file of their segment.
+    // Reserve enough for a start after a crash, which writes the last batches again, and also the index file of their
+    // segment.
     const wanted = this.#owedBytesMost + Math.max(start + largestRecordBytes, room);
     // Leave room for pending writes, so that the reserve file does not take back the space that it has just released
     // for a retry.

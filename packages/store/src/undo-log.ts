@@ -13,7 +13,10 @@ import type { PartitionIndex } from "./index/partition-index.js";
  */
 const WORDS = 5 + ENTRY_WORDS;
 const INITIAL_STEPS = 256;
-/** After an unusually large group, the array is replaced by a small one. */
+/**
+ * If an unusually large commit group has grown the array beyond this many steps, it is replaced by a small one
+ * afterwards.
+ */
 const KEPT_STEPS_MAX = 16_384;
 
 const codes = { wasAbsent: 0, wasThere: 1, other: 2 } as const;

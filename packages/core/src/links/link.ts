@@ -33,7 +33,9 @@ export interface LinkTerms extends Narrowing {
   readonly resyncs: number;
 }
 
-/** One end of a link. */
+/**
+ * Identifies one end of a link: the cluster's id, that site's id for the link, and the timestamp of its last `--merge`.
+ */
 export interface LinkSide {
   readonly cluster: string;
   readonly link: string;

@@ -10,7 +10,10 @@ import { blob, fields, flag, list, oneOf, optional, u64, u8, uvarint, type Field
 const branchNode = fields({
   level: u8,
   path: uvarint,
-  /** Asks for the keys below the node instead of its children, because the node is a leaf of the sender's tree. */
+  /**
+   * If true, asks for the keys below this Merkle tree node instead of its children, because it is a leaf in the
+   * sender's tree.
+   */
   keys: flag,
 });
 export type BranchNode = ValueOf<typeof branchNode>;

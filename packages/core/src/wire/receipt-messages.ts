@@ -44,7 +44,7 @@ export type ExcerptPage = ValueOf<typeof page>;
 const excerpt = fields({
   pages: list(page),
   horizons: list(horizon, receiptKinds.length),
-  /** The number of the last page, after which the next excerpt begins. */
+  /** The number of the last journal page in this part. The request for the next part asks for the pages after it. */
   last: uvarint,
   more: flag,
 });

@@ -70,7 +70,7 @@ export const routingMessages = declared({
     ...fields({
       /** The current latency of the member's disk. */
       diskMs: uvarint,
-      /** Whether most other members find it slow. */
+      /** Whether most other members have reported the responding member as slow. */
       isSlow: flag,
     }),
   }),

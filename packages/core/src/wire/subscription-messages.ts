@@ -102,7 +102,8 @@ export const subscriptionMessages = declared({
     number: 176,
     protocol: 5,
     size: "small",
-    // `lost`: the member does not know the subscription, or has dropped notices of it. `full`: it has no room for the topics.
+    // Why the member has ended or refused the subscription. `lost`: it does not know the subscription, or has dropped
+    // some of its change notices. `full`: it has no memory for the requested topics.
     ...fields({ why: oneOf(["lost", "full"]) }),
   }),
   /**

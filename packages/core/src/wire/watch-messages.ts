@@ -30,7 +30,7 @@ export const notice = joined(
     /** A sequence number that grows with each change notice of the member. It starts again when the member restarts. */
     number: uvarint,
     id: blob,
-    /** The size of the member's state. */
+    /** The size of the key's state at the member. */
     bytes: uvarint,
   }),
   packed({
@@ -39,7 +39,7 @@ export const notice = joined(
     /** If the key is a register: its version. `isDeleted` says whether that version is a delete. */
     version: optional({ write: writeBallot, read: readBallot }),
     isDeleted: optionalFlag,
-    /** Set if nothing was written, but a value has expired at this time. */
+    /** Set if the change is not a write, but the expiry of a value. It is the time at which the value expired. */
     expiredAtMs: optional(uvarint),
   }),
 );
@@ -127,7 +127,10 @@ export type Changed = ValueOf<typeof watchMessages.changed>;
 export type ClientWatch = ValueOf<(typeof watchMessages)["client-watch"]>;
 export type ClientWatched = ValueOf<(typeof watchMessages)["client-watched"]>;
 
-/** Which keys are watched. An empty text stands for no condition. With `key`, the prefix is that of sort keys. */
+/**
+ * Which keys are watched. An empty `key` or `prefix` means no restriction. If `key` is set, `prefix` applies to the
+ * sort keys of its items, and otherwise to the bucket's keys.
+ */
 export type WatchScope = Pick<ClientWatch, "bucket" | "key" | "prefix">;
 
 /** The permissions that a watch needs. A watch without a `key` reveals which keys exist, so it also needs `list`. */

@@ -21,7 +21,10 @@ export interface Manifest {
   readonly segments: readonly number[];
 }
 
-/** magic u32 "KVMF", version u16, zero u16, salt u64, next u32, count u32, count × segment u32, check u64. */
+/**
+ * Encodes a manifest as: magic u32 "KVMF", version u16, zero u16, salt u64, next segment u32, count u32, count ×
+ * segment u32, checksum u64.
+ */
 export function encodeManifest(primitives: Primitives, { salt, nextSegment, segments }: Manifest): Uint8Array {
   const bytes = new Uint8Array(FIXED_BYTES + segments.length * 4 + CHECK_BYTES);
   const view = new DataView(bytes.buffer);

@@ -26,7 +26,7 @@ export interface Block {
   readonly bytes: Uint8Array;
   /** The offset in `bytes` at which each entry begins, followed by the offset at which the last one ends. */
   readonly starts: Uint32Array;
-  /** 1 for each entry that is a removal: it hides the same entry in older runs. */
+  /** For each entry, 1 if it is a removal marker, which hides the same entry in older files of the sorted index. */
   readonly removals: Uint8Array;
   /** The file positions of the child blocks, one for each entry. Empty in a leaf block. */
   readonly children: readonly BlockPlace[];

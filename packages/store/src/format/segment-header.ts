@@ -6,7 +6,10 @@ const MAGIC = 0x4b56_4c47;
 /** The version of the segment format. Version 1 differs only in that it has no records of the kind `entries`. */
 const VERSION = 2;
 
-/** magic u32 "KVLG", version u16, zero u16, segment u32, zero u32, salt u64, check u64. */
+/**
+ * Encodes a segment's header as: magic u32 "KVLG", version u16, zero u16, segment u32, zero u32, salt u64, checksum
+ * u64.
+ */
 export function encodeSegmentHeader(primitives: Primitives, segment: number, salt: bigint): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
   const view = new DataView(bytes.buffer);

@@ -54,7 +54,7 @@ const GROWTH_FITTED = 1.08;
  * once in billions. It soon happens for the items of one key in an ordered bucket, whose hashes are close together.
  */
 const DISTANCE_MAX = 128;
-/** A table of this size is split instead of grown, so that no write waits long for a rebuild. */
+/** A full table with this many entries is split in two, so that no write waits long for a huge table to be rebuilt. */
 const GROWN_ENTRIES_MAX = 65_536;
 const SLOTS_MIN = 4;
 const TWO_32 = 0x1_0000_0000;

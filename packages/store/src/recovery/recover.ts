@@ -81,7 +81,7 @@ interface Opened {
   readonly file: DiskFile | undefined;
   readonly size: number;
   readonly index: IndexFile | undefined;
-  /** Set when there is no usable index file. */
+  /** The result of reading the segment's records. It is set only if the segment has no usable index file. */
   readonly scan: SegmentScan | undefined;
 }
 

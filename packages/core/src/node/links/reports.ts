@@ -205,7 +205,7 @@ function adviceFor(link: SiteLink, restored: Halt | undefined): string {
   const name = operands(link.terms.name);
   const { to, insecure } = link.terms;
   const flags = `${link.ca ? " --ca FILE" : ""}${insecure ? " --insecure" : ""}`;
-  // A backup has no key for the token.
+  // A restored calling site must be given the token again, because a backup does not contain the key that decrypts it.
   const needsToken = restored !== undefined && isCalling(link);
   const command = needsToken ? `add --merge --to ${to} --link-token TOKEN${flags} ${name}` : `resync --merge ${name}`;
   const token = needsToken ? ". No backup has the token; if it is lost, repeat the invitation at the other site" : "";

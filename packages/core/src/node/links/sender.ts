@@ -62,7 +62,7 @@ export class Sender {
   /** The state larger than the window that is being sent now, if any. There is at most one at a time. */
   large: LargeState | undefined;
   keysSent = 0;
-  /** Called when the backlog may have room again. */
+  /** Called when a batch has ended or the pause between batches is over, so that more keys can be read and offered. */
   onProgress: () => void = () => {};
 
   constructor(

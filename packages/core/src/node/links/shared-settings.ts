@@ -37,7 +37,7 @@ export function parseSettings(json: string): ToldSettings | undefined {
   }
 }
 
-/** The names of the shared settings to which `change` gives other values. */
+/** Returns the names of the settings shared between linked sites that `change` would alter in the bucket's `config`. */
 export function alteredBy(change: BucketChange, config: BucketConfig): string[] {
   const inForce = { consistency: config.consistency ?? "available", ...sharedOf(config) };
   return (Object.keys(inForce) as (keyof BucketChange)[]).filter(

@@ -11,8 +11,11 @@ export const replicaStatuses = ["state", "absent", "unknown"] as const;
 export type ReplicaStatus = (typeof replicaStatuses)[number];
 
 /**
- * `durable`: merged and flushed to disk. `full`: the disk is full. `failed`: the store failed. `refused`: this node
- * does not own the key.
+ * The results of asking a replica to store a state.
+ * - `durable`: the state is merged and fsynced.
+ * - `full`: the disk is full.
+ * - `failed`: the store has failed.
+ * - `refused`: this node does not own the key.
  */
 export const storedStatuses = ["durable", "full", "failed", "refused"] as const;
 export type StoredStatus = (typeof storedStatuses)[number];
