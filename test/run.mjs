@@ -6,7 +6,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, dirname, join, resolve } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { Steps, Stopped } from "./runner/steps.mjs";
 import { failuresOf, timesText } from "./runner/summary.mjs";
 
@@ -14,7 +14,7 @@ const sim = (flags) => `npm run --silent sim -- ${flags}`;
 const tests = (project) => steps.run(project, `vitest run --project '${project}*'`);
 /** For tests that only compute. */
 const computed = (project) => steps.run(project, `vitest run --project ${project}`, { env: faster });
-/** The projects `unit-runtime` and `unit-isolated` stay on the Node.js that is under test. */
+/** The projects `unit-runtime` and `unit-isolated` run on the same Node.js as the real processes. */
 async function units() {
   await computed("unit");
   await steps.run("unit-runtime", "vitest run --project 'unit-*'");
@@ -98,34 +98,47 @@ function nodeAlone() {
   return folder;
 }
 
+/** `test:more` installs Node.js 24 if it is missing. `npm test` needs nothing from a registry, and uses it only if it is there. */
+function node24Path() {
+  const named = process.env.KVORUM_TEST_NODE;
+  if (named !== undefined) return resolve(named);
+  if (mode === "more") spawnSync("bash", ["test/checker.sh", "node24"], { cwd: root, stdio: ["ignore", "ignore", 2] });
+  return join(root, "node_modules/.cache/checkers/node24");
+}
+
 /**
- * Node.js 24 computes in less time than 20, and seeds have the same digests on it. `.ci/run` installs it. Returns a link
- * to it that is named `node`. Without it, and in the long run, all steps have the Node.js that runs this script.
+ * The Docker image has Node.js 24, so the whole second tier runs on that. `npm test` uses it only for steps that compute,
+ * which take less time on it. Returns a folder with a link to it that is named `node`, or nothing if all steps stay on the
+ * Node.js that runs this script.
  */
-function findFasterNode() {
-  const named = process.env.KVORUM_TEST_FASTER_NODE;
-  if (mode === "long" || named === "") return undefined;
-  const node = resolve(named ?? join(root, "node_modules/.cache/checkers/node24"));
+function foldersOfNode24() {
+  const named = process.env.KVORUM_TEST_NODE;
+  const isOld = Number.parseInt(process.versions.node) < 24;
+  if (mode === "long" || named === "" || (named === undefined && !isOld)) return [];
+  const node = node24Path();
   const { status, stdout } = spawnSync(node, ["--version"], { encoding: "utf8" });
   if (status !== 0) {
-    if (named === undefined) return undefined;
-    console.error(`KVORUM_TEST_FASTER_NODE must be the path of a Node.js, and ${node} does not run`);
+    if (mode === "short" && named === undefined) return [];
+    console.error(`${node} does not run; set KVORUM_TEST_NODE to the path of a Node.js, or to nothing for this one`);
     process.exit(2);
   }
-  if (Number.parseInt(stdout.slice(1)) <= Number.parseInt(process.versions.node)) return undefined;
-  console.log(`Seeds and most unit tests run on Node.js ${stdout.trim()}, and real processes on ${process.version}.`);
-  const link = join(mkdtempSync(join(scratch, "faster-")), "node");
-  symlinkSync(node, link);
-  return link;
+  console.log(
+    mode === "short"
+      ? `Seeds and most unit tests run on Node.js ${stdout.trim()}, and real processes on ${process.version}.`
+      : `All tests of this tier run on Node.js ${stdout.trim()}.`,
+  );
+  const folder = mkdtempSync(join(scratch, "node24-"));
+  symlinkSync(node, join(folder, "node"));
+  return [folder];
 }
-const fasterNode = findFasterNode();
+const node24 = foldersOfNode24();
+const programFolders = mode === "short" ? [nodeAlone()] : [...node24, process.env.PATH];
 
 const env = {
   ...process.env,
-  PATH: [join(root, "node_modules/.bin"), mode === "short" ? nodeAlone() : process.env.PATH].join(delimiter),
+  PATH: [join(root, "node_modules/.bin"), ...programFolders].join(delimiter),
   // What was built runs in a third less time than the sources (vitest.config.ts).
   KVORUM_TEST_BUILT: "1",
-  KVORUM_TEST_FASTER_NODE: fasterNode,
   KVORUM_TEST_LONG: mode === "long" ? "1" : undefined,
   KVORUM_TEST_TIER: mode === "long" ? undefined : mode,
   // Otherwise npm writes its logs into the home folder, and `kvorum` the members that it has met.
@@ -135,7 +148,7 @@ const env = {
 };
 
 /** The environment of the steps that only compute. */
-const faster = fasterNode === undefined ? {} : { PATH: [dirname(fasterNode), env.PATH].join(delimiter) };
+const faster = { PATH: [...node24, env.PATH].join(delimiter) };
 
 const steps = new Steps({
   file: join(root, `test-results/${mode}.json`),

@@ -2,7 +2,7 @@
 /** `npm run site` builds the manual, and a reader finds everything in it: by links, by the navigation, and by search. */
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { preview, type PreviewServer } from "vite";
@@ -25,13 +25,9 @@ let home: string;
 useBrowser();
 
 beforeAll(async () => {
-  // Vitest sets NODE_ENV, with which Vite would build for development.
+  // Vitest sets NODE_ENV, with which Vite would build for development. Most of what the build allocates is garbage at once.
   const env = { ...process.env, NODE_ENV: undefined, NODE_OPTIONS: "--max-semi-space-size=64" };
-  // The build only computes, and most of what it allocates is garbage at once.
-  const PATH = [dirname(process.env["KVORUM_TEST_FASTER_NODE"] || process.execPath), process.env["PATH"]].join(
-    delimiter,
-  );
-  await run("npm", ["run", "site"], { cwd: root, env: { ...env, PATH } });
+  await run("npm", ["run", "site"], { cwd: root, env });
   files = new Set(readdirSync(built, { recursive: true, encoding: "utf8" }).map((file) => `/${file}`));
   const html = [...files].filter((file) => file.endsWith(".html"));
   pages = new Map(html.map((file) => [file, readFileSync(join(built, file), "utf8")]));

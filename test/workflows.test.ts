@@ -1,6 +1,6 @@
 // tier: more
-/** The workflows for GitHub are valid, which otherwise shows only after a push. */
-import { readdirSync } from "node:fs";
+/** The workflows for GitHub are valid, which otherwise shows only after a push. And CI tests the Node.js that is shipped. */
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { checker } from "./support/checker.js";
@@ -10,4 +10,10 @@ const folder = join(import.meta.dirname, "../.github/workflows");
 it.for(readdirSync(folder))("actionlint accepts %s", (file, context) => {
   const { status, stdout, stderr } = checker("actionlint", context)([join(folder, file)]);
   expect(status, stdout + stderr).toBe(0);
+});
+
+it("the second tier installs the Node.js of the Docker image", () => {
+  const textOf = (path: string) => readFileSync(join(import.meta.dirname, path), "utf8");
+  const [, shipped] = /^ARG NODE=\S*node:(\d+)/m.exec(textOf("../deploy/Dockerfile"))!;
+  expect(textOf("checker.sh")).toContain(`node${shipped}) node_from_npm ${shipped}.`);
 });

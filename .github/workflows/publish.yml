@@ -17,7 +17,7 @@ jobs:
       image: node:24-bookworm
       options: --privileged --shm-size=1g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: test
         run: .ci/run
       - name: compare the tag with the version

@@ -28,11 +28,11 @@ jobs:
     timeout-minutes: ${{ (github.event_name == 'schedule' || inputs.long) && 360 || 60 }}
     # The tests need root rights, for networks and mounts of their own, and Debian's package of Chromium.
     container:
-      # The oldest release of Node.js that Kvorum supports. `.ci/run` adds Node.js 24 for seeds and most unit tests, and publish.yml tests all on it.
+      # The oldest release of Node.js that Kvorum supports. `.ci/run` adds Node.js 24, the Docker image's, for the second tier.
       image: node:20-bookworm
       options: --privileged --shm-size=1g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       # Some tests ask git about the checkout, which another user has made.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: both tiers
@@ -45,7 +45,7 @@ jobs:
           npm run test:long
       - name: keep the times and failures
         if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-results
           path: test-results/
