@@ -9,7 +9,7 @@ import type { PartitionStats } from "../replica/partition-stats.js";
 import type { Replica } from "../replica/replica.js";
 import type { States } from "../replica/states.js";
 
-/** Finding the keys that are in conflict on this node. */
+/** The dependencies of listing the keys that are in conflict on this node. */
 export interface ConflictParts extends Pick<Environment, "clock" | "primitives"> {
   readonly placements: Pick<Placements, "ring" | "of" | "keyOf" | "isOwner" | "isSyncing">;
   readonly replica: Replica;

@@ -1,4 +1,4 @@
-/** Answers another member's request for a page of the keys in conflict on this node. */
+/** Responds to another member's request for a page of the keys that are in conflict on this node. */
 import { compareBytes } from "../../base/bytes.js";
 import { fail } from "../../base/failure.js";
 import { BucketNames, hashOfId, idOf, namesOf } from "../../base/key-id.js";
@@ -19,7 +19,7 @@ type Place = Pick<ConflictEntry, "sinceMs" | "id">;
 const WRITERS_MAX = 4;
 const UNBUILT = fail("overloaded", "this member is still building its order of keys; ask again later").failure;
 
-/** Orders keys by the time at which the conflict began, and by name where the times are equal. */
+/** Compares conflicts for a list: by key, or by the time at which the conflict began and then by key. */
 export function placesInOrder(order: Request["order"]): (a: Place, b: Place) => number {
   if (order === "key") return (a, b) => compareBytes(a.id, b.id);
   const sign = order === "newest" ? -1 : 1;
@@ -46,8 +46,9 @@ interface Selected extends Pick<ListedConflicts, "more" | "counts" | "leftOut"> 
 }
 
 /**
- * The entries lie in the order of keys, and the counts know their total. For another order, or with a filter, this looks at
- * each entry of the bucket once. Only those that may be on the page are sorted.
+ * Chooses the conflicts of one page, and counts all of them. The sorted index has an entry for each conflict, in the
+ * order of keys, and the statistics know their total. So a list by key without a filter reads only its page. Any other
+ * list looks at each entry of the bucket once, and sorts only those that may be on the page.
  */
 function* select(node: ConflictParts, verdicts: ConflictVerdicts, request: Request): Task<Selected | undefined> {
   const { primitives, stats, clock, order, placements } = node;
@@ -62,7 +63,7 @@ function* select(node: ConflictParts, verdicts: ConflictVerdicts, request: Reque
   const counts = new Map<number, number>();
   const others = new Map<number, number>();
   const unchecked = new Map<number, number>();
-  // One more than the page, which tells that there are more.
+  // Holds up to one conflict more than the page, which shows whether a further page exists.
   let page: Candidate[] = [];
   const whole = openSpan(openKinds.conflict, bucket === "" ? undefined : idOf(primitives, bucket, "", "plain"));
   const span = isDirect ? restOf(whole, openSpan(openKinds.conflict, afterId).from) : whole;
@@ -113,7 +114,10 @@ function filterOf({ primitives, placements, stats }: ConflictParts, request: Req
   };
 }
 
-/** Reads what the list shows of a key. Gives undefined if its conflict has been resolved. */
+/**
+ * Reads a key's record, and builds its line for the list of conflicts. Gives undefined if the conflict has been
+ * resolved meanwhile.
+ */
 function describe(
   node: ConflictParts,
   names: ListedWriters,

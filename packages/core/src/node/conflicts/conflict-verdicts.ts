@@ -1,6 +1,7 @@
 /**
- * Remembers which of this node's keys with siblings wait for a decision (I640). That depends on the bucket's rules and takes
- * a merge, so no write works it out. A list merges some keys itself, and leaves the others to a sweep in the background.
+ * Remembers which of this node's keys with siblings have a conflict that a person must resolve, and which merge by
+ * themselves (I640). That depends on the bucket's rules and takes a merge, so writes do not work it out. A request for
+ * a list merges some keys itself, and leaves the others to a sweep in the background.
  */
 import { compute, NOT_COMPUTED } from "../../base/computation.js";
 import { limits } from "../../base/limits.js";
@@ -15,34 +16,52 @@ import { recordOf } from "../replica/held.js";
 import { Pacing } from "../replica/pacing.js";
 import type { ConflictParts } from "./collaborators.js";
 
-/** Since when a key waits, in milliseconds since the epoch; null if it merges; undefined if that is not known yet. */
+/**
+ * Since when a key has needed a person to resolve it, in milliseconds since the epoch. Null if its siblings merge
+ * without a conflict, and undefined if that is not known yet.
+ */
 export type Verdict = number | null | undefined;
 
-/** An entry of the space `open`, and what it says. */
+/**
+ * A key with siblings: its raw entry in the sorted index (in the space `open`), that entry decoded, and a summary of
+ * its conflict.
+ */
 export interface Disputed {
   readonly entry: Uint8Array;
   readonly open: Open;
   readonly conflict: Conflict;
 }
 
-/** What is left of the work that one list may cause. */
+/** How many merges, and how much time, one request for a list may still spend. */
 interface Budget {
   merges: number;
   ms: number;
 }
 
 const LIST_BUDGET: Readonly<Budget> = { merges: 512, ms: 400 };
-/** Merging pauses after this much. A sweep then rests for `REST_FACTOR` times as long as it has worked. */
+/**
+ * Merging pauses after this many merges or milliseconds, so that requests can run. A background sweep pauses for
+ * `REST_FACTOR` times as long as it has worked.
+ */
 const TURN = { merges: 32, ms: 4 };
 const REST_FACTOR = 3;
-/** An entry names versions by their milliseconds, so one that is younger than this may yet stand for another state. */
+/**
+ * An index entry identifies its versions only by the millisecond in which they were written. So while a version is
+ * younger than this, another state may still get an identical entry, and no verdict is remembered for it.
+ */
 const SETTLED_MS = 100;
 const NO_RULES: MergeRules = {};
 
 export class ConflictVerdicts {
-  /** By a hash of the entry and the rules, so a write or a new rule needs no notice. */
+  /**
+   * The verdicts, by a hash of the key's index entry and the bucket's rules. After a write or a change of rules the
+   * hash differs, so no verdict has to be invalidated.
+   */
   #known = new Map<number, number | null>();
-  /** During a sweep: the verdicts that are still in use. They replace the others at its end. */
+  /**
+   * During a sweep: the verdicts that are still in use. At its end they replace `#known`, which drops the outdated
+   * ones.
+   */
   #kept: Map<number, number | null> | undefined;
   #sweptSize = 0;
   readonly #seeds = new WeakMap<MergeRules, bigint>();
@@ -55,7 +74,10 @@ export class ConflictVerdicts {
     this.#pacing = new Pacing(node.clock);
   }
 
-  /** Returns the function that gives one list its verdicts, a step at a time. */
+  /**
+   * Returns the function by which one request for a list gets the verdicts on its keys. All calls of that function
+   * share one budget of work.
+   */
   forList(): (keys: readonly Disputed[]) => Task<readonly Verdict[]> {
     const budget = { ...LIST_BUDGET };
     return (keys) => this.#judge(keys, budget);
@@ -66,7 +88,8 @@ export class ConflictVerdicts {
     const verdicts = keys.map((each) => this.#recall(each));
     if (!verdicts.includes(undefined)) return verdicts;
     const begunMs = clock.monotonicMs();
-    // A large value may wait long for a worker. Its verdict then serves the next list.
+    // The list stops waiting when its time budget is used up, because a large value may wait long for a worker. That
+    // merge goes on, and its verdict serves the next list.
     if (budget.ms > 0 && budget.merges > 0)
       yield* first(
         sleep(clock, budget.ms, "the merges of a list"),
@@ -78,7 +101,10 @@ export class ConflictVerdicts {
     return verdicts;
   }
 
-  /** Judges all conflicts of which this node is an owner, and forgets the verdicts on those that have ended. */
+  /**
+   * In the background, finds a verdict for every key with siblings that this node owns, and forgets the verdicts on
+   * conflicts that have ended.
+   */
   *#sweep(): Task {
     const { order, placements, clock } = this.node;
     const kept = (this.#kept = new Map<number, number | null>());
@@ -98,7 +124,7 @@ export class ConflictVerdicts {
     this.#sweptSize = kept.size;
   }
 
-  /** Merges the keys that have no verdict, one after the other. */
+  /** Fills in the missing `verdicts` by merging those keys, one after the other, for as long as `mayMerge` allows. */
   *#fill(keys: readonly Disputed[], verdicts: Verdict[], restFactor: number, mayMerge: () => boolean): Task {
     const { clock } = this.node;
     let merges = 0;
@@ -116,7 +142,7 @@ export class ConflictVerdicts {
   }
 
   #recall(key: Disputed): Verdict {
-    // No merge decides between a change and a delete.
+    // A value that is concurrent with a delete always needs a person: no merge can decide between the two.
     if (key.conflict.deleted) return key.conflict.sinceMs;
     const tag = this.#tagOf(key);
     const verdict = this.#known.get(tag);
@@ -124,7 +150,10 @@ export class ConflictVerdicts {
     return verdict;
   }
 
-  /** The verdict is remembered even if the list that wanted it has stopped waiting. */
+  /**
+   * Merges one key's siblings to find its verdict. The verdict is remembered even if the list that wanted it has
+   * stopped waiting.
+   */
   #merge(disputed: Disputed, done: (verdict: Verdict) => void): void {
     const { primitives, placements, replica, states, clock, entryCheck, releases } = this.node;
     const { entry, open, conflict } = disputed;
@@ -142,7 +171,8 @@ export class ConflictVerdicts {
       const tag = this.#tagOf(disputed);
       compute(primitives, WAITING_SINCE, { versions, rules: this.#rulesOf(open) }, (since) => {
         if (!since.ok && since.failure.code === NOT_COMPUTED.code) return done(undefined);
-        // Only a person can decide what is too large for a merge.
+        // If the merge has failed, for example because the siblings are too large, the key counts as a conflict for a
+        // person.
         const sinceMs = since.ok ? since.value : conflict.sinceMs;
         const verdict = sinceMs === null ? null : Math.min(sinceMs, conflict.sinceMs);
         if (isSettled && this.#known.size < limits.conflictVerdictsMax) {
@@ -158,7 +188,10 @@ export class ConflictVerdicts {
     return this.node.buckets.configOf(id).merge ?? NO_RULES;
   }
 
-  /** It also changes when a version expires. */
+  /**
+   * The hash under which a key's verdict is remembered. It changes with the key's versions, with the bucket's rules,
+   * and when a version expires.
+   */
   #tagOf({ entry, open, conflict }: Disputed): number {
     const { primitives } = this.node;
     const rules = this.#rulesOf(open);

@@ -1,4 +1,7 @@
-/** Names the writers of the conflicts on one page of the list. That takes a merge, and a page must not hold up the node (I1630). */
+/**
+ * Finds the names of the writers for the conflicts on one page of the list. That takes a merge of each key, so the work
+ * for a page is limited, to keep it from blocking the event loop (I1630).
+ */
 import { computedHere } from "../../base/computation.js";
 import { limits } from "../../base/limits.js";
 import { namesAmong, PARTIES } from "../../merging/read/parties.js";
@@ -7,7 +10,10 @@ import { withReleases } from "../../merging/record/release-0.2.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { ConflictParts } from "./collaborators.js";
 
-/** Enough for a thousand conflicts of two values with 1 KiB each. */
+/**
+ * How many bytes of values may be merged for one page. That is enough for a thousand conflicts of two values with 1 KiB
+ * each.
+ */
 const PAGE_BYTES_MAX = 2 * 1024 * 1024;
 
 export class ListedWriters {
@@ -15,7 +21,10 @@ export class ListedWriters {
 
   constructor(readonly node: ConflictParts) {}
 
-  /** Without a merge, these are the versions' own writers, or none if those may only have carried the values. */
+  /**
+   * Returns the writers of a key's conflicting values. If the page has no budget left for a merge, it returns the
+   * writers of the versions instead; or none, if those may only have stored other writers' values again.
+   */
   of(id: Uint8Array, versions: readonly Sibling[]): string[] {
     const { primitives, buckets, releases } = this.node;
     const input = {

@@ -8,7 +8,10 @@ import type { States } from "../replica/states.js";
 
 const GUIDE = "which needs no restart (docs/guide/operating.md#clock-skew)";
 
-/** For a write to a bucket that keeps the newest by time, at a node whose clock most members contradict by `offMs`. */
+/**
+ * The refusal of a write to a last-write-wins bucket, at a node whose clock differs from that of most members by
+ * `offMs`.
+ */
 export function wrongClockRefusal(offMs: number): Outcome<never> {
   const detail =
     `this bucket keeps the newest write by time, and this node's clock is ${clockErrorText(offMs)}: use another ` +
@@ -16,9 +19,13 @@ export function wrongClockRefusal(offMs: number): Outcome<never> {
   return fail("clock-skew", detail);
 }
 
-/** For a write that takes its expiry or its place among other writes from the time, and needs `copies` on disk. */
+/**
+ * Refuses a write that depends on the time (it has a TTL, or its bucket is last-write-wins) while this node cannot tell
+ * which time is right. `copies` is the write's W. Returns undefined if the write may go on.
+ */
 export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<never> | undefined {
-  // Such a write needs another member anyway, whose clock may contradict this one.
+  // This node has not heard any other member's clock yet. A write with W above 1 needs another member anyway, so it
+  // loses nothing by waiting until that member's clock can be compared.
   if (doubt.isAlone && copies > 1) {
     const detail =
       "this write depends on the time, and this node has heard no other member's clock since its start; try again, or ask another node";
@@ -27,7 +34,10 @@ export function timedWriteRefusal(doubt: ClockDoubt, copies: number): Outcome<ne
   return isWide(doubt) ? disagreement(doubt, "this write depends on the time") : undefined;
 }
 
-/** When a register's value with this TTL expires, in milliseconds since the epoch. Of clocks that differ a little the latest counts, so that no value ends early. */
+/**
+ * When a register's value with this TTL expires, in milliseconds since the epoch. If the members' clocks differ a
+ * little, the TTL counts from the latest, so that no value expires early.
+ */
 export function agreedExpiry(
   nowMs: number,
   doubt: ClockDoubt | undefined,
@@ -39,7 +49,10 @@ export function agreedExpiry(
   return refusal ?? ok(expiryAt(Math.max(nowMs, doubt?.latestMs ?? 0), ttlSeconds, undefined));
 }
 
-/** For a read of a key with a value that has expired by one clock and not by another. */
+/**
+ * Refuses a read if the members' clocks are far apart, and one of the key's values has expired by one clock but not by
+ * another.
+ */
 export function timedReadRefusal(states: States, doubt: ClockDoubt, state: KeyState): Outcome<never> | undefined {
   const isUnclear =
     isWide(doubt) && states.live(state, doubt.earliestMs).length !== states.live(state, doubt.latestMs).length;

@@ -3,7 +3,7 @@ import type { Environment } from "../environment.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { LinkFacts } from "../membership/link-facts.js";
 
-/** Deciding whether a key may be written at all. */
+/** The dependencies of the check whether a key may be written at all (kind-check.ts). */
 export interface WriteCheckParts extends Pick<Environment, "primitives"> {
   readonly buckets: Pick<Buckets, "configOf" | "nameOf" | "isStray">;
   readonly linkFacts: Pick<LinkFacts, "narrowCallOf">;

@@ -11,7 +11,8 @@ import type { GetCommand, PutCommand } from "../../wire/messages.js";
 import { idProblem } from "../rpc/message-check.js";
 
 /**
- * Whether the command deletes the versions that a quorum of owners has now. A DELETE without a context asks for that.
+ * Whether the command is a DELETE without a context (or with the context `current`). It removes whichever versions a
+ * quorum of owners has now.
  */
 export function isBlindDelete({ value, context }: PutCommand): boolean {
   return value === undefined && (context.length === 0 || isCurrentContext(context));
@@ -48,7 +49,7 @@ function isTouch(bytes: Uint8Array): boolean {
   }
 }
 
-/** Says what is wrong with an id in terms of the bucket and the key, for people. */
+/** Explains what is wrong with a key's id, in a message that speaks of the bucket and the key, which users know. */
 function namesProblem(primitives: Primitives, id: Uint8Array, isOrdered: boolean): string {
   if (id.length > ID_BYTES_MAX) return `the key's id is ${id.length} bytes, and the limit is ${ID_BYTES_MAX}`;
   if (!id.includes(SLASH)) return "the key's id is not bucket/key";

@@ -1,4 +1,8 @@
-/** Refuses a request whose id is of another kind than the keys of its bucket (I356), and a write that could spoil a table or could not be replicated. */
+/**
+ * Refuses requests that do not fit their bucket. A key's id encodes whether the key is strongly consistent and whether
+ * it is ordered, and that must match the bucket's settings (I356). Writes are also refused if they bypass the checks of
+ * a DynamoDB table, or if a link to another cluster would not replicate them.
+ */
 import { fail, type Outcome } from "../../base/failure.js";
 import { isItem, isRegister, namesOf } from "../../base/key-id.js";
 import { isTableBucket, notOrderedText, quote, SYSTEM_BUCKET } from "../../base/names.js";
@@ -7,7 +11,11 @@ import type { Buckets } from "../membership/buckets/buckets.js";
 import type { WriteCheckParts } from "./collaborators.js";
 import { unconfirmed } from "./unconfirmed-refusals.js";
 
-/** The node's own requests are not checked. Nor is one that another member has checked and forwarded, unless this node knows more. */
+/**
+ * Refuses a request whose key id is of another kind (consistent, ordered, or neither) than its bucket. The node's own
+ * requests are not checked. A forwarded request was checked by its sender, and is refused only if this node knows that
+ * the bucket has become consistent or ordered.
+ */
 export function kindRefusal(
   buckets: Pick<Buckets, "configOf" | "nameOf" | "isStray">,
   { key: { id }, via }: Pick<Request, "key" | "via">,
@@ -20,11 +28,13 @@ export function kindRefusal(
   if (isItem(id) && !ordered && via !== "member" && via !== "dynamodb") {
     return unconfirmed(fail(via === "http" ? "bad-parameter" : "kind-fixed", notOrderedText(bucket)));
   }
-  // No program has chosen this id, but a member that had not heard of the bucket's creation or deletion yet. In an ordered
-  // bucket, it adds the empty sort key for clients too.
+  // In these cases a node has built the key's id, not the client, and that node had not heard of the bucket's creation
+  // or deletion yet. So a retry will succeed. That includes a client's key in an ordered bucket, to which the node adds
+  // the empty sort key.
   if (via === "http" || via === "dynamodb" || via === "member" || isRegister(id) === isConsistent)
     return fail("overloaded", `the bucket ${bucket} has just been created or deleted; send the request again`);
-  // Not `kind-fixed`: clients of release 0.1 come here, and do not know that code.
+  // The code is `bad-parameter` and not `kind-fixed`, because clients of release 0.1 get this refusal too, and do not
+  // know that code.
   if (isConsistent)
     return fail(
       "bad-parameter",
@@ -39,13 +49,19 @@ export function kindRefusal(
   );
 }
 
-/** Every write of a client passes here: a put, delete or patch, that of a document, and a function on a key's versions. */
+/**
+ * Returns the refusal of a write that its bucket does not allow. Every write of a client passes here: a put, a delete,
+ * a patch, a document's write, and a function on a key's versions.
+ */
 export function writeRefusal(node: WriteCheckParts, request: Request): Outcome<never> | undefined {
   const bucket = node.buckets.nameOf(request.key.id);
   return tableRefusal(bucket, request.via) ?? linkRefusal(node, bucket, request) ?? kindRefusal(node.buckets, request);
 }
 
-/** Such a write would stay at this site, while the link says that both have the same (I1073). */
+/**
+ * Refuses a write that the bucket's link to another cluster would not replicate, because the link is read-only or the
+ * key is outside its prefix. The two clusters would differ, although the link reports them as in sync (I1073).
+ */
 function linkRefusal(
   { linkFacts, primitives }: WriteCheckParts,
   bucket: string,
@@ -65,7 +81,10 @@ function linkRefusal(
   return fail("bucket-linked", detail);
 }
 
-/** Only the DynamoDB API checks that a value is an item with the right key, so clients of the others can't write one (I449). */
+/**
+ * Only the DynamoDB API checks that a value is a valid item with the right key. So the other APIs may not write to a
+ * table's bucket (I449).
+ */
 function tableRefusal(bucket: string, via: Request["via"]): Outcome<never> | undefined {
   if (!isTableBucket(bucket) || via === "dynamodb" || via === "member" || via === "node") return undefined;
   return fail("forbidden", tableText(bucket));

@@ -1,6 +1,8 @@
 /**
- * Tells whether this node can be sure that a bucket is eventually consistent. Only an empty bucket becomes consistent, so keys
- * prove it. But keys that were written while this node was cut off prove nothing: the others may have created the bucket since.
+ * Tells whether this node can be sure that a bucket is eventually consistent. Only an empty bucket can be made strongly
+ * consistent, so existing keys prove that it is not. But keys that were written while this node was cut off by a
+ * network partition prove nothing: the other members, for which the bucket was empty, may have made it consistent
+ * meanwhile.
  */
 import type { Buckets } from "../membership/buckets/buckets.js";
 import type { Membership } from "../membership/membership.js";
@@ -15,12 +17,15 @@ export interface KnownBucketsOptions {
 }
 
 export class KnownBuckets {
-  /** While this node sees no majority: how many keys each bucket had when that began. */
+  /**
+   * How many keys each bucket had when this node lost contact with a majority of the members. Undefined while it has
+   * contact.
+   */
   #beforeCut: ReadonlyMap<string, number> | undefined;
 
   constructor(private readonly options: KnownBucketsOptions) {}
 
-  /** For each round of gossip. */
+  /** Called in each gossip round, to notice when contact with a majority is lost or regained. */
   tick(): void {
     const { membership, placements, stats } = this.options;
     if (membership.seesMajority()) this.#beforeCut = undefined;

@@ -1,4 +1,4 @@
-/** Refuses a patch that its bucket could not merge rightly. */
+/** Refuses a patch if concurrent patches of its kind could not be merged correctly under the bucket's settings. */
 import { compute } from "../../base/computation.js";
 import { fail } from "../../base/failure.js";
 import type { Primitives } from "../../base/primitives.js";
@@ -6,7 +6,10 @@ import { KVORUM_PATCH_TYPE } from "../../merging/values/patch.js";
 import { CHECK_PATCH, type SentPatch } from "../../merging/write/patching.js";
 import type { BucketConfig, Reply } from "../api/api.js";
 
-/** For an available bucket, where concurrent patches must be merged. Returns what `compute` does. */
+/**
+ * Checks a patch for an eventually consistent bucket, where concurrent patches must be merged. A large patch is checked
+ * by a worker; the function that is returned then cancels that work.
+ */
 export function checkPatch(
   primitives: Primitives,
   patch: SentPatch,

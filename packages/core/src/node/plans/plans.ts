@@ -1,4 +1,7 @@
-/** The four kinds of write, each with only the fields that it can honour. write-plan.ts decodes a command into one of them. */
+/**
+ * The four kinds of write, each with only the fields that it supports. write-plan.ts decodes a command into one of
+ * them.
+ */
 import type { QuorumArg } from "../../base/quorum-arg.js";
 import type { DocumentEdit } from "../../merging/write/document-edits.js";
 import type { SentPatch } from "../../merging/write/patching.js";
@@ -9,17 +12,26 @@ import type { DocumentWrite } from "../../wire/put-messages.js";
 
 export type WritePlan = PutPlan | PatchPlan | DocumentPlan | RegisterPlan;
 
-/** One new version of an available key. Both ways to compute a state, in writes/new-version.ts and fast-writes.ts, must honour each field. */
+/**
+ * Describes one new version of an eventually consistent key. The general path (writes/new-version.ts) and the fast path
+ * (fast-path/fast-writes.ts) must both apply every field.
+ */
 export interface VersionPlan
   extends Pick<PutCommand, "value" | "contentType" | "writer" | "expiresAtMs" | "touch">, Receipting {
   readonly operation: OperationTag | undefined;
   readonly receipt?: OperationTag | undefined;
   readonly mode: ConflictMode;
-  /** The TTL from which the value's expiry follows, the bucket's if the write has none; undefined if it has no use for one. */
+  /** The write's TTL, or else the bucket's. Undefined for a delete, and for a write that gives an absolute expiry. */
   readonly ttlSeconds: number | undefined;
-  /** The version's change record, or `compare` if the coordinator makes it. */
+  /**
+   * The version's change record, if the client has sent one. `compare` means that the coordinator computes it, by
+   * comparing the new value with what the client had read.
+   */
   readonly changes: Uint8Array | "compare" | undefined;
-  /** Whether its context is from a read or an answer that the writer has got. Otherwise it sets its counters (I628). */
+  /**
+   * Whether the write's context comes from an earlier read or response. If not, the numbers in its value are set
+   * absolutely, and are not merged as increments (I628).
+   */
   readonly followsRead: boolean;
   readonly replacesOwn: boolean;
 }
@@ -29,20 +41,29 @@ interface Quorum {
   readonly sloppy: boolean;
 }
 
-/** A put or a delete of an available key. */
+/** A put or a delete of an eventually consistent key. */
 export interface PutPlan extends VersionPlan, Quorum {
   readonly kind: "put";
   readonly ifAbsent: boolean;
   readonly isBlindDelete: boolean;
-  /** Whether it depends on what a quorum has. Otherwise this node's own copy is enough to make the new version. */
+  /**
+   * Whether the coordinator must read from a quorum before it writes. Otherwise its own copy is enough to create the
+   * new version.
+   */
   readonly readsFirst: boolean;
-  /** Whether it replaces all that its read finds. */
+  /**
+   * Whether the write replaces all versions that the coordinator's quorum read finds, and not only those in the
+   * client's context.
+   */
   readonly replacesFound: boolean;
-  /** Whether the value is above the limit. It is then taken only if the key's siblings together are as large (I922). */
+  /**
+   * Whether the value is above the size limit. It is then accepted only if it could be the merge of the key's siblings,
+   * because these together are as large (I922).
+   */
   readonly isOversize: boolean;
 }
 
-/** A patch of an available key that is not read as a document. */
+/** A patch of an eventually consistent key, sent through a plain bucket and not through the API for documents. */
 export interface PatchPlan extends Quorum, Pick<PutCommand, "operation" | "writer" | "ttlSeconds" | "expiresAtMs"> {
   readonly kind: "patch";
   readonly patch: SentPatch;
@@ -54,26 +75,41 @@ export interface DocumentPlan extends Quorum, Pick<DocumentWrite, "r" | "read"> 
   readonly kind: "document";
   readonly edit: DocumentEdit;
   readonly operation: OperationTag | undefined;
-  /** As the client has sent it. */
+  /** The client's causal context, still encoded and signed. */
   readonly context: Uint8Array;
-  /** Set if it edits the value of the write with this operation id, whose context its client does not have yet. */
+  /**
+   * Set if this write edits the result of the same client's earlier write, whose response and context the client does
+   * not have yet: the operation id of that earlier write.
+   */
   readonly follows: Uint8Array | undefined;
   /** Set if the edit is a patch. */
   readonly patch: SentPatch | undefined;
-  /** Of an update from HTTP: its owner judges whether an earlier attempt may take effect, and not its sender. */
+  /**
+   * Set for an update over HTTP. Its caller cannot say whether an earlier attempt may have taken effect, so the owner
+   * finds that out itself.
+   */
   readonly judgesAttempt: boolean;
-  /** See `DocumentWrite` for these three. */
+  /**
+   * `hasLost`, `isImmediate` and `isRemembered` are copied from the command, and are explained at
+   * {@link DocumentWrite}.
+   */
   readonly hasLost: boolean;
   readonly isImmediate: boolean;
   readonly isRemembered: boolean;
 }
 
-/** A write of a consistent key. It becomes an operation in the queue of a register. */
+/**
+ * A write of a strongly consistent key. It becomes an operation, which waits at the proposer for the key's next round
+ * of consensus.
+ */
 export interface RegisterPlan
   extends
     Pick<VersionPlan, "value" | "contentType" | "writer" | "expiresAtMs" | "ttlSeconds" | "operation">,
     Pick<PutCommand, "ifAbsent" | "ifMatch" | "ifNoneMatch"> {
   readonly kind: "register";
-  /** `set` writes or deletes the value, and `touch` only gives it the expiry. */
+  /**
+   * What the write does: `set` writes or deletes the value, `touch` only gives it a new expiry, and otherwise it
+   * applies a patch.
+   */
   readonly change: "set" | "touch" | { readonly patch: SentPatch; readonly keepsExpiry: boolean };
 }

@@ -1,7 +1,8 @@
 /**
- * A member that has missed the creation of a consistent or ordered bucket takes it for an empty plain one. The members that know
- * better keep it from finding a quorum for its plain keys, the *strays*, so that it neither reports a key as absent
- * nor acknowledges a write that no read will show (I357).
+ * A member that has missed the creation of a consistent or ordered bucket takes it for an empty, ordinary bucket, and
+ * builds key ids of the wrong kind. Those ids are called *strays*. The members that know the bucket's kind give no
+ * reply about a stray that counts toward a quorum. So the uninformed member can neither report a key as absent, nor
+ * acknowledge a write that no read will ever show (I357).
  */
 import { fail } from "../../base/failure.js";
 import type { Message } from "../../wire/messages.js";
@@ -12,8 +13,8 @@ type Answer = (message: Message) => void;
 const REFUSAL: Message = { kind: "failed", failure: fail("kind-fixed", "the bucket is consistent or ordered").failure };
 
 /**
- * Returns `answer`, changed so that what it says of strays counts for no quorum. States are stored all the same: a hint
- * may bring a write that was acknowledged.
+ * Wraps `answer`, so that a reply about a key id of the wrong kind for its bucket (a stray) counts for no quorum. The
+ * state in such a request is stored all the same, because a hint may deliver a write that was acknowledged earlier.
  */
 export function fencingStrays(buckets: Pick<Buckets, "kinds" | "isStray">, request: Message, answer: Answer): Answer {
   if (buckets.kinds.size === 0) return answer;

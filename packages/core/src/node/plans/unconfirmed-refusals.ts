@@ -1,10 +1,20 @@
-/** Refusals that rest only on what this member has not heard of. The intake hears a majority before a client gets one (I520). */
+/**
+ * Marks refusals that may be wrong because this member has missed a change, such as the creation of a bucket. Before a
+ * client gets such a refusal, requests/intake.ts catches up with a majority of the members, and runs the request again
+ * (I520).
+ */
 import type { Failure, Outcome } from "../../base/failure.js";
 
-/** Not a field, because failures are sent to clients as they are. */
+/**
+ * The failures that {@link unconfirmed} has marked. A field of the failure would not do, because failures are sent to
+ * clients as they are.
+ */
 const unconfirmedFailures = new WeakSet<Failure>();
 
-/** The request must have had no effect yet, because it is begun again. */
+/**
+ * Marks a refusal as possibly based on outdated metadata. The request must have had no effect so far, because it will
+ * be run again.
+ */
 export function unconfirmed(refusal: Outcome<never>): Outcome<never> {
   if (!refusal.ok) unconfirmedFailures.add(refusal.failure);
   return refusal;

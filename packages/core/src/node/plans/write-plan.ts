@@ -1,4 +1,7 @@
-/** Decodes a command into the kind of write that it is, or refuses it. Every write passes here, alone or in a batch, through any API. */
+/**
+ * Decodes a command into one of the four kinds of write in plans.ts, or refuses it. Every write passes here, alone or
+ * in a batch, through any API.
+ */
 import { fail, ok, reasonTexts, type Outcome } from "../../base/failure.js";
 import type { Handled } from "../../base/handled.js";
 import { isRegister, SLASH } from "../../base/key-id.js";
@@ -17,7 +20,7 @@ import type { BucketConfig } from "../api/api.js";
 import { isBlindDelete } from "./command-check.js";
 import type { DocumentPlan, PatchPlan, PutPlan, RegisterPlan, VersionPlan, WritePlan } from "./plans.js";
 
-/** These bring the command to its coordinator, and are in no plan. */
+/** The fields of a command that only route it to its coordinator. No plan needs them. */
 type Routing = "kind" | "id" | "hops" | "explain";
 type OfAll =
   | "value"
@@ -38,7 +41,10 @@ const NEEDS_VERSIONS = fail("bad-parameter", NO_VERSIONS, "none", { reason: "nee
 const NOT_AN_UPDATE = fail("bad-parameter", reasonTexts["not-an-update"], "none", { reason: "not-an-update" });
 const ONLY_PUTS = "only a put can have the condition that the key has no value";
 
-/** It does not compile if a command or a bucket has a field that is not named here. */
+/**
+ * Returns the plan for a command. The types list every field of a command and of a bucket's settings, so a new field
+ * causes a compile error here until this function handles it.
+ */
 export function planWrite(
   command: Handled<PutCommand, Routing | OfAll | OfAvailable | OfRegisters>,
   bucket: Handled<
@@ -51,7 +57,8 @@ export function planWrite(
   const refusal = sizeRefusal(command, valueBytesMax);
   if (refusal !== undefined) return refusal;
   if (isRegister(id)) return registerPlan(command, bucket);
-  // A write that starts from the key's value can require one. An available bucket honours no other condition of these (I382).
+  // An eventually consistent bucket supports only one of the version conditions: a patch or an update may require that
+  // the key has a value (`If-Match: *`). All others need a strongly consistent bucket (I382).
   const startsFromValue = patch !== undefined || document?.action === "patch" || document?.action === "update";
   const isHonoured = ifMatch === undefined || (ifMatch === "any" && startsFromValue);
   if (!isHonoured || ifNoneMatch !== undefined || keepsValue === true) return NEEDS_VERSIONS;
@@ -76,7 +83,8 @@ function putPlan(command: PutCommand, bucket: BucketConfig, valueBytesMax: numbe
     expiresAtMs,
     ttlSeconds: ttlOf(command, bucket),
     touch,
-    // A write that replaces more than its context covers has no record, since none could describe it.
+    // A write that replaces whatever its quorum read finds gets no change record: its client has not seen those values,
+    // so no record could say what it has changed in them.
     changes: replacesFound || !keepsRecord(bucket, context.length > 0) ? undefined : changesOf(command),
     followsRead: followsRead(command),
     replacesOwn: command.replacesOwn === true,
@@ -84,7 +92,7 @@ function putPlan(command: PutCommand, bucket: BucketConfig, valueBytesMax: numbe
     sloppy,
     ifAbsent,
     isBlindDelete: isBlind,
-    // A retry looks for its first attempt.
+    // A possible retry must read first too, to look for its first attempt.
     readsFirst: replacesFound || isOversize || operation?.maybeRetry === true,
     replacesFound,
     isOversize,
@@ -132,7 +140,8 @@ function documentPlan(command: PutCommand, document: DocumentWrite, bucket: Buck
       operation: operation && { id: operation.id, check: operation.check },
     },
     patch: patch?.value,
-    // The command does not say `maybeRetry` itself, because an owner of release 0.5 would then drop the update's condition.
+    // An update over HTTP whose earlier attempt has an unknown outcome is a retry. Its sender does not set `maybeRetry`
+    // in the command, because an owner of release 0.5 would then skip the update's check for missed versions.
     operation: operation && http?.attempt === "unknown" ? { ...operation, maybeRetry: true } : operation,
     judgesAttempt: http?.attempt !== undefined,
     context: following?.token ?? context,
@@ -170,8 +179,9 @@ function registerPlan(command: PutCommand, bucket: BucketConfig): Outcome<Regist
 }
 
 /**
- * What a consistent bucket cannot honour (I352). `sloppy` only permits fallbacks, and it uses none. The context
- * `current` asks for what every write does there.
+ * Returns a message if the command asks for something that a strongly consistent bucket does not support (I352).
+ * `sloppy` is accepted, because it only permits fallbacks, and the bucket uses none. The context `current` is accepted,
+ * because every write there replaces the current value.
  */
 function registerProblem(command: PutCommand): string | undefined {
   const { value, context, changes, ifMatch, ifNoneMatch } = command;
@@ -202,7 +212,11 @@ export function ttlOf(
   return value === undefined || expiresAtMs !== undefined ? undefined : (ttlSeconds ?? bucket.ttl);
 }
 
-/** With `changes: "off"`, only a key's first update may have a record, which tells its counters from those of a put. */
+/**
+ * Whether a new version gets a change record. With the bucket setting `changes: "off"`, only a write without a context
+ * may have one: it is a key's first update, and the record shows that its numbers are increments, not values that a put
+ * has set.
+ */
 export function keepsRecord({ conflicts, changes }: BucketConfig, hasContext: boolean): boolean {
   return conflicts !== "lww" && (changes !== "off" || !hasContext);
 }
@@ -220,7 +234,7 @@ function sizeRefusal(command: PutCommand, valueBytesMax: number): Outcome<never>
   const initialBytes = document?.initial?.length ?? 0;
   if (initialBytes > valueBytesMax)
     return fail("too-large", `the initial value is ${initialBytes} bytes, and the limit is ${valueBytesMax}`);
-  // It has a value twice, and that may have merged to more than the limit.
+  // `start` contains the document's value twice, and each may be a merge of siblings that is larger than the limit.
   if ((document?.start?.length ?? 0) > 4 * valueBytesMax) return tooLarge(document?.start as Uint8Array, valueBytesMax);
   const most = (value?.length ?? 0) + limits.changesBytesBeyondValue;
   if (changes === undefined || changes.length <= most) return undefined;
@@ -238,7 +252,12 @@ function mayFollowMerge(command: PutCommand, { length }: Uint8Array): boolean {
     : command.document.action !== "patch";
 }
 
-/** A lower limit is meant for clients' values: the records for undo and the history must still fit. So must a table's item, whose JSON can be several times its 400 KB. */
+/**
+ * Whether a value is too large for its key. A `valueBytesMax` that the operator has lowered is meant for clients'
+ * values, so it has two exceptions. The system bucket keeps the default limit, so that the records for undo and the
+ * history still fit. And a table's item may reach `valueBytesCeiling`, because its JSON can be several times DynamoDB's
+ * 400 KB.
+ */
 export function isTooLarge(id: Uint8Array, value: Uint8Array | undefined, valueBytesMax: number): boolean {
   if (value === undefined || value.length <= valueBytesMax) return false;
   if (isOfSystem(id)) return value.length > limits.valueBytesMax;

@@ -19,20 +19,20 @@ import type { RepairWaits } from "../rpc/repair-waits.js";
 import type { Notes } from "../tombstones/notes.js";
 import type { ReadRepair } from "./read-repair.js";
 
-/** One call to an owner, which may have a newer assignment of the partition. */
+/** The dependencies of one call to an owner (owner-call.ts). */
 export interface CallParts extends Pick<Environment, "clock"> {
   readonly peers: Pick<Peers, "ask" | "abandon">;
   readonly placements: Pick<Placements, "of">;
   readonly fence: Pick<Fence, "reconcile">;
 }
 
-/** The choice of fallbacks. */
+/** The dependencies of the choice of fallbacks (fallbacks.ts). */
 export interface FallbackParts extends Pick<Environment, "self" | "settings"> {
   readonly membership: Pick<Membership, "status">;
   readonly placements: Pick<Placements, "fallbacks">;
 }
 
-/** A read from a quorum, and its repairs. */
+/** The dependencies of a quorum read and its read repair (get-driver.ts). */
 export interface ReadParts extends Pick<Environment, "self" | "identity" | "settings" | "clock"> {
   readonly calling: CallParts;
   readonly deadlines: Deadlines;
@@ -49,7 +49,7 @@ export interface ReadParts extends Pick<Environment, "self" | "identity" | "sett
   readonly repairWaits: RepairWaits;
 }
 
-/** Bringing a new state to W disks. */
+/** The dependencies of the driver that brings a new state to W disks (put-driver.ts). */
 export interface PutParts extends Pick<Environment, "self" | "identity" | "settings" | "clock"> {
   readonly calling: CallParts;
   readonly deadlines: Deadlines;
@@ -64,7 +64,7 @@ export interface PutParts extends Pick<Environment, "self" | "identity" | "setti
   readonly hints: Hints;
 }
 
-/** Passing a request on to an owner. */
+/** The dependencies of forwarding a request to an owner (forwarding.ts). */
 export interface ForwardingParts extends Pick<Environment, "self" | "identity" | "clock" | "rng"> {
   readonly placements: Pick<Placements, "of">;
   readonly fence: Pick<Fence, "reconcile">;

@@ -1,14 +1,14 @@
 /**
- * Forwards a request to an owner of its key. If the owner does not answer, a read goes to the next owner. So does a
- * write with an operation id: the next owner searches for the earlier attempt, and if both create a version, these
- * merge into one. A write without an id goes to the next owner only if the first certainly did not start it. A request
- * is forwarded once: a member that receives a forwarded one and does not own the key refuses it, and sends its
- * assignment. With a newer one, this node tries the new owners. If no owner seems
- * alive, this node coordinates a sloppy request itself (Dynamo §4.6), and gives the write an operation id if the client
- * gave none.
+ * Forwards a request to an owner of its key. If that owner does not respond, a read goes to the next owner. So does a
+ * write with an operation id: the next owner searches for the earlier attempt, and if both create a version, the two
+ * count as one. A write without an id goes to the next owner only if the first certainly did not start it.
  *
- * Prompt owners are asked first. A read is hedged if its owner falls behind. A write never is, so it waits until its owner
- * has answered a recent ping (decision 99).
+ * A request is forwarded only once. A member that receives a forwarded request and does not own the key refuses it, and
+ * sends its assignment; if that is newer, this node tries the new owners. If no owner seems alive, this node
+ * coordinates a sloppy request itself (Dynamo §4.6), and gives the write an operation id if the client gave none.
+ *
+ * Owners that are not slow are asked first. A read is hedged: if its owner falls behind, the next one is asked as well.
+ * A write is never hedged, so it is sent only to an owner that has responded to a recent ping (decision 99).
  */
 import { CLIENT_GONE, fail, ok, type Failure, type Outcome } from "../../base/failure.js";
 import { contentTypeProblem } from "../../base/names.js";
@@ -26,7 +26,8 @@ import { isBlindDelete } from "../plans/command-check.js";
 import type { ForwardingParts } from "./collaborators.js";
 
 /**
- * A repeatable request goes to the next owner when the first has not answered within this share of the remaining time.
+ * A request that is safe to repeat goes to the next owner if the current one has not responded within this fraction of
+ * the remaining time.
  */
 const FIRST_TRY_SHARE = 1 / 3;
 /**
@@ -37,7 +38,10 @@ const OWNER_SHARE = 0.9;
 
 interface Passed<T extends Got | PutDone | FunctionReply> {
   readonly request: Request;
-  /** The message for the next owner. `again`: an owner that was asked earlier may have started the request. */
+  /**
+   * Builds the message for the next owner. `again` is true if an owner that was asked earlier may have started the
+   * request.
+   */
   readonly message: (again: boolean, owner: string) => Message;
   readonly reply: Reply<T>;
   readonly wanted: T["kind"];
@@ -45,30 +49,40 @@ interface Passed<T extends Got | PutDone | FunctionReply> {
   readonly isRepeatable: boolean;
   /** Coordinates the request on this node. */
   readonly here: (again: boolean, reply: Reply<T>) => void;
-  /** It may do so as a fallback, if no owner answers. */
+  /** Whether this node may coordinate the request itself, as a fallback, if no owner responds. */
   readonly asFallback: boolean;
-  /** Which of these owners to ask, and in which order. By default all, the prompt ones first and in random order, so that they coordinate equally often. */
+  /**
+   * Chooses which of these owners to ask, and in which order. By default all are asked: slow ones last, and the others
+   * in random order, so that they coordinate equally often.
+   */
   readonly rank?: (owners: readonly string[]) => readonly string[];
-  /** Whether it waits for a busy owner, and takes an overloaded one's refusal, because the next owner would make a sibling. */
+  /**
+   * Set for the requests of a document, which should all run at one owner. Such a request keeps waiting for a busy
+   * owner, and passes an `overloaded` refusal on to the client, because a write at the next owner would create a
+   * sibling.
+   */
   readonly staysWithBusy?: boolean;
 }
 
-/** When a request stops waiting for one owner alone. */
+/** How long a forwarded request waits for one owner before it also asks the next. */
 interface Patience {
   readonly patienceMs: number;
-  /** For how long the owner's answer is still taken. */
+  /** For how long this owner's response is still accepted, even after the next owner has been asked. */
   readonly leftMs: number;
-  /** Whether the next owner may be asked. */
+  /** Whether the next owner may be asked early, as soon as this one turns slow or silent. */
   readonly isWatched: boolean;
   readonly isWrite: boolean;
-  /** Whether the requests of the key must meet at this owner. */
+  /** Whether all requests of the key should run at this owner, as those of a document do. */
   readonly hasRole: boolean;
 }
 
 export class Forwarding {
   constructor(readonly node: ForwardingParts) {}
 
-  /** `here` coordinates the request on this node: if it turns out to be an owner, or `asFallback` if no owner answers. */
+  /**
+   * Forwards a read. `here` coordinates it on this node instead: if this node turns out to be an owner, or if no owner
+   * responds and `asFallback` allows it.
+   */
   get(
     request: Request,
     command: GetCommand,
@@ -90,7 +104,10 @@ export class Forwarding {
     });
   }
 
-  /** `here` gets the command with the operation id that the owners got, and the function that answers the client. */
+  /**
+   * Forwards a write, as {@link get} forwards a read. `here` gets the command with the operation id under which the
+   * owners were asked, so that it can recognize an attempt that one of them has begun.
+   */
   put(
     request: Request,
     command: PutCommand,
@@ -99,15 +116,17 @@ export class Forwarding {
     asFallback: boolean,
   ): void {
     if (command.hops > 0) return reply(notOwner(this.node.self));
-    // A blind delete that found nothing leaves its receipt only with the owners that answer. If a silent owner
-    // executed it late, it would delete what was written since. So it is never sent to a second owner.
+    // A delete without a context that finds nothing leaves its receipt only with the owners that respond. If a silent
+    // owner executed the same delete later, it would remove what was written since. So such a delete is never sent to a
+    // second owner.
     const isTraceless = isBlindDelete(command);
     const operation = command.operation ?? (asFallback && !isTraceless ? this.#name() : undefined);
     const named = (again: boolean): PutCommand =>
       operation === undefined
         ? command
         : { ...command, operation: again ? { ...operation, maybeRetry: true } : operation };
-    // An embedded node takes content types of any length, but an owner would close the connection over such a command.
+    // A program with an embedded node can pass a content type of any length. An owner would take that for a malformed
+    // message and close the connection, so such a write is not forwarded.
     const problem = contentTypeProblem(command.contentType);
     if (problem !== undefined) return asFallback ? here(named(false), reply) : reply(fail("bad-parameter", problem));
     this.pass({
@@ -122,7 +141,10 @@ export class Forwarding {
     });
   }
 
-  /** A member of release 0.4 knows no limits of grants, and would close the connection. */
+  /**
+   * Encodes a put for an owner. The size limit from a user's grant (`resultBytesMax`) needs the message `limited-put`,
+   * which a member of release 0.4 does not know and would close the connection over.
+   */
   #packed(put: PutCommand, owner: string): Message {
     const { resultBytesMax } = put;
     const isLimited = resultBytesMax !== undefined && put.operation?.alias === undefined;
@@ -131,14 +153,20 @@ export class Forwarding {
       : packAlias(put);
   }
 
-  /** Whether this node is the one to coordinate: any owner, but for a document the first that seems alive and is not slow. */
+  /**
+   * Whether this node coordinates the request itself, instead of forwarding it. Any owner does, except for a document:
+   * its requests go to the first owner that seems alive and is not slow.
+   */
   isHere(request: Request, command: GetCommand | PutCommand): boolean {
     if (!request.placement.all.includes(this.node.self)) return false;
     if (command.hops > 0 || !isOfDocument(command)) return true;
     return this.#inOrder(request, true, this.#routeOf(request, command).rank).length === 0;
   }
 
-  /** The requests of a document meet at one owner. An owner asks only those before itself. */
+  /**
+   * Routes all requests of a document to the same owner, so that its writes run one after another and create no
+   * siblings. A node that is an owner itself forwards only to the owners that come before it in the preference list.
+   */
   #routeOf(request: Request, command: GetCommand | PutCommand): Pick<Passed<Got>, "rank" | "staysWithBusy"> {
     if (!isOfDocument(command)) return {};
     const { self, slowMembers } = this.node;
@@ -196,7 +224,8 @@ export class Forwarding {
         { patienceMs, leftMs: isWrite ? leftMs : patienceMs, isWatched, isWrite, hasRole },
         (answer) => {
           if (answer.kind === wanted) return reply(ok(answer as T));
-          // This owner was given up, and its late answer is an error: the next owner has been asked already.
+          // This node has stopped waiting for the owner, and has asked the next one already. So the owner's late error
+          // is ignored.
           if (isPassed) return;
           isPassed = true;
           if (answer.kind === "fenced") return fenced(index, answer);
@@ -222,7 +251,8 @@ export class Forwarding {
       fence.reconcile(owner, partition, answer, (isLevel) => {
         if (answered) return;
         if (placements.of(partition).epoch === request.placement.epoch) {
-          // The owner was behind. It gets a second turn.
+          // The owner had an older assignment than this node. Now that it has the newer one, it is asked once more,
+          // after the others.
           if (isLevel && owners.indexOf(owner) === index) owners.push(owner);
           return attempt(index + 1);
         }
@@ -240,8 +270,8 @@ export class Forwarding {
   }
 
   /**
-   * Calls `done` with "lost" when the next owner should be asked, and a second time if the answer still comes within `leftMs`: an owner
-   * that has started a write may need all the remaining time.
+   * Sends the request to one owner. Calls `done` with "lost" when the next owner should be asked, and a second time if
+   * the response still comes within `leftMs`: an owner that has started a write may need all the remaining time.
    */
   #askOnce(
     request: Request,
@@ -276,21 +306,29 @@ export class Forwarding {
     });
   }
 
-  /** Calls `askNext` if a watched owner falls silent, or if a read should be hedged. */
+  /**
+   * Calls `askNext` if the owner falls silent, or if it is so slow that a read should be hedged (sent to the next owner
+   * as well). Returns the function that stops watching.
+   */
   #watch(owner: string, { isWatched, isWrite, hasRole }: Patience, askNext: () => void): (() => void) | undefined {
     if (!isWatched) return undefined;
     const { slowMembers } = this.node;
     const promptness = slowMembers.of(owner);
-    // The read of an update takes its turn at the owner that will write, so it follows only when that role moves.
+    // The read that begins a document's update queues at the owner that will do the write. So it moves to another owner
+    // only once this one is judged slow, when the writes move too.
     const { rank } = promptness;
     const isBehind = (): boolean => promptness.rank > rank && (promptness.isSlow || !hasRole);
-    // A request without a role has a time limit too, which serves if all owners are silent.
+    // A request that may run at any owner also has a time limit for each one (`patienceMs`), which moves it on if all
+    // owners are silent.
     const isGone = (): boolean =>
       hasRole ? promptness.isSilent || promptness.line.isDown() : promptness.isSilent && promptness.isLate;
     return promptness.until(() => isGone() || (!isWrite && isBehind() && slowMembers.judge.takeHedge()), askNext);
   }
 
-  /** The owners that seem alive. A strict request also gets the others, at the end; a sloppy one does not wait for them. */
+  /**
+   * The owners to ask, in order: those that seem alive. A strict request also tries the others, at the end. A sloppy
+   * one leaves them out, because this node can coordinate it as a fallback.
+   */
   #inOrder(
     { placement }: Request,
     isSloppy: boolean,

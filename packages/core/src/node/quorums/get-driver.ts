@@ -1,8 +1,8 @@
 /**
  * Runs one GET on the general path (Dynamo §4.5, §4.6). Asks one owner for the whole state and the others for digests,
- * answers the client when R have replied, and then sends the merged state to owners whose copy was older (read repair).
- * A sloppy read also asks fallbacks if fewer than R owners seem alive or answer. quorum/get-accumulator.ts counts the
- * replies.
+ * responds to the client when R have replied, and then sends the merged state to owners whose copy was older (read
+ * repair). A sloppy read also asks fallbacks if fewer than R owners seem alive or reply. quorum/get-accumulator.ts
+ * counts the replies.
  */
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
 import type { KeyId } from "../../base/key-id.js";
@@ -29,8 +29,8 @@ export interface ReadOrder {
   /** Whether replies of fallbacks count. */
   readonly sloppy: boolean;
   /**
-   * Whether "no value" may be the result although only fallbacks answered. Only for a write that searches for its first
-   * attempt, which continues in any case.
+   * Whether the read may report that the key does not exist although only fallbacks have replied, and an owner may have
+   * it. Only a retried write sets this when it searches for its first attempt, because that write goes on in any case.
    */
   readonly isUnprovenFine?: boolean;
 }
@@ -68,11 +68,11 @@ export function repairOwners(node: ReadParts, key: KeyId): void {
 export class GetDriver {
   readonly #accumulator: GetAccumulator<Copy>;
   readonly #fallbacks: Fallbacks;
-  /** Calls without a reply. */
+  /** The calls to other members that have no reply yet. */
   readonly #calls = new Set<OwnerCall>();
   /**
-   * Read repair may send this state to other members later. Until then it counts as in flight, which delays the removal
-   * of tombstones.
+   * Registers the read as in flight until it finishes. Read repair may still send the state that it has read to other
+   * members, so no tombstone is removed meanwhile that this state could predate.
    */
   readonly #epoch: InFlightEpoch;
   /** Members that were asked for their whole state after their digest differed. */
@@ -105,7 +105,8 @@ export class GetDriver {
     this.#fallbacks = new Fallbacks(node, key.partition, order.sloppy);
     this.#epoch = node.epochs.enter();
     order.request.enter();
-    // A client may leave as soon as it has its answer. Read repair goes on then.
+    // The read stops if its client disconnects before the response. After the response, read repair goes on without the
+    // client.
     this.#unwatch = order.request.hangup?.watch(() => {
       if (!this.#answered) this.#expire();
     });
@@ -114,8 +115,8 @@ export class GetDriver {
   }
 
   /**
-   * If this node is an owner, it reads its own state and asks the others for digests. If it is not, it takes part as a
-   * fallback, unless the read is strict.
+   * Begins the read. If this node is an owner, it reads its own state and then asks the other owners for digests. If it
+   * is not, its own copy counts as that of a fallback, unless the read is strict.
    */
   start(): void {
     if (!this.#isOwner() && !this.#fallbacks.isAllowed) return this.#startWith(undefined);
@@ -166,7 +167,7 @@ export class GetDriver {
     return this.plan.owners.includes(this.node.self);
   }
 
-  /** Asks further fallbacks while fewer than R members have answered or may still answer. */
+  /** Asks further fallbacks while fewer than R members have replied or are still expected to. */
   #fillUp(): void {
     while (!this.#answered && this.#accumulator.needsFallback) {
       const fallback = this.#fallbacks.next();
@@ -176,7 +177,7 @@ export class GetDriver {
     }
   }
 
-  /** Treats members that do not answer for a while as down, long before the deadline, and asks fallbacks instead. */
+  /** Treats members that do not reply for a while as down, long before the deadline, and asks fallbacks instead. */
   #waitForSilence(): void {
     if (!this.#fallbacks.isAllowed || this.#answered) return;
     const now = this.node.clock.monotonicMs();
@@ -211,7 +212,8 @@ export class GetDriver {
     let isSync = true;
     const { request } = this.order;
     const { id } = request.key;
-    // A fallback owns nothing, so it does not check the epoch of the assignment.
+    // A fallback gets a `peek`, which has no epoch: it does not own the key, so it has no assignment to compare one
+    // with.
     const message = (by: ByAssignment): Message => (kind === "peek" ? { kind, id } : { kind, id, ...by });
     const asked = kind === "digest" ? "digest" : "state";
     const call = new OwnerCall(this.node.calling, request, owner, asked, message, (reply) => {
@@ -226,8 +228,8 @@ export class GetDriver {
   }
 
   /**
-   * A replica had a newer assignment, which this node has now stored. The replies of the earlier owners may lack later
-   * writes.
+   * A replica has rejected the read's epoch. If this node has a newer assignment now, the read starts again with the
+   * new owners, because the former ones may lack later writes. Otherwise that replica counts as unreachable.
    */
   #moved(owner: string): void {
     if (this.#finished) return;
@@ -268,8 +270,8 @@ export class GetDriver {
   }
 
   /**
-   * Runs after each reply: fetches states whose digest differs, answers the client when R have replied, and starts read
-   * repair when all have.
+   * Runs after each reply: fetches states whose digest differs, responds to the client when R members have replied, and
+   * starts read repair when all have.
    */
   #proceed(): void {
     if (this.#finished) return;
@@ -285,7 +287,8 @@ export class GetDriver {
 
   #answerWhenDecided(): void {
     const { progress, needed, received, fallbacks, isUnproven } = this.#accumulator;
-    // A write must not spend its time on waiting for silent owners.
+    // A write that reads first must not use up its time on owners that are silent. If only those are left, it goes on
+    // with the fallbacks' replies.
     const isGoodEnough = this.order.isUnprovenFine === true && isUnproven && this.#accumulator.expected === 0;
     if (progress === "waiting" && !isGoodEnough) return;
     if (progress === "impossible" && this.#calls.size > 0 && !isGoodEnough)
@@ -293,11 +296,13 @@ export class GetDriver {
     this.#answered = true;
     const { request } = this.order;
     request.answeredAtMs = this.node.clock.monotonicMs();
-    // Whether a write is slow is not known yet when it has only read.
+    // Which replies have counted is noted only if the request's trace will be used. For a read that is part of a write,
+    // it is always noted, because the write may still turn out slow and be logged.
     const isPart = request.operation !== "get";
     if (isPart || request.isTold(request.answeredAtMs)) request.count(this.#accumulator.counted);
     this.#patience?.cancel();
-    // An owner may not have heard yet that the bucket was deleted.
+    // An owner that has not heard of the bucket's deletion yet may have sent versions from before it. Those are left
+    // out.
     const merged = this.node.deleted.copyLeft(request.key, this.#accumulator.merged);
     this.#waitForTheRest(merged?.body.length ?? 0);
     if (progress === "answer" || isGoodEnough) return this.done(ok({ merged, needed, received, fallbacks }));
@@ -316,8 +321,8 @@ export class GetDriver {
   }
 
   /**
-   * The client has its answer. Further replies are only needed for read repair, so the node waits briefly for them, and
-   * with limited memory.
+   * The client has its response. Further replies are only needed for read repair, so the node waits briefly for them,
+   * and not at all if the reads that wait hold too much memory already.
    */
   #waitForTheRest(stateBytes: number): void {
     const { settings, repairWaits } = this.node;

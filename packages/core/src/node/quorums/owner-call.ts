@@ -1,7 +1,7 @@
 /**
- * Sends one request to a replica, with the epoch of the assignment by which it was chosen. A replica with another epoch
- * answers `fenced`, and the one with the older assignment takes the newer one: this node goes on with the new owners, or
- * the replica is asked again. So no client request fails because a partition changes owners.
+ * Sends one request to a replica, with the epoch of the assignment by which that replica was chosen. A replica with
+ * another epoch responds `fenced`, and the side with the older assignment adopts the newer one. Then this node goes on
+ * with the new owners, or asks the replica again. So no client request fails because a partition changes owners.
  */
 import type { Message, MessageOf } from "../../wire/messages.js";
 import type { ByAssignment } from "../../wire/ring-messages.js";
@@ -10,12 +10,18 @@ import type { CallRecord, Request } from "../api/request.js";
 import type { CallParts } from "./collaborators.js";
 import type { NoReply } from "../rpc/calls.js";
 
-/** The replica has refused, and this node has a newer assignment than that of the call. The owners may have changed. */
+/**
+ * The replica has rejected the call's epoch, and this node now has a newer assignment than the call had. The owners may
+ * have changed.
+ */
 export interface Moved {
   readonly kind: "moved";
 }
 
-/** A replica that has refused this many times, although it has the assignment by then, is treated as unreachable. */
+/**
+ * How often a call is repeated after this node has sent the replica its newer assignment. A replica that still rejects
+ * the epoch is treated as unreachable.
+ */
 const LESSONS_MAX = 2;
 
 export class OwnerCall implements CallRecord {
@@ -52,7 +58,7 @@ export class OwnerCall implements CallRecord {
     this.#end({ kind: "unsent" });
   }
 
-  /** `done` will not be called any more. */
+  /** Abandons the call. `done` will not be called any more. */
   cancel(): void {
     if (this.#ended) return;
     this.#ended = true;

@@ -1,5 +1,5 @@
 /**
- * Which members a request asks and how many of them must answer: the owners of its partition, with `r` or `w` turned
+ * Which members a request asks and how many of them must reply: the owners of its partition, with `r` or `w` turned
  * into numbers (Dynamo §4.5).
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
@@ -19,7 +19,7 @@ export interface WriteQuorum {
   readonly sets: readonly WriteSet[];
 }
 
-/** `replicas`: the cluster's N. */
+/** The owners that a read asks, and how many of them must reply. `replicas` is the cluster's N. */
 export function readQuorum(placement: Placement, r: QuorumArg, replicas: number): Outcome<ReadQuorum> {
   const { epoch, reads, readsRemoved } = placement;
   if (r === "quorum") return ok({ epoch, needed: readMajority(reads.length, readsRemoved), owners: reads });
@@ -27,7 +27,10 @@ export function readQuorum(placement: Placement, r: QuorumArg, replicas: number)
   return needed.ok ? ok({ epoch, needed: needed.value, owners: reads }) : needed;
 }
 
-/** The result for the usual `w`, so that the writes of a partition share it. A placement belongs to one cluster, and never changes. */
+/**
+ * Caches the quorum for the default `w`, a majority, so that the writes of a partition need not compute it again. A
+ * placement is immutable and belongs to one cluster, so an entry never goes out of date.
+ */
 const majorities = new WeakMap<Placement, Outcome<WriteQuorum>>();
 
 /** While a partition changes owners there are two sets of them, and the write needs W members in each. */

@@ -26,8 +26,8 @@ export class ReadRepair {
   }
 
   /**
-   * `complete`: the state contains the copies of all owners. So if the member's record was damaged, it lacks nothing
-   * any more.
+   * Sends the state to the member `name`, or merges it into this node's own record. `complete` says that the state
+   * contains the copies of all owners: a member whose record was damaged can then trust the record again.
    */
   repair(name: string, key: KeyId, body: Uint8Array, complete: boolean): void {
     const { self, peers, placements, replica, states } = this.#options;

@@ -1,6 +1,6 @@
 /**
  * Many puts of new keys in one message (`putMany`, imports). Each is an ordinary write with its own dot, operation id
- * and quorum (I141); they share the client's message, the answer, and the messages to the other owners.
+ * and quorum (I141). They only share the client's message, the response, and the messages to the other owners.
  */
 import { Writer } from "../../base/bytes.js";
 import { ok } from "../../base/failure.js";
@@ -13,21 +13,22 @@ import { Request } from "../api/request.js";
 import type { BatchParts } from "./collaborators.js";
 import { commandProblem } from "../plans/command-check.js";
 
-/** The entrance of single writes. */
+/** The coordinator's method for a single write, which each entry of a batch goes through. */
 export type Put = (request: Request, command: PutCommand, reply: Reply<PutDone>) => void;
 
 const NO_CONTEXT = new Uint8Array();
 const ignore = (): void => {};
 
 /**
- * So many writes of an import's batch run at once. Each keeps its objects until its flush, and with thousands of them
- * the garbage collector would copy all. A client that wants receipts has a caller waiting for each, so its writes all begin at once.
+ * How many writes of an import's batch run at once. Each keeps its objects alive until its fsync, and with thousands of
+ * them the garbage collector would spend its time copying these. The limit does not apply if the client asks for each
+ * write's context (`withReceipts`), because a caller then waits for each write.
  */
 const IMPORTED_AT_ONCE = 128;
 
 /**
- * Answers when each write has ended, within half of `leftMs`: the client needs the other half to repeat, in puts of
- * their own, those that are not `stored`.
+ * Runs a batch, and responds when all its writes have ended. They get half of `leftMs`: the client needs the other half
+ * to send those that were not `stored` again, as single puts.
  */
 export function putBatch(
   node: BatchParts,
@@ -45,14 +46,17 @@ export function putBatch(
   const atOnce = withReceipts ? Infinity : IMPORTED_AT_ONCE;
   let next = 0;
   let open = 0;
-  /** A write may end before the call that begins it returns. */
+  /**
+   * True while `goOn` starts writes. A write may end synchronously, and must then not call `goOn` again from inside it.
+   */
   let isBeginning = false;
 
   const begin = (at: number, nowMs: number): void => {
     const command = commandOf(primitives, batch, entries[at] as PutEntry, idAt(at));
     if (commandProblem(primitives, command) !== undefined) return;
     const key = placements.keyOf(command.id);
-    // An entry has no context. If the key exists, only its client knows what the value shall replace.
+    // An entry has no context, so it may only create a key. If the key may exist, or this node does not own it, the
+    // result stays `alone`: the client then sends a single put, with the context that it knows.
     if (!placements.isOwner(key.partition) || replica.glance(key) !== "absent") return;
     const request = new Request(
       key,
@@ -85,7 +89,10 @@ export function putBatch(
   goOn();
 }
 
-/** The put that the client would send for this value alone. */
+/**
+ * Builds the command that the client would send if it put this entry on its own. A retry as a single put is therefore
+ * recognized as the same write.
+ */
 function commandOf(
   primitives: Primitives,
   { contentType, writer }: ClientPuts,
@@ -103,7 +110,8 @@ function commandOf(
     context: NO_CONTEXT,
     replacesOwn: false,
     w: undefined,
-    // The answer cannot say that a fallback counted. The client's own put may use one.
+    // A batch's response has no field to report that a fallback has counted. If the owners do not suffice, the client
+    // repeats the write as a single put, which may be sloppy.
     sloppy: false,
     ifAbsent: false,
     operation: operationTagOf(primitives, operationId, content, 1),
@@ -113,7 +121,10 @@ function commandOf(
   };
 }
 
-/** The ids of all keys, `bucket/key`, in one array of bytes. */
+/**
+ * Encodes the ids of all keys, `bucket/key`, into one array of bytes. Returns a function that gives the id of the entry
+ * at an index.
+ */
 function idsOf({ text }: Primitives, { bucket, entries }: ClientPuts): (at: number) => Uint8Array {
   const writer = new Writer(text, 32 * entries.length);
   const prefix = new Uint8Array(bucket.length * 3 + 1);

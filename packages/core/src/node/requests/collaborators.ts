@@ -22,20 +22,23 @@ import type { Deadlines } from "../rpc/deadlines.js";
 import type { FunctionParts, PermitParts } from "../updates/collaborators.js";
 import type { WriteParts } from "../writes/collaborators.js";
 
-/** Many puts in one message. */
+/** The dependencies of a batch of puts (batch.ts). */
 export interface BatchParts extends Pick<Environment, "clock" | "primitives"> {
   readonly placements: Pick<Placements, "keyOf" | "of" | "isOwner">;
   readonly replica: Pick<Replica, "glance">;
 }
 
-/** Reads and writes in consistent buckets. */
+/** The dependencies of reads and writes in strongly consistent buckets (register-requests.ts). */
 export interface RegisterParts extends Pick<Environment, "settings" | "clock" | "primitives" | "rng"> {
   readonly membership: Pick<Membership, "clockDoubt">;
   readonly states: Pick<States, "encode">;
   readonly registers: Registers;
 }
 
-/** Choosing the way of a request. */
+/**
+ * The dependencies of the coordinator, which include those of every path that it may choose for a request
+ * (coordinator.ts).
+ */
 export interface CoordinatorParts
   extends BatchParts, WriteCheckParts, Pick<Environment, "self" | "identity" | "settings" | "clock"> {
   readonly reading: ReadParts;
@@ -49,7 +52,10 @@ export interface CoordinatorParts
   readonly deadlines: Deadlines;
   readonly buckets: Pick<Buckets, "modeOf" | "configOf" | "isStray" | "mergingOf" | "nameOf" | "recentDeletionOf">;
   readonly knownBuckets: Pick<KnownBuckets, "has">;
-  /** Hears a majority of the members. */
+  /**
+   * Exchanges metadata with a majority of the members, so that this node knows every change of a bucket that was
+   * acknowledged before.
+   */
   readonly confirm: (timeoutMs: number, reply: Reply<true>) => void;
   readonly siteNames: Pick<SiteNames, "addedTo">;
   readonly releases: Pick<Releases, "addedTo">;
@@ -57,12 +63,12 @@ export interface CoordinatorParts
   readonly states: States;
 }
 
-/** Traces, and the log of slow requests. */
+/** The dependencies of traces and of the log of slow requests (request-log.ts). */
 export interface LogParts extends Pick<Environment, "self" | "clock" | "log" | "primitives"> {
   readonly deadlines: Deadlines;
 }
 
-/** The responses to other coordinators. */
+/** The dependencies of the service that responds to other coordinators (replica-service.ts). */
 export interface ServiceParts extends ConflictParts, Pick<Environment, "settings"> {
   readonly fence: Pick<Fence, "serves" | "admits" | "refusal">;
   readonly journalCopies: JournalCopies;

@@ -1,7 +1,7 @@
 /**
- * Executes a client's GET, PUT, PATCH or DELETE with the key's owners (Dynamo §4.5). Any node accepts any request. If it does
- * not own the key, it forwards the request once, to an owner. If no owner answers, it coordinates a sloppy request
- * itself, as a fallback (§4.6).
+ * Executes a client's GET, PUT, PATCH or DELETE with the key's owners (Dynamo §4.5). Any node accepts any request. If
+ * it does not own the key, it forwards the request once, to an owner. If no owner responds, it coordinates a sloppy
+ * request itself, as a fallback (§4.6).
  */
 import { unreachable } from "../../base/assert.js";
 import { CLIENT_GONE, fail, ok, type Outcome } from "../../base/failure.js";
@@ -84,7 +84,7 @@ export class Coordinator {
     return this.node.running.mergedUpdates.count;
   }
 
-  /** The memory of idempotency keys. */
+  /** The estimated size, in bytes, of the idempotency keys that this node remembers. */
   get retryBytes(): number {
     return this.#memory.size * USE_BYTES;
   }
@@ -113,7 +113,10 @@ export class Coordinator {
     this.#forwarding.get(request, command, done, read, this.#mayCoordinateAsFallback(request, command));
   }
 
-  /** See `Functions.readVersions`. */
+  /**
+   * Reads all versions of an eventually consistent key: from a quorum if one responds, and otherwise from a single
+   * replica. It implements `Functions.readVersions`.
+   */
   readVersions(request: Request, done: Reply<VersionsRead>): void {
     const read = (part: Request, r: GetCommand["r"], reply: Reply<Got>): void =>
       this.get(part, { kind: "get", id: request.key.id, r, sloppy: true, local: false, hops: 0 }, reply);
@@ -142,7 +145,10 @@ export class Coordinator {
     if (!isFast) readKey(this.node.reading, order, done);
   }
 
-  /** Whether this node may coordinate a request if no other owner answers. A patch needs an owner's copy. */
+  /**
+   * Whether this node may coordinate a request if no other owner responds. An owner always may. Another node may only
+   * for a sloppy request that was not forwarded, and never for a patch, which needs an owner's copy of the value.
+   */
   #mayCoordinateAsFallback({ placement }: Request, command: GetCommand | PutCommand): boolean {
     if (placement.all.includes(this.node.self)) return true;
     if (command.kind === "put" && command.patch !== undefined) return false;
@@ -156,7 +162,10 @@ export class Coordinator {
     );
   }
 
-  /** Whether a conditional write may be meant for a consistent bucket whose creation this node has missed (I1146). */
+  /**
+   * Whether a put with If-None-Match may be meant for a strongly consistent bucket whose creation this node has missed.
+   * The node must then catch up first, or two such puts could both succeed (I1146).
+   */
   #mayBeConsistent({ via }: Request, { id, ifAbsent }: PutCommand): boolean {
     const { knownBuckets, buckets } = this.node;
     return ifAbsent && via !== "node" && !isRegister(id) && !knownBuckets.has(buckets.nameOf(id));
@@ -179,7 +188,8 @@ export class Coordinator {
       return done(fail("bad-context", detail));
     }
     if (this.#forwarding.isHere(request, command)) return this.#write(request, plan, context, done);
-    // A write that was forwarded in vain has got an operation id meanwhile, and may be a retry now.
+    // If no owner has taken the write, this node coordinates it after all. It plans the write anew, because forwarding
+    // has given it an operation id, and may have marked it as a retry.
     const write = (named: PutCommand, answer: Reply<PutDone>): void => {
       const now = this.#plan(named);
       if (!now.ok) answer(now);
@@ -189,7 +199,10 @@ export class Coordinator {
     this.#forwarding.put(request, command, done, write, this.#mayCoordinateAsFallback(request, command));
   }
 
-  /** Coordinates the write of an available key. */
+  /**
+   * Coordinates the write of an eventually consistent key. A put or a delete goes on in writes/put.ts, and a patch or a
+   * document's write in updates/.
+   */
   #write(
     request: Request,
     plan: Exclude<WritePlan, RegisterPlan>,
@@ -222,7 +235,10 @@ export class Coordinator {
     putBatch(this.node, (request, command, done) => this.put(request, command, done), batch, leftMs, reply);
   }
 
-  /** See `NodeApi.getExpired`. */
+  /**
+   * Reads a key from a quorum, and returns its values that have expired but are still stored. It implements
+   * `NodeApi.getExpired`.
+   */
   getExpired(request: Request, done: Reply<readonly Sibling[]>): void {
     const { states, clock, buckets } = this.node;
     this.#read({ request, r: buckets.configOf(request.key.id).r, sloppy: true }, (outcome) => {
@@ -234,18 +250,24 @@ export class Coordinator {
     });
   }
 
-  /** Reads the state of a key with siblings from its owners, also if this node is no owner. */
+  /** Reads a key's merged state from its owners. The read is never forwarded, even if this node is not an owner. */
   readState(order: ReadOrder, done: ReadDone): void {
     this.#read(order, done);
   }
 
-  /** A state as a read answers it. Values that expire up to `expiredAtMs` count as expired. */
+  /**
+   * Builds a read's response from a state that the caller has already. Values that expire up to `expiredAtMs` count as
+   * expired, even if this node's clock has not reached that time.
+   */
   show(key: KeyId, held: Copy | undefined, counted: Counted, expiredAtMs: number): Got {
     const nowMs = Math.max(this.node.clock.wallMs(), expiredAtMs);
     return this.#got(key, held, counted, { wallMs: () => nowMs });
   }
 
-  /** What a read answers if `needed` owners have this state. A register must be chosen, and have no intent. */
+  /**
+   * Builds the response that a read would give if `needed` owners had this state. For a register, the caller must know
+   * that a majority has accepted the state, and that it has no pending write of a transaction.
+   */
   gotOf(key: KeyId, held: Copy, needed: number): Got {
     if (isRegister(key.id)) return this.#registers.got(needed, decodeRegister(this.node.primitives.text, held.body));
     return this.#got(key, held, { needed, received: needed, fallbacks: 0 });
@@ -311,14 +333,18 @@ export class Coordinator {
   }
 
   /**
-   * Remembers the write's idempotency key, and refuses one that was used for another write. If the write fails before
-   * it started, the key may be used again. A client that counts its attempts creates a new id for each write, so the id
-   * of a first attempt need not be remembered.
+   * Remembers the write's idempotency key, and returns the function that sends its response. If the key was used for
+   * another write, it responds with a refusal and returns undefined. If the write fails without effect, the key may be
+   * used again.
+   *
+   * Only writes that may be retries are remembered. A client that marks a write as a first attempt has just created its
+   * id, so no other write can have it.
    */
   #remembering(command: PutCommand, reply: Reply<PutDone>): Reply<PutDone> | undefined {
     const { operation } = command;
     if (operation?.maybeRetry !== true || command.hops > 0) return reply;
-    // An idempotency key belongs to one life of a bucket (I1145).
+    // After a bucket's deletion, its idempotency keys may be used again. So the time of the last deletion is part of
+    // what is remembered (I1145).
     const id = `${operation.id.join(".")} ${this.node.buckets.recentDeletionOf(command.id)}`;
     const { check, alias } = operation;
     const nowMs = this.node.clock.monotonicMs();

@@ -1,10 +1,10 @@
 /**
  * Limits how many client requests a node works on at once (admission control, Dynamo §6.5). Reads and writes above the
- * limit wait their turn, but only shortly: a client that is refused pauses for longer than that, so refusing at once would
- * make some requests slow that the node could have answered soon. All other requests are refused at once.
+ * limit wait in a queue, but only briefly. Refusing them at once would be slower for some, because a refused client
+ * backs off for longer than the wait would take. All other requests are refused at once.
  *
- * The limit rises while the node has time for more, and falls while it has more work than time. Otherwise requests would
- * wait for each other until their clients give up, and the work for them would be lost. A node notices that by its own
+ * The limit rises while the node has spare CPU time, and falls while it is overloaded. Otherwise requests would delay
+ * each other until their clients give up, and the work for them would be wasted. A node notices overload by its own
  * timers, which then fire late.
  */
 import { assert } from "../../base/assert.js";
@@ -15,15 +15,17 @@ import type { Reply } from "../api/api.js";
 
 const RETRY_AFTER_MS = 1_000;
 const CHECK_MS = 50;
-/** Timers that are later than this mean that the node has more work than time. */
+/** A timer that fires later than this shows that the event loop is overloaded. */
 const LATE_MS = 50;
-/** One late timer may be a pause of the process. So many in a row are none. */
+/**
+ * The limit falls only after this many late timers in a row. A single late timer may just be a pause of the process.
+ */
 const LATE_CHECKS = 3;
-/** By how many requests the limit rises at each check if there were more although timers were on time. */
+/** By how many requests the limit rises at a check, if requests have exceeded it although the timers were on time. */
 const RISE = 16;
 const FALL = 0.7;
 
-/** A read or write that this node has not begun. */
+/** A read or write that waits in the queue. */
 interface Waiting {
   readonly sinceMs: number;
   readonly begin: () => void;
@@ -35,13 +37,13 @@ export class InFlight {
   #limit: number;
   /** Whether there was a request above the limit since the last check. */
   #isShort = false;
-  /** In the order of their arrival. */
+  /** The queue of reads and writes above the limit, in the order of their arrival. */
   readonly #waiting = new Set<Waiting>();
   #isAdmitting = false;
   #lateChecks = 0;
   #isChecking = false;
 
-  /** `max`: how many requests may be here at once, with those that wait. */
+  /** `max` is the upper bound for the requests that are running or waiting, taken together. */
   constructor(
     readonly max: number,
     readonly clock: Clock,
@@ -59,8 +61,8 @@ export class InFlight {
   }
 
   /**
-   * Counts the request as in flight and returns the function that answers it, which ends the count. Above the limit it
-   * answers "overloaded" and returns undefined.
+   * Counts a request as in flight, and returns the function that sends its response and ends the count. Above the
+   * limit, it responds "overloaded" and returns undefined.
    */
   enter<T>(reply: Reply<T>): Reply<T> | undefined {
     if (this.#count >= this.#limit) {
@@ -81,8 +83,8 @@ export class InFlight {
   }
 
   /**
-   * Calls `begin` with the function that answers the request, now or when it is its turn. If that takes too long, or too
-   * many others wait, answers "overloaded".
+   * Like {@link enter}, but a request above the limit waits in the queue. `begin` is called when it may start, with the
+   * function that sends its response. If the wait takes too long, or the queue is full, the response is "overloaded".
    */
   enterInTurn<T>(reply: Reply<T>, begin: (answer: Reply<T>) => void): void {
     const isFree = this.#count < this.#limit && this.#waiting.size === 0;
@@ -100,9 +102,9 @@ export class InFlight {
     if (answer !== undefined) begin(answer);
   }
 
-  /** Begins with those that have waited for the longest time. */
+  /** Starts waiting requests, the oldest first, until the limit is reached again. */
   #admit(): void {
-    // A request that is answered at once would call this again.
+    // A request that ends synchronously would call this method again, and a long queue would overflow the stack.
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {

@@ -1,6 +1,7 @@
 /**
  * The first step of every request, from HTTP, the peer protocol or an embedding program. Refuses requests while this
- * node can't serve them, limits how many run at once (in-flight.ts), and delays them until the node knows the time.
+ * node can't serve them, limits how many run at once (in-flight.ts), and delays them after a start or a pause until the
+ * node has caught up with the other members.
  */
 import { fail, type Failure, type Outcome, ok, WAYS_OUT } from "../../base/failure.js";
 import { limits } from "../../base/limits.js";
@@ -40,7 +41,10 @@ export interface IntakeOptions {
   readonly hasLeft: () => boolean;
 }
 
-/** What a read of many values may take before their size is known: the first reads of a page, with the largest values. */
+/**
+ * The memory that is set aside for each running read of many values, whose real size is not known yet. It assumes that
+ * the first reads of a page return values of the largest size.
+ */
 const VALUES_READ_BYTES = 24 * 1024 * 1024;
 const TOO_MANY_BYTES = fail(
   "overloaded",
@@ -51,12 +55,15 @@ const TOO_MANY_BYTES = fail(
 
 export class Intake {
   observer: RequestObserver | undefined;
-  /** Hears a majority of the members. The node sets this when it is composed. */
+  /**
+   * Exchanges metadata with a majority of the members, so that this node knows every change that was acknowledged
+   * before. The node sets this function when it is composed.
+   */
   confirm = (_timeoutMs: number, reply: Reply<true>): void => reply(ok(true));
   readonly #options: IntakeOptions;
   readonly #inFlight: InFlight;
   readonly #onOver: (request: Request) => void;
-  /** The values of the writes from the peer port that are not answered. */
+  /** The total size of the values in running writes that have arrived in frames, from clients or other members. */
   #writeBytes = 0;
   readonly #lists: PageTurns;
   readonly #valueReads: PageTurns;
@@ -76,7 +83,7 @@ export class Intake {
     return this.#writeBytes;
   }
 
-  /** Requests that have not been answered yet. */
+  /** The number of requests that have been admitted, and have no response yet. */
   get count(): number {
     return this.#inFlight.count;
   }
@@ -96,8 +103,8 @@ export class Intake {
   }
 
   /**
-   * Starts a read or a write unless it is refused. `begin` gets the function that answers it. `bytesOf` gives the size of
-   * a read's result.
+   * Starts a read or a write, unless it is refused. `begin` gets the function that sends the response. `bytesOf` gives
+   * the size of a read's result, so that a large one can be refused while memory is short.
    */
   take<T extends object>(
     request: Request,
@@ -113,7 +120,11 @@ export class Intake {
     });
   }
 
-  /** Like {@link take}, for a write of so many bytes. Those of HTTP count towards its own budget, and those of an embedding program are its own memory. */
+  /**
+   * Like {@link take}, for a write whose value has `bytes` bytes. Only writes that arrive in frames count toward the
+   * memory limit for running writes: the HTTP server has a budget of its own, and an embedding program manages its own
+   * memory.
+   */
   takeWrite<T extends object>(
     request: Request,
     bytes: number,
@@ -126,7 +137,10 @@ export class Intake {
     else this.#answering(request, reply)(refusal);
   }
 
-  /** The same for many writes in one message. */
+  /**
+   * Admits a batch of writes as one request, and counts all its keys and values toward the memory limit for running
+   * writes.
+   */
   takeBatch<T>(
     { entries }: ClientPuts,
     timeoutMs: number,
@@ -137,7 +151,7 @@ export class Intake {
     this.takeWrites(bytes, timeoutMs, reply, begin);
   }
 
-  /** The same for a transaction. */
+  /** Admits a transaction: as a write if any of its operations writes, and otherwise as a read of many values. */
   takeTransaction(
     { operations }: Transact,
     options: RequestOptions,
@@ -149,7 +163,10 @@ export class Intake {
     else this.takeValues(options, reply, begin, ({ results }) => valueBytesOf(results));
   }
 
-  /** Like {@link takeTimed}, for writes of which this node holds so many bytes. */
+  /**
+   * Like {@link takeTimed}, for a request that writes. Its `bytes` count toward the memory limit for running writes
+   * until it ends.
+   */
   takeWrites<T>(
     bytes: number,
     timeoutMs: number,
@@ -163,26 +180,30 @@ export class Intake {
 
   #writeRefusal(bytes: number): Outcome<never> | undefined {
     if (this.#options.storage.isBacklogged) return DISK_BACKLOGGED;
-    // A write that is larger than the limit runs alone.
+    // A write that is larger than the whole limit is admitted while no other write runs. Otherwise it could never run.
     const fits = this.#writeBytes === 0 || this.#writeBytes + bytes <= this.#options.settings.peerWritesBytesMax;
     if (!fits) return TOO_MANY_BYTES;
     return this.#options.settings.memoryGauge?.admits(bytes) === false ? MEMORY_SHORT : undefined;
   }
 
   /**
-   * Turns the large result of a client's read into a refusal while memory is short (I1571). Its size is not known
-   * earlier, and most of its cost comes later: it is converted, and kept until the client has read it.
+   * Replaces the large result of a client's read by a refusal while memory is short (I1571). The size is not known
+   * before the read. Refusing afterwards still helps, because most of the memory is needed later: the result is
+   * converted, and kept until the client has received it.
    */
   #unlessShort<T>(via: RequestSource, outcome: Outcome<T>, bytesOf: (result: T) => number): Outcome<T> {
     return outcome.ok && this.#gaugeFor(via)?.admits(bytesOf(outcome.value)) === false ? MEMORY_SHORT : outcome;
   }
 
-  /** The node's own reads are never refused for memory, and an embedding program is in charge of its own. */
+  /**
+   * The memory gauge that may refuse a read from this source. There is none for the node's own reads, nor for those of
+   * an embedding program, which manages its own memory.
+   */
   #gaugeFor(via: RequestSource): MemoryGauge | undefined {
     return via === "node" || via === "embedded" ? undefined : this.#options.settings.memoryGauge;
   }
 
-  /** Counts the bytes until the returned function answers their request. */
+  /** Counts `bytes` toward the memory limit for running writes, until the returned function sends the response. */
   #holding<T>(bytes: number, reply: Reply<T>): Reply<T> {
     this.#writeBytes += bytes;
     return (outcome) => {
@@ -191,7 +212,10 @@ export class Intake {
     };
   }
 
-  /** Starts a request for a page of keys or conflicts. Only a few are collected at once, some wait their turn, and further ones are refused. */
+  /**
+   * Starts a request for a page of keys or conflicts. Only a few pages are collected at once. Some more wait in a
+   * queue, and further ones are refused.
+   */
   takePage<T>(timeoutMs: number, reply: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
     const { running, waiting } = this.#lists;
     if (running >= limits.pagesAtOnceMax && waiting >= limits.pagesWaitingMax) {
@@ -227,6 +251,10 @@ export class Intake {
     this.#whenTimeIsKnown(deadlineAtMs, () => this.#confirming(deadlineAtMs, answer, run));
   }
 
+  /**
+   * Runs a request. If its refusal may be due to outdated metadata (`unconfirmed`), catches up with a majority and runs
+   * it once more.
+   */
   #confirming<T>(deadlineAtMs: number, answer: Reply<T>, begin: (answer: Reply<T>) => void): void {
     begin((outcome) => {
       if (!isUnconfirmed(outcome)) return answer(outcome);
@@ -240,8 +268,8 @@ export class Intake {
   }
 
   /**
-   * Counts a request as in flight until it is answered. If the request is refused, answers it with the reason and
-   * returns undefined.
+   * Counts a request as in flight until the returned function sends its response. If the request is refused, responds
+   * with the reason and returns undefined.
    */
   enter<T>(reply: Reply<T>): Reply<T> | undefined {
     const refusal = this.refusal();
@@ -250,13 +278,20 @@ export class Intake {
     return undefined;
   }
 
-  /** The error for requests that are not about one key. The other members ignore those of a member that has left. */
+  /**
+   * The refusal for requests that are not about one key, or undefined. A member that has left the cluster refuses them
+   * too, because the other members would ignore what it asks them.
+   */
   refusal(): Outcome<never> | undefined {
     const { refusal, hasLeft } = this.#options;
     return refusal() ?? (hasLeft() ? HAS_LEFT : undefined);
   }
 
-  /** Client latency throttles background work. Failed requests are excluded: they measure the client's timeout, not this node's load. */
+  /**
+   * Wraps `reply` with all that happens at a request's response: the trace, the log of disk failures, and the report of
+   * its latency, by which background work is throttled. Failed requests report no latency, because theirs reflects the
+   * client's timeout, not this node's load.
+   */
   #answering<T extends object>(request: Request, reply: Reply<T>, bytesOf?: (result: T) => number): Reply<T> {
     const { clock, budget, requestLog } = this.#options;
     request.onTrace = this.observer?.(request);
@@ -286,8 +321,9 @@ export class Intake {
   }
 
   /**
-   * A node that has just started, or was paused, does not know whether its clock is right, nor what was changed without it, nor
-   * whether its data folder is an old copy. So the request waits until other members have told it, but at most for half of its own time.
+   * Delays a request after this node's start or a pause. The node then does not know whether its clock is right, which
+   * settings have changed meanwhile, or whether its data directory is an old copy. So the request waits until other
+   * members have told it, but for at most half of its remaining time.
    */
   #whenTimeIsKnown(deadlineAtMs: number, begin: () => void): void {
     const { clock, catchUp, boot } = this.#options;

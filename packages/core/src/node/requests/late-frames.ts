@@ -1,6 +1,7 @@
 /**
- * Finds the frames that may be older than they look (decision 89). A frame tells how long its sender waits, but not since when.
- * Where that matters, the node has the client send the request again: only a caller that still waits does so.
+ * Refuses requests in frames that may have been delayed so long that their caller has given up (decision 89). A frame
+ * says how long its sender waits, but not since when. Where a late request would do harm, the node responds
+ * `send-again`: only a client that still waits repeats the request, and so proves that it is current.
  */
 import { fail } from "../../base/failure.js";
 import type { Requester } from "../../base/requester.js";
@@ -19,10 +20,13 @@ export interface LateFramesOptions {
   readonly buckets: Pick<Buckets, "deletionsHeard" | "isDeletedSince" | "isBucketDeletedSince">;
 }
 
-/** What a client has confirmed on one connection. */
+/**
+ * What a client has echoed from the last `send-again` on its connection. Its later frames were sent after that
+ * response.
+ */
 interface Confirmed {
   deletionsHeard: number;
-  /** Only for its next change of a bucket. */
+  /** This node's monotonic time at the `send-again`. It serves for one change of a bucket, and is cleared then. */
   atMs: number | undefined;
 }
 
@@ -40,16 +44,23 @@ const CHANGING: ReadonlySet<Message["kind"]> = new Set([
   "join",
 ] as const);
 
-/** A member that is told `overloaded` passes that on to its client. After this code it asks the next owner. */
+/**
+ * The refusal for a request that another member has forwarded. With the code `stopping`, that member asks the next
+ * owner. It would pass `overloaded` on to its client.
+ */
 const ASK_ANOTHER = fail("stopping", WAITED_THROUGH_PAUSE.failure.detail);
 
 export class LateFrames {
-  /** By connection. */
+  /** What each connection's client has confirmed. A connection's `Hangup` object serves as its identity. */
   readonly #confirmed = new WeakMap<Hangup, Confirmed>();
 
   constructor(private readonly options: LateFramesOptions) {}
 
-  /** The answer to a frame that must not run now (I1141, I1142). It says nothing about any bucket, so it needs no rights. */
+  /**
+   * Returns the response to a frame that must not run now, or undefined (I1141, I1142). Any change is refused just
+   * after a pause of this process, and a change of a bucket must first be confirmed by its client. The response reveals
+   * nothing about a bucket, so it is given before permissions are checked.
+   */
   answerAtArrival({ kind }: Message, link: Link): Message | undefined {
     if (!CHANGING.has(kind)) return undefined;
     if (this.options.pauses.mayHaveDelayed()) {
@@ -63,8 +74,9 @@ export class LateFrames {
   }
 
   /**
-   * The answer to a write that its client may have sent before its bucket was deleted (I1144). A watch gets it too, so that an
-   * editor's connection is confirmed before its last save, which the page could not send again (I1490).
+   * Responds `send-again` to a write that its client may have sent before its bucket was deleted (I1144). A watch gets
+   * that response too, so that an editor's connection is already confirmed when its page closes: the page could not
+   * repeat its last save (I1490).
    */
   answerAfterDeletion(message: Message, link: Link): Message | undefined {
     const { buckets } = this.options;
@@ -80,12 +92,17 @@ export class LateFrames {
     return isStale ? this.#sendAgain(0) : undefined;
   }
 
-  /** All further frames of the connection were sent after that moment. */
+  /**
+   * Notes that a client has echoed a `send-again`. All further frames of its connection were sent after that response.
+   */
   confirm({ atMs, deletionsHeard }: Moment, { hangup }: Link): void {
     this.#confirmed.set(hangup, { atMs: atMs || undefined, deletionsHeard });
   }
 
-  /** Who waits for a change of a bucket. Its time counts from the moment that it has confirmed, not from the frame's arrival. */
+  /**
+   * Describes the caller that waits for a change of a bucket. Its timeout counts from the `send-again` that it has
+   * echoed, not from the frame's arrival, because the frame may have been delayed.
+   */
   requesterOf({ hangup }: Link, timeoutMs: number): Requester {
     const arrivedAtMs = this.options.clock.monotonicMs();
     const confirmed = this.#confirmed.get(hangup);
@@ -99,7 +116,10 @@ export class LateFrames {
   }
 }
 
-/** A client greets with its protocol. Those before release 0.5 would close the connection. */
+/**
+ * Whether the connection is from a client that understands `send-again`. In a client's greeting, the field `process`
+ * has its protocol version. Clients before release 0.5 would close the connection.
+ */
 function sendsAgain({ hello }: Link): boolean {
   return hello.role === "client" && hello.process >= 5;
 }

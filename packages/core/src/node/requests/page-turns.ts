@@ -1,4 +1,7 @@
-/** Lets pages wait their turn. A page takes much more memory and time than the message that asks for it. */
+/**
+ * A queue for requests that collect a page of keys or values. Only a few run at once, because a page takes much more
+ * memory and time than the message that asks for it.
+ */
 import { fail } from "../../base/failure.js";
 import type { Clock } from "../../ports/clock.js";
 import type { Reply } from "../api/api.js";
@@ -12,7 +15,7 @@ export class PageTurns {
   #running = 0;
   readonly #waiting: (() => void)[] = [];
 
-  /** `mayBegin`: whether another page may be collected beside so many. */
+  /** `mayBegin` decides whether a further page may start while `running` pages are being collected. */
   constructor(
     private readonly clock: Pick<Clock, "monotonicMs" | "after">,
     private readonly mayBegin: (running: number) => boolean,
@@ -26,14 +29,14 @@ export class PageTurns {
     return this.#waiting.length;
   }
 
-  /** Calls `begin` in the page's turn, or refuses the page when `leftMs` have passed. */
+  /** Calls `begin` when the page may start, or refuses the page if it has waited for `leftMs`. */
   take<T>(leftMs: number, answer: Reply<T>, begin: (leftMs: number, answer: Reply<T>) => void): void {
     const { clock } = this;
     const untilMs = clock.monotonicMs() + leftMs;
     const end: Reply<T> = (outcome) => {
       this.#running--;
       answer(outcome);
-      // In a turn of its own, so that reads and writes come between two pages.
+      // The next page starts in a later turn of the event loop, so that reads and writes can run between two pages.
       if (this.#waiting.length > 0) clock.after(0, () => this.#next());
     };
     let cancel: (() => void) | undefined;
@@ -46,7 +49,7 @@ export class PageTurns {
     this.#waiting.push(run);
     this.#next();
     if (!this.#waiting.includes(run)) return;
-    // The pages before it may have much more time than this one.
+    // The page needs its own timeout while it waits, because the pages ahead of it may have much later deadlines.
     cancel = clock.after(leftMs, () => {
       this.#waiting.splice(this.#waiting.indexOf(run), 1);
       answer(PAGE_TOO_LATE);

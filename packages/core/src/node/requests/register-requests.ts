@@ -1,4 +1,7 @@
-/** Clients' reads and writes in consistent buckets: turns a command into an operation on a register, and its answer into a result. */
+/**
+ * Clients' reads and writes in strongly consistent buckets: turns a command into an operation on a register, and the
+ * operation's outcome into a response.
+ */
 import { joined, low32 } from "../../base/bytes.js";
 import { compute } from "../../base/computation.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
@@ -44,7 +47,10 @@ export class RegisterRequests {
     else this.#lines.update(request, command.lostForMs, (answer) => this.#read(request, answer), reply);
   }
 
-  /** What this node's own record says, for operators. It may be out of date, or a write that never takes effect. */
+  /**
+   * Responds from this node's own record alone, for operators. The value may be out of date, or come from a write that
+   * a majority never accepts.
+   */
   local(request: Request, body: Uint8Array | undefined): Got {
     const { primitives, clock } = this.node;
     const held = body === undefined ? NO_REGISTER : decodeRegister(primitives.text, body);
@@ -78,7 +84,8 @@ export class RegisterRequests {
       this.#lines.written(request.key.hash, (got) => isMadeFrom(plan, got));
     };
     if (typeof change === "string") return runPastIntents(this.node.registers, pending, end);
-    // A proposer of release 0.2 takes an invalid patch for a damaged message.
+    // The patch is validated before it is sent to the proposer, because a proposer of release 0.2 would take an invalid
+    // patch for a damaged message.
     const { patch } = change;
     let cancelTimer: (() => void) | undefined;
     const giveUp = compute(this.node.primitives, CHECK_PATCH, { patch }, (checked) => {
@@ -94,14 +101,18 @@ export class RegisterRequests {
       cancelTimer = clock.after(Math.max(0, request.deadlineAtMs - clock.monotonicMs()), giveUp);
   }
 
-  /** Empty if it is forgotten. The value of a later write would give two callers the same number of a counter. */
+  /**
+   * Finds the value that a patch has produced, for its response. It is empty if a retry comes so late that the value is
+   * no longer known. The key's current value would not do: two callers that increment a counter could then get the same
+   * number.
+   */
   #patchedValue({ key }: Request, done: Done, then: (value: Uint8Array) => void): void {
     const known = done.result.length > 0 ? done.result : ownValueOf(done)?.bytes;
     if (known === undefined) this.node.registers.answers.recall(key, done.ballot, then);
     else then(known);
   }
 
-  /** In milliseconds since the epoch. */
+  /** When the written value expires, in milliseconds since the epoch; undefined for never. */
   #expiryOf(request: Request, { expiresAtMs, ttlSeconds }: RegisterPlan): Outcome<number | undefined> {
     if (!ttlSeconds) return ok(expiresAtMs);
     const { clock, membership } = this.node;
@@ -120,15 +131,19 @@ export class RegisterRequests {
     return { function: PATCH, argument: { condition, value, patch, keepsExpiry, valueBytesMax }, name };
   }
 
-  /** A write without an id gets one: this node repeats it if the proposer changes. */
+  /**
+   * The name under which consensus deduplicates the write. A write without an operation id gets a random one, because
+   * this node repeats the write if the proposer changes.
+   */
   #nameOf({ operation: tag, ifAbsent }: RegisterPlan): OperationName {
     const { primitives, rng } = this.node;
-    // The tag's check leaves `ifAbsent` out, as that of release 0.1 does.
+    // The client's checksum of the write does not include `ifAbsent`, for compatibility with release 0.1. It is mixed
+    // in here, so that a conditional write differs from an unconditional one.
     if (tag !== undefined) return { id: primitives.hash64(tag.id), check: (low32(tag.check) ^ Number(ifAbsent)) >>> 0 };
     return { id: joined(rng.float() * 2 ** 32, rng.float() * 2 ** 32), check: DRAWN_BY_NODE };
   }
 
-  /** A text that is no version of this cluster matches nothing. */
+  /** Parses the write's conditions. A version string that this cluster has not issued matches no version. */
   #conditionOf({ ifAbsent, ifMatch, ifNoneMatch }: RegisterPlan): Condition {
     if (!ifAbsent && ifMatch === undefined && ifNoneMatch === undefined) return NO_CONDITION;
     const parsed = (texts: RegisterPlan["ifMatch"]): Versions | undefined =>
@@ -136,7 +151,7 @@ export class RegisterRequests {
     return { match: parsed(ifMatch), noneMatch: ifAbsent ? "any" : parsed(ifNoneMatch) };
   }
 
-  /** `needed`: the majority of the owners. */
+  /** Builds the response to a read from a register's state. `needed` is the size of a majority of its owners. */
   got(needed: number, seen: Seen): Got {
     const { registers, states } = this.node;
     const { value, version } = seen.content;
@@ -163,7 +178,10 @@ export class RegisterRequests {
   }
 }
 
-/** The value that a write has made, if the answer shows the key and no later write has replaced it. */
+/**
+ * The value that a write has stored, if the operation's outcome includes the key's state and no later write has
+ * replaced that value.
+ */
 function ownValueOf({ ballot, seen }: Done): Value | undefined {
   return seen !== undefined && compareBallots(seen.content.version, ballot) === 0 ? seen.content.value : undefined;
 }

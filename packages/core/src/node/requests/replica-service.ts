@@ -1,4 +1,4 @@
-/** Answers other members' requests for this node's own copies: states, digests, conflicts, and numbers of keys. */
+/** Responds to other members' requests for this node's own data: states, digests, conflicts, and numbers of keys. */
 import { countedAs, isRegister } from "../../base/key-id.js";
 import { limits } from "../../base/limits.js";
 import { bucketProblem } from "../../base/names.js";
@@ -23,7 +23,7 @@ export type ReplicaRequest = MessageOf<
 export class ReplicaService {
   readonly #verdicts: ConflictVerdicts;
 
-  /** `lists` owns the tasks that list conflicts. */
+  /** `lists` is the scope in which the tasks run that list conflicts, so that they stop with the node. */
   constructor(
     readonly node: ServiceParts,
     private readonly lists: Scope,
@@ -31,7 +31,7 @@ export class ReplicaService {
     this.#verdicts = new ConflictVerdicts(node, lists);
   }
 
-  /** `from`: the member that has sent the request. */
+  /** Responds to one request. `from` is the name of the member that has sent it. */
   handle(request: ReplicaRequest, answer: Answer, from = ""): void {
     switch (request.kind) {
       case "fetch":
@@ -53,14 +53,15 @@ export class ReplicaService {
   }
 
   /**
-   * If this node does not own the key according to its own assignment, it may have missed any write. So it answers
-   * "don't know", with the copy that it has.
+   * Reads this node's record for another member's quorum read. If this node does not own the key according to its own
+   * assignment, it may have missed any write. So it responds "don't know", with the copy that it has.
    */
   #load(request: MessageOf<"fetch" | "digest">, answer: Answer, done: (held: Held) => void): void {
     const key = this.node.placements.keyOf(request.id);
     const { fence } = this.node;
     if (!fence.serves(key.partition, request)) return answer(fence.refusal(key.partition));
-    // The whole record, also for its digest: that may only vouch for a record that can be read (decision 13).
+    // The whole record is read even if only its digest is asked for. A digest counts as a copy in the quorum, so it
+    // must not be given for a record that is damaged (decision 13).
     this.node.replica.read(key, (held) => {
       if (!fence.serves(key.partition, request)) return answer(fence.refusal(key.partition));
       if (held.kind === "unknown" || this.node.placements.isOwner(key.partition)) return done(held);
@@ -72,10 +73,12 @@ export class ReplicaService {
     const key = this.node.placements.keyOf(request.id);
     const { fence } = this.node;
     if (!fence.admits(key.partition, request, from)) return answer(fence.refusal(key.partition));
-    // Checked before it is stored: a state that can't be decoded later would make the key unreadable here.
+    // The state is validated before it is stored: one that can't be decoded later would make the key unreadable on this
+    // node.
     const arrived = this.node.states.receive(request.body);
     if (arrived === undefined) return answer({ kind: "stored", status: "refused" });
-    // Only its repair makes a damaged register complete: it has to end the rounds that may count on the lost vote.
+    // A complete state ends the damage of a record, but not that of a register. A register needs its own repair, which
+    // also ends the consensus rounds that may have counted the lost vote.
     const isComplete = request.complete && !isRegister(key.id);
     this.node.replica.merge(key, arrived, isComplete, (status) =>
       answer(fence.serves(key.partition, request) ? { kind: "stored", status } : fence.refusal(key.partition)),
@@ -129,7 +132,10 @@ export class ReplicaService {
     };
   }
 
-  /** After its start, this node knows the buckets and conflicts of a partition only when it has counted its keys. */
+  /**
+   * Whether this node is still counting keys after its start. It knows the buckets and conflicts of a partition only
+   * when it has counted that partition.
+   */
   isCounting(): boolean {
     const { stats, placements } = this.node;
     const partitions = Array.from({ length: placements.ring.partitions }, (_, partition) => partition);

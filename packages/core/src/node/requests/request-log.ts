@@ -1,6 +1,6 @@
 /**
- * Reports the path of a finished request: in the answer if the client asked for it (`explain`), and in the log if the
- * request was slow. For all other requests, this costs three comparisons.
+ * Reports the trace of a finished request: in the response if the client asked for it (`explain`), and in the log if
+ * the request was slow. For all other requests, this costs three comparisons.
  */
 import { ok, type Outcome } from "../../base/failure.js";
 import { namesOf } from "../../base/key-id.js";
@@ -10,15 +10,15 @@ import type { CallRecord, Request } from "../api/request.js";
 import type { LogParts } from "./collaborators.js";
 
 /**
- * An explained answer is sent after this share of the remaining time at the latest, so that it arrives before its
- * client gives up.
+ * The response to a request with `explain` waits for its trace for at most this fraction of the remaining time, so that
+ * it arrives before the client gives up.
  */
 const ANSWER_SHARE = 0.9;
 /** The log gets at most this many slow requests a second. The next line says how many were left out. */
 const SLOW_LOGGED_A_SECOND = 20;
 
 export class RequestLog {
-  /** Answers of explained requests that are delayed until the request has finished. */
+  /** The responses to requests with `explain`, which are held back until the request has finished. */
   readonly #held = new Map<Request, () => void>();
   #slowSinceMs = 0;
   #slowLogged = 0;
@@ -27,8 +27,8 @@ export class RequestLog {
   constructor(readonly node: LogParts) {}
 
   /**
-   * Delays the answer of an explained request until its repairs and hints are finished too, so that the trace contains
-   * them, but not beyond its deadline.
+   * Wraps `reply` for a request with `explain`. The response is delayed until the request's read repairs and hints are
+   * finished too, so that its trace contains them, but not beyond its deadline.
    */
   explaining<T extends object>(request: Request, reply: Reply<T>): Reply<T> {
     const { clock, deadlines } = this.node;

@@ -18,7 +18,10 @@ import type { Peers } from "../rpc/peers.js";
 import type { ConfirmedStates } from "./functions/confirmed-states.js";
 import type { MergedUpdates } from "./functions/merged-updates.js";
 
-/** Functions on available keys, which read a key before they write it. */
+/**
+ * The dependencies of functions on eventually consistent keys: patches, documents and other writes that read a key
+ * first.
+ */
 export interface FunctionParts
   extends WriteCheckParts, Pick<Environment, "self" | "settings" | "clock" | "primitives"> {
   readonly putting: PutParts;
@@ -38,7 +41,10 @@ export interface FunctionParts
   readonly states: States;
 }
 
-/** Agreeing on the member that writes a partition's documents. */
+/**
+ * The dependencies of the permits, by which members agree on which of them writes a partition's documents
+ * (functions/permits.ts).
+ */
 export interface PermitParts extends Pick<Environment, "self" | "identity" | "clock"> {
   readonly deadlines: Deadlines;
   readonly peers: Pick<Peers, "ask" | "abandon">;

@@ -1,6 +1,8 @@
 /**
- * Lets the updates of a busy document read and write one by one, in the lines that consistent updates use. An update that
- * has lost gets the document to itself for a while, since a slow one would otherwise lose for ever (I623).
+ * Lets the updates of a contended document read and write one at a time, in the same queues that strongly consistent
+ * updates use (key-lines.ts). An update has *lost* if another write came between its read and its write, so that its
+ * client must run it again. Its next attempt gets a *turn*: for a while, no other write of the document runs. Without
+ * that, a slow update would lose for ever (I623).
  */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { equalBytes } from "../../base/bytes.js";
@@ -14,18 +16,29 @@ import type { Request } from "../api/request.js";
 import { KeyLines } from "./key-lines.js";
 import type { DocumentPlan, PatchPlan } from "../plans/plans.js";
 
-/** A call that takes the default time can lose once with a change of this length, and then win. */
+/**
+ * The longest time for which an update that has lost gets the document to itself. It is half the default timeout, so
+ * that an update whose function takes this long can lose once, and still succeed in time.
+ */
 const TURN_MS_MAX = limits.requestTimeoutMs / 2;
-/** The part of its time for which a request waits. It needs the rest to run. */
+/**
+ * The fraction of its remaining time for which a request waits for other writes of the document. It needs the rest to
+ * run.
+ */
 const WAITING_SHARE = 3 / 4;
-/** A member that has forwarded a plain patch asks the next owner after a third. */
+/**
+ * The same fraction for a patch through a plain bucket. It is less than a third, because a member that has forwarded
+ * such a patch asks the next owner after a third of the time.
+ */
 const PLAIN_WAITING_SHARE = 1 / 4;
 
 interface Busy {
-  /** How many updates that have lost are in their turn, and the writes that wait for them. */
+  /**
+   * How many updates that have lost now have the document to themselves. The writes in `parked` wait until that ends.
+   */
   turns: number;
   readonly parked: Set<() => void>;
-  /** For each write that runs, what waits for its end. */
+  /** One entry for each running write of the document: the callbacks of the reads that wait for its end. */
   readonly writes: Set<(() => void)[]>;
 }
 
@@ -86,7 +99,9 @@ export class DocumentTurns {
         this.#forget(hash, busy);
       });
     };
-    // A retry is not refused here, because its first attempt may take effect. An update that only may be one waits like a put.
+    // While another update has the document to itself, a first attempt of an update is refused, and runs again. A retry
+    // must not be refused, because its first attempt may still take effect: it runs at once. An update over HTTP, of
+    // which it is unknown whether it is a retry, waits like a put.
     const maybeRetry = update?.operation?.maybeRetry === true;
     if (busy.turns === 0 || update?.hasLost === true || (maybeRetry && !update.judgesAttempt)) return run();
     if (update !== undefined && !maybeRetry) return reply(UPDATE_LOST);
@@ -98,7 +113,10 @@ export class DocumentTurns {
     busy.parked.add(start);
   }
 
-  /** Runs `work` once: when the returned function is called, or when the request has waited long enough. */
+  /**
+   * Runs `work` once: when the returned function is called, or at the latest after the fraction `share` of the
+   * request's remaining time.
+   */
   #atLatest({ deadlineAtMs }: Request, share: number, work: () => void): () => void {
     let isDone = false;
     const start = (): void => {

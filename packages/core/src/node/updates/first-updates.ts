@@ -1,6 +1,7 @@
 /**
- * A client of 0.2 sends the update of a key that was never written without a change record. It would pass for a put, which
- * sets its counters instead of adding to them (I628). Later clients send an empty record with such a put.
+ * A client of release 0.2 sends the first update of a new key without a change record. That would look like a put,
+ * whose numbers are set absolutely and not added to concurrent increments (I628). Later clients send an empty record
+ * with a real put, so the two can be told apart.
  */
 import type { TextCodec } from "../../base/bytes.js";
 import { encodeRecord } from "../../merging/record/codec.js";
@@ -10,7 +11,10 @@ import { RulesAt } from "../../merging/values/rules.js";
 import type { PutCommand } from "../../wire/messages.js";
 import type { Buckets } from "../membership/buckets/buckets.js";
 
-/** For a put from a client. */
+/**
+ * Adds the change record that a client of release 0.2 has left out of a key's first update, if the bucket has a `sum`
+ * rule. Other puts are returned unchanged.
+ */
 export function withFirstRecord(put: PutCommand, buckets: Pick<Buckets, "configOf">, text: TextCodec): PutCommand {
   const { id, value, context, replacesOwn, ifAbsent, changes, patch, document } = put;
   if (value === undefined || context.length > 0 || replacesOwn || ifAbsent || (changes ?? patch ?? document))

@@ -1,9 +1,13 @@
 /**
- * Lets those that read a key in order to write it go one by one, the oldest first: transactions (I491) and clients' updates (I385).
- * If all ran at once, all but one would work in vain, and the unlucky would starve. A turn that waits for a client lapses, and
- * a line widens while its turns write nothing. A turn only delays a request, so no guarantee depends on it.
+ * Queues for requests that read a key in order to write it: transactions (I491) and clients' updates (I385). They run
+ * one at a time, the oldest first. If all ran at once, all but one would work in vain, and the unlucky would starve.
  *
- * Reservations have lines of their own. Their turns last as long as clients' functions, for which other transactions have no time.
+ * A `Line` is the queue of one key, a `Place` is a request in it, and a `Turn` is the time in which that request may
+ * run. A turn that waits for a client times out. While turns end without a write, a line lets more and more requests
+ * run together. A line only delays requests, so no guarantee depends on it.
+ *
+ * A transaction that has lost a race may first *reserve* its keys. Reservations have lines of their own, because their
+ * turns last as long as the client's function runs, and other transactions cannot wait that long.
  */
 import { BusyKeys } from "../../base/busy-keys.js";
 import { fail, ok, type Outcome } from "../../base/failure.js";
@@ -14,17 +18,26 @@ import type { Got } from "../../wire/messages.js";
 import type { Reply } from "../api/api.js";
 import type { Request } from "../api/request.js";
 
-/** A turn without a write suggests that the next ones will have none either. So this many more of them run together. */
+/**
+ * How many more requests may run together after a turn has ended without a write. Such a turn suggests that the next
+ * ones will not write either, and so cannot conflict.
+ */
 const WIDENING = 3;
-/** The part of its time for which a request waits. It needs the rest to run. */
+/** The fraction of its remaining time for which a request waits in a queue. It needs the rest to run. */
 const WAITING_SHARE = 0.8;
-/** How long a reservation keeps its turn. Less than a line may stand still, so that a client that is gone does not dissolve it. */
+/**
+ * How long a reservation may stay at the head of its queues. It is shorter than `transactionPatienceMs`, after which
+ * all waiting requests run regardless, so that one client that has gone does not break up the queue.
+ */
 const KEPT_MS = limits.transactionPatienceMs / 2;
-/** How long an update keeps its turn. Its write may never come: a change can be slow, or decide against writing. */
+/**
+ * How long an update may stay at the head of its queue after its read. Its write may never come: the client's function
+ * can be slow, or decide against writing.
+ */
 const UPDATE_MS = 100;
-/** How long the age of a transaction whose time has ended is kept for its retry. */
+/** How long a transaction that has timed out in a queue is remembered, so that its retry keeps its position. */
 const RETRY_MS = 2_000;
-/** Urgent transactions count as this much older. */
+/** An urgent transaction is queued as if it had arrived this much earlier, which puts it ahead of all others. */
 const HEAD_START_MS = 2 ** 32;
 
 const TOO_LATE = fail(
@@ -40,29 +53,39 @@ export const CONFLICT = fail(
 
 export interface Wish {
   readonly ids: readonly Uint8Array[];
-  /** Of the transaction's record. */
+  /** The name of the transaction's record. A retry has the same name, and so keeps its position in the queues. */
   readonly name: Uint8Array;
   readonly isReservation: boolean;
   readonly isUrgent: boolean;
 }
 
 /**
- * - `refused`: it has written nothing.
+ * How a request's turn has ended, which decides how many of the waiting requests may run next.
+ *
+ * - `done`: the request has succeeded, so the next ones run one at a time.
+ * - `refused`: it has written nothing, so more may run together.
  * - `failed`: it has come to no decision.
- * - `unreadable`: those behind it are likely to fail too, and must hear why within their time.
+ * - `unreadable`: the key could not be read. All waiting requests run at once, because they are likely to fail too, and
+ *   should report that cause instead of a timeout.
  */
 type Ending = "done" | "refused" | "failed" | "unreadable";
 
 export interface Turn {
   readonly hasWaited: boolean;
-  /** Whether its client has given a reservation up meanwhile. */
+  /** Whether the client has given up its reservation since the turn began. */
   isReleased(): boolean;
   end(ending: Ending): void;
-  /** For a reservation that has succeeded: the turn lasts until its release, or lapses. */
+  /**
+   * For a reservation that has succeeded: it stays at the head of its queues until the client releases it, or until
+   * `KEPT_MS` have passed.
+   */
   keep(): void;
 }
 
-/** The turn of an update that has lost, and cannot reserve its key. `onEnd` comes before the next turn. */
+/**
+ * Asks for a longer time at the head of the queue, `ms`, for a document's update that has lost a race and cannot
+ * reserve its key. `onEnd` is called when that time ends, before the next request runs.
+ */
 export interface LongTurn {
   readonly ms: number;
   readonly onEnd: () => void;
@@ -70,11 +93,14 @@ export interface LongTurn {
 
 interface Line {
   readonly hash: bigint;
-  /** Also those that run. */
+  /** The requests in the queue, in order. Those that are running are at its head. */
   readonly places: Place[];
-  /** So many of the first places may run. */
+  /** How many requests at the head of the queue may run at the same time. */
   width: number;
-  /** When a turn last came to a decision, or else when the line began. */
+  /**
+   * When a request of this queue last finished with a decision, or else when the queue was created. It shows whether
+   * the queue is stuck.
+   */
   movedAtMs: number;
 }
 
@@ -83,11 +109,14 @@ interface Place {
   /** The hash of a transaction's name. */
   readonly hash?: bigint;
   readonly isReservation?: boolean;
-  /** In every line, the places that wait are in this order, and then in that of their arrival. So no two wait for each other. */
+  /**
+   * When the request first arrived, on the monotonic clock. Every queue orders its waiting requests by this time, and
+   * equal ones by their arrival in it. All queues agree on that order, so two transactions never wait for each other.
+   */
   readonly sinceMs: number;
   readonly run: (turn: Outcome<Turn>) => void;
   readonly onEnd?: (() => void) | undefined;
-  /** What an update has read. */
+  /** For an update: the response to its read, by which its write is recognized later. */
   got?: Got;
   state: "waiting" | "running" | "ended";
   cancel?: () => void;
@@ -95,9 +124,12 @@ interface Place {
 
 export class KeyLines {
   readonly #lines = new BusyKeys<Line>();
-  /** By the hash of their name. */
+  /** The queued transactions, by the hash of their name. */
   readonly #places = new BusyKeys<Place>();
-  /** Places whose turn may have come. Requests that fail at once would else nest as deep as their line is long. */
+  /**
+   * Waiting requests that may be able to run now. They are started from a loop, because requests that fail
+   * synchronously would otherwise nest calls as deep as their queue is long.
+   */
   readonly #due = new Set<Place>();
   #isPassing = false;
 
@@ -107,7 +139,10 @@ export class KeyLines {
     readonly stats = { waits: 0 },
   ) {}
 
-  /** Calls `run` once. If the transaction has to wait, returns a function that lets it run out of turn. */
+  /**
+   * Queues a transaction at all its keys, and calls `run` once: when it may run, or with a failure if it has waited too
+   * long. If it has to wait, returns a function that lets it run at once.
+   */
   join(
     { ids, name, isReservation, isUrgent }: Wish,
     deadlineAtMs: number,
@@ -122,7 +157,11 @@ export class KeyLines {
     return this.#enter(place, deadlineAtMs);
   }
 
-  /** Calls `read` in the update's turn, which lasts until {@link written}. Only an update that has lost begins a line. */
+  /**
+   * Queues the read of an update, and calls `read` when it is at the head. The update stays there until
+   * {@link written}. A key gets a queue only once an update has lost a race (`lostForMs` above 0), so that keys without
+   * contention cost nothing.
+   */
   update(
     { key: { hash }, deadlineAtMs }: Pick<Request, "key" | "deadlineAtMs">,
     lostForMs: number,
@@ -137,7 +176,8 @@ export class KeyLines {
         place.got = outcome.value;
         const turnMs = Math.max(UPDATE_MS, long?.ms ?? 0);
         this.#lapse(place, turnMs, "refused");
-        // Those behind it must not take the line for stuck.
+        // A longer turn counts as progress in advance. Otherwise the waiting requests would take the queue for stuck,
+        // and run regardless.
         if (long !== undefined) line.movedAtMs = this.clock.monotonicMs() + Math.max(0, turnMs - KEPT_MS);
       }
       reply(outcome);
@@ -149,7 +189,10 @@ export class KeyLines {
     this.#enter(place, deadlineAtMs);
   }
 
-  /** A write has ended. The updates that have read what it was made from have won, or cannot win any more. */
+  /**
+   * Called when a write of the key has ended. It removes from the queue the updates that have read the version which
+   * that write replaced: each of them has either made this write, or can no longer succeed.
+   */
   written(hash: bigint, isMadeFrom: (got: Got) => boolean): void {
     const over = this.#lines.get(hash)?.places.filter(({ got }) => got !== undefined && isMadeFrom(got));
     over?.forEach((place) => this.#end(place, "done"));
@@ -172,14 +215,17 @@ export class KeyLines {
     return () => (place.state === "waiting" ? this.#run(place) : undefined);
   }
 
-  /** Ends a reservation's turn. A client that gives up may release it before the turn has come. */
+  /** Removes a reservation from its queues. A client that gives up may release it while it is still waiting. */
   release(reservation: Uint8Array): void {
     const place = this.#places.get(this.primitives.hash64(reservation));
     if (place?.state === "waiting") this.#dismiss(place);
     else if (place !== undefined) this.#end(place, "done");
   }
 
-  /** A node that stops would refuse the commits that follow its reservations. So it sends those that wait elsewhere. */
+  /**
+   * Fails all waiting reservations with `why`, so that their clients turn to another node. This node is stopping, and
+   * would refuse the commits that follow them.
+   */
   stop(why: Outcome<never>): void {
     for (const place of this.#places.values())
       if (place.isReservation === true && place.state === "waiting") this.#dismiss(place, why);
@@ -192,8 +238,9 @@ export class KeyLines {
   }
 
   /**
-   * A line that stands still for `patienceMs` holds no one back. Its first transaction may be stuck at another key, and
-   * without a majority each client must hear that reason.
+   * Lets a request wait until `untilMs`. If its queues make no progress for `patienceMs`, it runs regardless. The
+   * transaction at their head may be stuck at another key; and if no majority is reachable, each client should get that
+   * error, not a timeout.
    */
   #wait(place: Place, untilMs: number, patienceMs: number): void {
     const nowMs = this.clock.monotonicMs();
@@ -264,7 +311,7 @@ export class KeyLines {
   }
 }
 
-/** The lines in which it is not yet the place's turn. */
+/** The queues in which the request is not yet among those that may run. */
 function linesBefore(place: Place): Line[] {
   return place.lines.filter(({ places, width }) => places.lastIndexOf(place, width - 1) < 0);
 }

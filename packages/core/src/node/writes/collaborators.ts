@@ -14,7 +14,7 @@ import type { States } from "../replica/states.js";
 import type { Peers } from "../rpc/peers.js";
 import type { LateAttempts } from "./late-attempts.js";
 
-/** The change record and the touch of a new version. */
+/** The dependencies of computing a new version's change record and touch mark (version-metadata.ts). */
 export interface ExtensionParts extends Pick<Environment, "clock"> {
   readonly releases: Pick<Releases, "timeOfRelease02">;
   readonly buckets: Pick<Buckets, "configOf">;
@@ -22,7 +22,7 @@ export interface ExtensionParts extends Pick<Environment, "clock"> {
   readonly states: States;
 }
 
-/** Deciding what a write replaces, and creating its version. */
+/** The dependencies of a put at its coordinator (put.ts), and of its steps. */
 export interface WriteParts extends Pick<Environment, "self" | "identity" | "settings" | "clock"> {
   readonly putting: PutParts;
   /** Undefined if the fast path is off. */

@@ -1,4 +1,7 @@
-/** Tells the key's history about a write that may have discarded candidates (I924). */
+/**
+ * Describes a write that may remove conflicting values without resolving their conflict, so that the key's history can
+ * keep those values (I924).
+ */
 import { namesOf } from "../../base/key-id.js";
 import { SYSTEM_BUCKET } from "../../base/names.js";
 import { withReleases } from "../../merging/record/release-0.2.js";
@@ -13,13 +16,19 @@ import type { WriteParts } from "./collaborators.js";
 interface Write {
   readonly before: KeyState;
   readonly after: KeyState;
-  /** Of the write's last version. */
+  /** The dot of the write's version; of its last one, if it creates several. */
   readonly dot: Dot;
-  /** What the writer had read, or whether it had read this standing version. */
+  /**
+   * The versions that the writer had read: as a list, or as a function that says it for each current version of the
+   * key.
+   */
   readonly read: readonly Sibling[] | ((version: Sibling) => boolean);
 }
 
-/** Undefined unless the key may have had a question, and its bucket may keep earlier values. */
+/**
+ * Returns the key's versions before and after a write, from which the history can tell whether conflicting values were
+ * lost. Undefined if the key cannot have had a conflict, or if its bucket keeps no earlier values.
+ */
 export function discardingOf(node: WriteParts, id: Uint8Array, write: Write): Discarding | undefined {
   if (write.before.siblings.length < 2) return undefined;
   const { merge: rules = {}, changes, conflicts } = node.buckets.configOf(id);
@@ -28,7 +37,8 @@ export function discardingOf(node: WriteParts, id: Uint8Array, write: Write): Di
   const nowMs = node.clock.wallMs();
   const standing = node.states.withoutExpired(write.before, nowMs);
   const left = node.states.withoutExpired(write.after, nowMs);
-  // In a table, the next write starts without the item that a delete hides.
+  // In a DynamoDB table, a delete can hide an item that was written concurrently. The next write starts without that
+  // item, and so discards all of it.
   const losesWhole =
     isHiddenByDelete(bucket, standing) || (valued(left).length === 0 && racedDeletes(bucket, standing).length > 0);
   const by = write.after.siblings.find(({ dot }) => compareDots(dot, write.dot) === 0);
@@ -42,7 +52,10 @@ export function discardingOf(node: WriteParts, id: Uint8Array, write: Write): Di
   return { by, before, after, read: isAll ? before : read, losesWhole, rules };
 }
 
-/** The state with those versions of a client's read that have not reached this node. It is never stored. */
+/**
+ * Adds to `state` those versions of a client's read that have not reached this node yet. The result is only for
+ * comparisons, and is never stored.
+ */
 export function withMissed(state: KeyState, read: readonly Sibling[]): KeyState {
   const missed = read.filter(({ dot }) => !state.vector.covers(dot));
   if (missed.length === 0) return state;

@@ -1,6 +1,7 @@
 /**
- * Keeps an attempt from taking effect after its call has ended (decision 89). The caller may have repeated the call at another
- * node and gone on, and the late attempt would undo what it has done since.
+ * Keeps a delayed attempt of a request from taking effect after its caller has given up on it (decision 89). The caller
+ * may have repeated the request at another node and gone on, and the late attempt would undo the caller's later
+ * changes.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { stampAt, type Stamp } from "../../base/hlc.js";
@@ -20,7 +21,10 @@ export interface LateAttemptsOptions {
   readonly membership: Pick<Membership, "stamp">;
 }
 
-/** All clients and SDKs repeat a request after this code. */
+/**
+ * The refusal of a request that may have waited through a pause of this process. Its code is `overloaded`, because all
+ * clients and SDKs retry after that.
+ */
 export const WAITED_THROUGH_PAUSE = fail(
   "overloaded",
   "this node was paused, so the request may be older than changes that were made since; nothing was changed, send it again",
@@ -32,7 +36,10 @@ const GIVEN_UP = fail(
   "the request's time was over before this node could make the change; send it again",
 );
 
-/** Hardly any caller gives up sooner, and a busy machine can cause shorter pauses. */
+/**
+ * A pause of the process that is longer than this makes the node refuse administrative changes that waited through it.
+ * Hardly any caller gives up sooner, and a busy machine can cause shorter pauses.
+ */
 const LONG_PAUSE_MS = 1_500;
 
 export class LateAttempts implements Attempts {
@@ -45,7 +52,10 @@ export class LateAttempts implements Attempts {
     this.#deletionHeardAtMs = this.options.clock.monotonicMs();
   }
 
-  /** I1140. A proxy may hide that the caller is gone, so a long pause alone is reason enough. */
+  /**
+   * Refuses an administrative change whose caller has disconnected or timed out (I1140). A proxy may hide that the
+   * caller is gone, so a long pause of this process is reason enough too.
+   */
   refusalOfChange(requester: Requester | undefined): Outcome<never> | undefined {
     const { clock, pauses } = this.options;
     const { arrivedAtMs, deadlineAtMs = Infinity, hangup } = requester ?? {};
@@ -54,7 +64,11 @@ export class LateAttempts implements Attempts {
     return hangup?.hasHappened === true || clock.monotonicMs() > deadlineAtMs ? GIVEN_UP : undefined;
   }
 
-  /** I1142. Many callers of HTTP never retry, so a write is refused only if there is a sign that it is too late. */
+  /**
+   * Checks a write over HTTP that may have waited through a pause of this process, and calls `then` with a refusal or
+   * without one (I1142). Many HTTP callers never retry. So the node first catches up, and refuses only if the caller
+   * has disconnected or a bucket was deleted meanwhile.
+   */
   screenWrite({ arrivedAtMs, hangup }: Requester, then: (refusal?: Outcome<never>) => void): void {
     const { pauses, catchUp } = this.options;
     if (arrivedAtMs === undefined || !pauses.mayHaveDelayed(arrivedAtMs)) return then();
@@ -63,21 +77,23 @@ export class LateAttempts implements Attempts {
     pauses.whenRead(() => catchUp.whenDone(limits.clockWaitMs, decide));
   }
 
-  /** Whether the process has stood still since the request began. */
+  /** Whether this process was paused at some time since the request began. */
   isInterrupted({ startedAtMs }: Pick<Request, "startedAtMs">): boolean {
     return this.options.pauses.hasInterrupted(startedAtMs);
   }
 
   /**
-   * The stamp of a request's version. After a pause it is that of the request's start, so that a deletion of the bucket covers
-   * the version even if this node has not heard of it yet (I1143).
+   * Returns the timestamp for a request's new version, which is later than `floor`. If the process was paused since the
+   * request began, it is the time of the request's start. A deletion of the bucket during the pause then removes the
+   * version, even if this node has not heard of the deletion yet (I1143).
    */
   stampOf(request: Request, floor: Stamp): Outcome<Stamp> {
     const { clock, membership } = this.options;
     const stamp = membership.stamp(floor);
     if (!this.isInterrupted(request)) return ok(stamp);
     const ageMs = Math.ceil(clock.monotonicMs() - request.startedAtMs);
-    // No other version's stamp is further behind than a clock may be.
+    // A timestamp may lie in the past by at most the allowed clock skew, as those of all other versions do. An older
+    // request is refused instead.
     if (ageMs > limits.clockSkewMaxMs || this.#hasMissedDeletion) return WAITED_THROUGH_PAUSE;
     const startMs = clock.wallMs() - ageMs;
     return ok(Math.min(stamp, Math.max(stampAt(startMs), floor + 1)) as Stamp);

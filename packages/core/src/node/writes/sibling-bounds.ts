@@ -7,7 +7,7 @@ import { isRestoring } from "../../versions/operation.js";
 import type { Sibling } from "../../versions/sibling.js";
 import type { NodeSettings } from "../api/settings.js";
 
-/** The key as a write would leave it. */
+/** A key's siblings before and after a write that is being checked. */
 export interface SiblingsAfter {
   /** Values that readers see before and after the write. */
   readonly before: readonly Sibling[];
@@ -19,8 +19,8 @@ export interface SiblingsAfter {
 }
 
 /**
- * An undo may restore so many times the bounds. A key gets beyond them when several owners accept writes at the same
- * time, or when its versions grow one by one.
+ * An undo may exceed the limits on siblings by this factor, so that it can restore a key that had outgrown them. A key
+ * outgrows them when several owners accept writes at the same time, or when its versions grow one by one.
  */
 const RESTORING_FACTOR = 5;
 

@@ -1,4 +1,7 @@
-/** Gives a new version its change record, and marks it as a touch (decision 62). */
+/**
+ * Computes the optional parts of a new version, its *extension*: the change record, which merges need (decision 62),
+ * and the mark of a touch, which is a write that only renews a value's expiry.
+ */
 import { compute, computedHere, isOffloaded } from "../../base/computation.js";
 import { NO_STAMP, type Stamp } from "../../base/hlc.js";
 import { waitFor, type Task } from "../../base/task.js";
@@ -62,8 +65,9 @@ export function* recordChanges(node: WriteParts, put: Put): Task<PutPlan> {
 }
 
 /**
- * Only for a write that {@link hasExtension}. `held` returns this node's state of the key before the write. Undefined if the
- * record is long work, which must be done ahead.
+ * Computes the change record and the touch mark of a write that {@link hasExtension}. `held` returns this node's state
+ * of the key before the write. Returns undefined if the change record takes so long that {@link recordChanges} must
+ * have a worker compute it.
  */
 export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension | undefined {
   const { changes } = write.plan;
@@ -75,7 +79,10 @@ export function extensionOf(node: ExtensionParts, write: Extended, held: () => K
   return { changes: record?.ok === true ? record.value : undefined, touch };
 }
 
-/** To compare with one version costs half as much as a merge. */
+/**
+ * Whether a change record is too much work for the event loop. `weightOf` estimates a merge of the versions, and a
+ * comparison with a single version costs half of that.
+ */
 function isLongWork({ states }: ExtensionParts, input: Recording): boolean {
   return isOffloaded(states.primitives, RECORD_CHANGES.weightOf(input) / (input.versions.length < 2 ? 2 : 1));
 }
@@ -83,11 +90,16 @@ function isLongWork({ states }: ExtensionParts, input: Recording): boolean {
 export function touchOf({ plan, context }: Extended): Touch | undefined {
   if (plan.touch === undefined) return undefined;
   const { repeats, stamp } = parseTouch(plan.touch);
-  // Only the context is signed. With a stamp beyond it, the value would win over later writes.
+  // The touch's timestamp comes from the client unsigned, so it is capped at that of the signed context. With a forged,
+  // later timestamp, the value would win over later writes.
   return { repeats, stamp: Math.min(stamp, context.stamp) as Stamp };
 }
 
-/** The new value, and what its writer had read. If that is forgotten, the record does not guess what the write has changed. */
+/**
+ * Collects what a change record is computed from: the new value, and the versions that its writer had read. If this
+ * node no longer has those versions, the record must not guess what has changed: the input then says that the read is
+ * `forgotten`, or is undefined if the write replaces all siblings anyway.
+ */
 function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Recording | undefined {
   const { request, plan, context } = write;
   const { value, contentType, writer } = plan;
@@ -105,7 +117,11 @@ function comparisonOf(node: ExtensionParts, write: Extended, held: KeyState): Re
     : { versions: held.siblings, written, rules: merge, changes, forgotten: { context, writer } };
 }
 
-/** The versions of the read with this context, if they are among the `held` states or those that were replaced lately. `stored` returns the state in this node's record. */
+/**
+ * Finds the versions that a client's read returned, by the read's context. They are looked for in the `held` states,
+ * and in the recently replaced states that this node keeps in memory. `stored` returns the state in this node's record.
+ * Returns undefined if it is not certain what the client has seen.
+ */
 export function versionsRead(
   node: ExtensionParts,
   hash: bigint,
@@ -113,14 +129,16 @@ export function versionsRead(
   held: readonly KeyState[],
   stored: () => Uint8Array | undefined,
 ): readonly Sibling[] | undefined {
-  // The read has returned no version: all that the context covers had expired.
+  // A context without a timestamp is from a read that returned no version, because all that the context covers had
+  // expired.
   if (stamp === NO_STAMP) return [];
   const read = seenVersions(seen, knownStates(seen, held, node.replica.recent.of(hash, stored)));
   if (read === undefined) return undefined;
   const nowMs = node.clock.wallMs();
   const shared = withSharedExpiry(read, node.states.sharedFromMs());
-  // A value that has expired by now may not have been shown to the writer. Of values that expire together, the context's
-  // stamp tells that. It matters only while a later write keeps the key alive.
+  // A value that has expired by now may have been hidden from the client's read already. If all values expire at the
+  // same time, the context's timestamp shows whether the read returned them. That matters only if a later write has
+  // kept the key alive.
   const wasShown =
     !shared.some((version) => isExpired(version, nowMs)) ||
     (shared.every(({ expiresAtMs }) => expiresAtMs === shared[0]?.expiresAtMs) &&
@@ -129,7 +147,10 @@ export function versionsRead(
   return wasShown ? withReleases(read, node.releases.timeOfRelease02) : undefined;
 }
 
-/** The held states, and then those replaced ones that add a version which the writer has seen (I627). */
+/**
+ * Yields the `held` states, and then those recently replaced states that add a version which the writer has seen
+ * (I627).
+ */
 function* knownStates(
   seen: VersionVector,
   held: readonly KeyState[],
@@ -146,7 +167,7 @@ function* knownStates(
       found.push(...covered(state));
       yield state;
     }
-    // The writer has seen the writes that replaced all earlier states.
+    // The writer had seen all of this state, so its read cannot have returned a version that only older states have.
     if (seen.dominates(outline.vector)) return;
   }
 }

@@ -1,4 +1,7 @@
-/** Brings a function on an available key to the node that runs it: an owner, or a fallback if none answers (decision 82). */
+/**
+ * Routes a function on an eventually consistent key to the node that runs it: an owner, or a fallback if no owner
+ * responds (decision 82).
+ */
 import { MalformedError, Reader, Writer } from "../../../base/bytes.js";
 import { fail, ok } from "../../../base/failure.js";
 import { isRegister } from "../../../base/key-id.js";
@@ -59,13 +62,17 @@ export class AvailableFunctions {
       isRepeatable: true,
       here: (again, answer) => this.#runHere(request, operation, tag(again), answer),
       asFallback: isOwner() || (settings.hints && (called.needs?.(argument) ?? "quorum") !== "quorum"),
-      // Calls that go to the same owner make no siblings.
+      // All calls of a key go to the same owner if possible. There they run one after another, and so create no
+      // siblings.
       rank: (owners) =>
         isOwner() ? owners.filter((owner) => owner === first() && owner !== self) : slowMembers.slowLast(owners),
     });
   }
 
-  /** The call that another member has sent; undefined if this node lacks its function. @throws MalformedError */
+  /**
+   * Decodes the call that another member has forwarded. Returns undefined if this node does not know the function.
+   * @throws MalformedError
+   */
   parse({ id, name, argument }: RunFunction): VersionsOperation | undefined {
     if (isRegister(id)) throw new MalformedError("a function on the siblings of a register");
     const called = this.#defined.get(name);

@@ -1,4 +1,4 @@
-/** One attempt to run a function on an available key, at the node that runs it. */
+/** One attempt to run a function on an eventually consistent key, at the node that runs it. */
 import type { DocumentAction } from "../../../base/document-action.js";
 import type { Computation } from "../../../base/primitives.js";
 import type { QuorumArg } from "../../../base/quorum-arg.js";
@@ -13,38 +13,64 @@ export interface Call {
   readonly function: Computation<FunctionInput<unknown>, Made>;
   readonly argument: unknown;
   readonly operation: OperationTag | undefined;
-  /** Its name in the receipts of counters. */
+  /**
+   * The short id by which a counter's change record remembers this call, so that a retried increment is not counted
+   * twice.
+   */
   readonly receipt: Uint8Array | undefined;
   readonly needs: ReadNeed;
   readonly r: QuorumArg;
   readonly w: QuorumArg;
   readonly sloppy: boolean;
-  /** On how many disks the write must be. */
+  /** W as a number: on how many disks the write must be before it is acknowledged. */
   readonly copies: number;
-  /** Of a call that follows a read: its context, and its state if the client has sent that. */
+  /**
+   * Set if the call is based on a client's read: the context of that read, and the state that it returned, if the
+   * client has sent that along.
+   */
   readonly seen?: { readonly context: CausalContext; readonly body: Uint8Array | undefined } | undefined;
-  /** The operation id of an earlier write. The call runs only after that, and with its context in the place of `seen`. */
+  /**
+   * The operation id of the same client's earlier write, whose response the client does not have yet. The call runs
+   * only once that write is stored, and uses that write's context instead of the one in `seen`.
+   */
   readonly follows?: Uint8Array | undefined;
-  /** Set for a write of a document, which no other member may run at the same time (permits.ts). */
+  /**
+   * Set for a write of a document. No other member may write documents of the partition at the same time (permits.ts).
+   */
   readonly action?: DocumentAction;
-  /** Whether `seen` is not of a read, but of an earlier call (remembered.ts). */
+  /**
+   * Whether the client has skipped the read, and starts from the value that an earlier call returned. Only clients of
+   * release 0.3 do that (remembered.ts).
+   */
   readonly isRemembered?: boolean;
-  /** See `DocumentPlan`. */
+  /**
+   * Set for an update over HTTP, whose caller cannot say whether an earlier attempt may have taken effect. This node
+   * finds that out from the other owners.
+   */
   readonly judgesAttempt?: boolean;
-  /** Whether its writer has sent the value that it had edited. */
+  /** Whether the writer has sent the value from which its edit started, as a caller over HTTP may. */
   readonly hasBase?: boolean;
-  /** Whether it may run although only fallbacks have answered, and have nothing of the key. */
+  /**
+   * Whether the call may run if only fallbacks have replied to its read and do not have the key, although an owner may
+   * have it.
+   */
   readonly isUnprovenFine?: boolean;
-  /** Set if its result must be smaller than the node's limit for values. */
+  /** A size limit for the resulting value from the user's grant. It applies in addition to the node's limit. */
   readonly resultBytesMax?: number | undefined;
-  /** Whether the function judges the size of its values itself, which may be that of a merge. */
+  /**
+   * Whether the function checks the size of its values itself, so that the node's limit is not applied. A document's
+   * value may exceed that limit after a merge.
+   */
   readonly checksSize?: boolean;
 }
 
-/** The function's result, and the key as the call has left it. */
+/** The function's result, and the key's state after the call. */
 export interface Applied
   extends Omit<FunctionReply, "kind">, Pick<PutDone, "context" | "siblings" | "expiresAtMs" | "declined"> {
   readonly body: Uint8Array | undefined;
-  /** Covers the call's own write and what that has replaced. After a retry, `context` covers later writes too. */
+  /**
+   * The context that covers only the call's own write and what that has replaced. After a retry, `context` also covers
+   * later writes, which the client has not seen.
+   */
   readonly ownContext: Uint8Array;
 }

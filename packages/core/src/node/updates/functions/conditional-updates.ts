@@ -1,10 +1,11 @@
 /**
- * Writes the usual update of a document as a conditional put: it replaces this node's one version, if that is still the one that
- * the update has read (decision 84, I1110). Every other write of a document runs in a round (rounds.ts), and so does an update
- * for which a condition here is not met.
+ * Writes the usual update of a document as a conditional put: it replaces this node's one version, if that is still the
+ * one that the update has read (decision 84, I1110). Every other write of a document takes the longer way through
+ * rounds.ts, and so does an update that fails one of the conditions here.
  *
- * A round reads a quorum first, to find a version that this node lacks. But while the node holds all permits of the partition, no
- * member that reaches it writes a document there. So if it has held them since the update's own read began, that read is enough.
+ * That longer way reads from a quorum first, to find versions that this node lacks. But while this node holds all
+ * permits of the partition, no other member that can reach it writes a document there. So if it has held them since the
+ * update's own read began, that read is enough.
  */
 import { equalBytes, low32, type TextCodec } from "../../../base/bytes.js";
 import { isOffloaded } from "../../../base/computation.js";
@@ -32,16 +33,22 @@ import type { Permits } from "./permits.js";
 import type { Rounds } from "./rounds.js";
 import type { Settling } from "./settling.js";
 
-/** The read of an update, from a quorum of owners. */
+/** What is remembered of the read with which an update began, if a quorum of owners has served it. */
 interface Read {
   readonly context: Uint8Array;
   readonly tenure: number;
   readonly begunAtMs: number;
 }
 
-/** Other members write without this node's permit only after it has been silent for longer (base/promptness.ts). */
+/**
+ * How long an update's read spares its write a second read. Other members write without this node's permit only after
+ * this node has been silent for longer than this (base/promptness.ts).
+ */
 const READ_VALID_MS = 500;
-/** Keys share the slots. An update whose read was displaced runs in a round. */
+/**
+ * The size of the table of remembered reads. Keys share its slots by their hash. If another key has taken a slot, the
+ * update just takes the longer way.
+ */
 const SLOTS = 4_096;
 const NO_RULES = {};
 
@@ -62,7 +69,10 @@ export class ConditionalUpdates {
     this.settling = rounds.settling;
   }
 
-  /** Call it when the read of an update begins. Returns the function that takes the read's answer. */
+  /**
+   * Wraps `reply` for the read of an update, so that the read is remembered for the update's write. Call it when the
+   * read begins.
+   */
   noting({ hash, partition }: KeyId, reply: Reply<Got>): Reply<Got> {
     const tenure = this.permits.tenureOf(partition);
     if (tenure === undefined) return reply;
@@ -74,13 +84,17 @@ export class ConditionalUpdates {
     };
   }
 
-  /** Returns false, and has done nothing, if the write needs a round. */
+  /**
+   * Writes the update on the fast path. Returns false, and has done nothing, if it must take the longer way through
+   * rounds.ts.
+   */
   start(order: WriteOrder<DocumentPlan>, reply: Reply<PutDone>): boolean {
     const { request, plan, context, copies } = order;
     const { key } = request;
     const version = this.#followsRead(key, plan) ? this.#versionOf(order) : undefined;
     if (version === undefined) return false;
-    // The answer shows the state, with a context that serves the write too.
+    // The response contains the new state as a read would return it. That includes a context, so the write need not
+    // build one of its own.
     request.wantsContext = false;
     const fast = this.writes.versions.createFast({ request, plan: version, context, copies });
     if (fast === undefined) return false;
@@ -94,7 +108,8 @@ export class ConditionalUpdates {
           key,
           states.decode(body).siblings.map(({ dot }) => dot),
         );
-      // A version with an operation passes on no receipts in any case.
+      // A confirmed state only saves the next version from copying receipts. Versions that have an operation id of
+      // their own copy none anyway, so their states are not noted.
       if (version.operation === undefined) confirmedStates.spread(key, states.copyOf(key, body).digest, isOnAllOwners);
       spread();
     };
@@ -105,7 +120,10 @@ export class ConditionalUpdates {
     return true;
   }
 
-  /** A context is sealed for its key, so another key's read in the slot does not match. */
+  /**
+   * Whether this write follows a remembered read that is still valid: a recent one, since which this node has held all
+   * permits. A context is signed for its key, so the read of another key in the same slot never matches.
+   */
   #followsRead({ hash, partition }: KeyId, { isImmediate, operation, context }: DocumentPlan): boolean {
     const read = isImmediate && operation?.maybeRetry !== true ? this.#reads[low32(hash) % SLOTS] : undefined;
     return (
@@ -116,14 +134,17 @@ export class ConditionalUpdates {
     );
   }
 
-  /** The version that a round would make, if this node's record has exactly the one that the update has read. */
+  /**
+   * Plans the same version that rounds.ts would create. Returns undefined unless this node's record has exactly the one
+   * version that the update has read, and the update needs no special handling.
+   */
   #versionOf({ request, plan, context }: WriteOrder<DocumentPlan>): VersionPlan | undefined {
     const { buckets, clock, confirmedStates, membership, primitives, releases, replica, settings, states } = this.node;
     const { key } = request;
     const { edit, operation } = plan;
     const { value, contentType, writer, ttlSeconds, expiresAtMs } = edit;
     const { conflicts: mode, merge: rules = NO_RULES, changes: setting } = buckets.configOf(key.id);
-    // Without an expiry, the round finds the one to keep.
+    // An update that gives no expiry keeps the current one, which only rounds.ts works out.
     if ((ttlSeconds ?? expiresAtMs) === undefined) return undefined;
     if (membership.clockDoubt !== undefined || value.length > settings.valueBytesMax) return undefined;
     const record = replica.glance(key);
@@ -144,7 +165,9 @@ export class ConditionalUpdates {
     const options = { text, keyedHash, mergeText, changes: mode === "lww" ? "off" : setting, receipt, start } as const;
     const changes = recordChanges(versions, edit, rules, options);
     if (!isJson(edit, changes !== undefined, text)) return undefined;
-    // Counters need the versions of both attempts, for their receipts.
+    // If two attempts of an increment both ran, the merge needs both versions to count the amount once. So in a bucket
+    // with a `sum` rule, the id is stored only as a receipt: versions with the same `operation` would be reduced to
+    // one.
     const isCounting = RulesAt.root(rules).maySum;
     return {
       value,
@@ -163,7 +186,10 @@ export class ConditionalUpdates {
   }
 }
 
-/** Making a change record parses all that differs from the value before. Only the depth of the whole is then left to check. */
+/**
+ * Whether the new value is valid JSON. Computing its change record has already parsed all that differs from the
+ * previous value, so in that case only the depth of nesting is left to check.
+ */
 function isJson(edit: DocumentEdit, isRecorded: boolean, text: TextCodec): boolean {
   const { value, contentType } = edit;
   if (!isRecorded || contentType !== "application/json") return contentOf(edit, text).kind === "json";

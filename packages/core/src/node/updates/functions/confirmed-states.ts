@@ -1,29 +1,44 @@
 /**
- * Knows which of the states that this node's functions have made are on the disks of all owners (decision 96, I1331).
+ * Remembers which of the states that this node's functions have written are on the disks of all owners (decision 96,
+ * I1331).
  *
- * A version without an operation passes on the receipts that it finds, for an owner that has missed their versions. But each
- * owner of a confirmed state has its receipts, and moves them to its journal. So the next version need not carry them.
+ * A new version normally copies the receipts of the versions that it replaces, so that an owner which has missed those
+ * writes still recognizes their retries. But if all owners have confirmed a state, each of them has its receipts
+ * already, and moves them to its journal. So the next version need not copy them, which keeps states small.
  */
 import { low32 } from "../../../base/bytes.js";
 import type { KeyId } from "../../../base/key-id.js";
 
-/** How many earlier receipts a new version passes on, beside one for each version that it finds. */
+/**
+ * How many older receipts a new version copies from the state that it replaces, in addition to one for each sibling of
+ * that state.
+ */
 export const PASSED_ON_MAX = 32;
-/** Keys share the slots, which take 256 KiB. A state whose digest was displaced counts as not confirmed. */
+/**
+ * The size of the table of digests, which takes 256 KiB. Keys share its slots by their hash. If another key has taken a
+ * slot, the state counts as not confirmed, which only costs a few more receipts.
+ */
 const SLOTS = 32_768;
 
 export class ConfirmedStates {
   #digests: BigUint64Array | undefined;
 
-  /** Call it when no further reply to the write of a state is awaited. */
+  /**
+   * Notes the digest of a state if all owners have confirmed it. Call it when the state's write has finished, and no
+   * further reply is awaited.
+   */
   spread({ hash }: KeyId, digest: bigint, isOnAllOwners: boolean): void {
     if (isOnAllOwners) (this.#digests ??= new BigUint64Array(SLOTS))[low32(hash) % SLOTS] = digest;
   }
 
-  /** How many of a state's receipts the version that follows it must pass on. `digest`: undefined if the state is not the stored one. */
+  /**
+   * How many of a state's receipts the next version must copy. `digest` is undefined if the state is not the one that
+   * this node has stored. `isNamed` says whether the next version has a receipt of its own.
+   */
   passedOnMax({ hash }: KeyId, digest: bigint | undefined, versions: number, isNamed: boolean): number {
     const isConfirmed = digest !== undefined && this.#digests?.[low32(hash) % SLOTS] === digest;
-    // The newest receipt also keeps a later tombstone from being reaped (I53). So only a version that brings a newer one may drop them.
+    // A tombstone is kept for as long as its newest receipt may be needed for a retry (I53). So the receipts may be
+    // dropped only by a version that brings a newer one of its own.
     return isConfirmed && isNamed ? 0 : versions + PASSED_ON_MAX;
   }
 }

@@ -1,4 +1,7 @@
-/** A write of a document is a function that runs in a round at the key's first owner (decision 84). */
+/**
+ * Starts a write of a document. It is a function that runs at the key's first owner, together with the other calls that
+ * wait for that key (decision 84).
+ */
 import { equalBytes } from "../../../base/bytes.js";
 import { ok } from "../../../base/failure.js";
 import type { KeyId } from "../../../base/key-id.js";
@@ -17,10 +20,13 @@ import type { Rounds } from "./rounds.js";
 import { NOTHING_TO_FOLLOW } from "./versions-round.js";
 
 const NO_VALUE = new Uint8Array();
-/** A write may overtake the one that it follows, and its client may be gone by then. So the node tries again after these pauses. */
+/**
+ * The pauses after which a write is tried again if the earlier write that it builds on has not arrived yet. The two can
+ * overtake each other, and the client may have closed its page, so the node retries instead of the client.
+ */
 const FOLLOWING_WAITS_MS = [20, 100, 400];
 
-/** A state as a read answers it. */
+/** Builds the response that a read of this state would give. */
 export type Show = (
   key: KeyId,
   body: Uint8Array | undefined,
@@ -46,7 +52,9 @@ export function startDocument(
     operation,
     receipt: operation && receiptOf(primitives, operation),
     needs: "quorum",
-    // A write for which one copy is enough must not fail for want of a second reader, unless this read is its only one.
+    // A write with W = 1 should succeed with a single reachable replica, so its read asks for only one too. The
+    // exception is an update whose client has skipped its own read (`isRemembered`), for which this read is the only
+    // one.
     r: r ?? (copies === 1 && !isRemembered ? 1 : bucket.r),
     w,
     sloppy,
@@ -88,7 +96,10 @@ export function startDocument(
   else rounds.start(call, done, (checked) => checkPatch(primitives, patch, buckets.nameOf(id), bucket, checked));
 }
 
-/** Empties the key's only version if that has the value which the client has sent. No document is empty, so the client can tell. */
+/**
+ * Leaves the value out of a response if the key's only version has exactly the value that the client has just sent, to
+ * save bytes. No document is empty, so the client recognizes an empty value as its own.
+ */
 function withoutValue(states: Rounds["node"]["states"], got: Got, { value }: DocumentEdit): Got {
   const state = got.body.length === 0 ? undefined : states.decode(got.body);
   const own = state?.siblings.length === 1 ? state.siblings[0] : undefined;

@@ -1,7 +1,8 @@
 /**
- * Writes the usual patch as a conditional put (decision 96, I1330). If a round has only one call, and its read has found exactly
- * this node's one version, there is nothing to merge or to search. The function runs on that version, and the fast path makes the
- * state that versions-round.ts would make. Anything else, also a refusal, is left to that class.
+ * Writes the usual patch on the fast path (decision 96, I1330). If no other call waits for the key, and the quorum read
+ * has found exactly this node's one version, there is nothing to merge and no earlier attempt to search for. The
+ * function runs on that version, and the fast path computes the same state that versions-round.ts would. Anything else,
+ * also a refusal, is left to versions-round.ts.
  */
 import { computedHere, isOffloaded } from "../../../base/computation.js";
 import { hasReceipt } from "../../../merging/record/codec.js";
@@ -19,7 +20,7 @@ import type { Applied, Call } from "./call.js";
 import { attemptOn, orderOf } from "./version-orders.js";
 import type { Settling } from "./settling.js";
 
-/** Its state must be stored at once. */
+/** A call's result on the fast path. The record is not locked, so the caller must store `write` at once. */
 export interface LoneWrite {
   readonly write: FastWrite;
   readonly digest: bigint;
@@ -38,7 +39,10 @@ export class LoneCalls {
     readonly settling: Settling,
   ) {}
 
-  /** Undefined if the call needs the general path. Nothing has happened then. `found`: the result of the round's read. */
+  /**
+   * Runs the call on `found`, the state from its quorum read. Returns undefined, and has changed nothing, if the call
+   * needs the general path.
+   */
   apply(call: Call, found: Copy, isFromQuorum: boolean): LoneWrite | undefined {
     const { clock, confirmedStates, mergedUpdates, primitives, states } = this.node;
     const { request } = call;
@@ -61,7 +65,8 @@ export class LoneCalls {
     const passedOnMax = confirmedStates.passedOnMax(key, found.digest, 1, call.operation !== undefined);
     const order = orderOf(this.node, call, version, input, state, { name: call.operation, passedOnMax });
     if (!order.ok) return undefined;
-    // The context is sealed below, where the answer to a document's write and the next read find it again.
+    // The fast path need not sign a context. `sealPlain` does that below, and caches it for the response to a
+    // document's write and for the next read.
     request.wantsContext = false;
     const write = this.writes.versions.createFast(order.value);
     if (write === undefined) return undefined;
@@ -76,7 +81,7 @@ export class LoneCalls {
       context,
       ownContext: context,
       body,
-      // Otherwise the value has expired already.
+      // `plain` is undefined only if the new value has expired already.
       siblings: plain === undefined ? 0 : 1,
       expiresAtMs: plain === undefined ? undefined : expiresAtMs,
       declined: undefined,
@@ -84,7 +89,10 @@ export class LoneCalls {
     return { write, digest: copy.digest, applied };
   }
 
-  /** The state that the read has found, if it is this node's own, has one value, and nothing about it calls for a round. */
+  /**
+   * Returns the state from the quorum read if the fast path can handle the call: the state equals this node's own, has
+   * one value, and the call is no retry.
+   */
   #stateFor(
     { request, operation, receipt, seen, isRemembered, judgesAttempt }: Call,
     found: Copy,
@@ -92,7 +100,8 @@ export class LoneCalls {
     const { buckets, membership, replica, states } = this.node;
     if (this.writes.node.fastWrites === undefined || operation?.maybeRetry === true || isRemembered === true)
       return undefined;
-    // The other owners must hear of such an update before it is applied.
+    // A named update over HTTP must first be announced to the other owners, so that a retry at one of them knows that
+    // this attempt has begun. Only the general path does that.
     if (judgesAttempt === true && operation !== undefined) return undefined;
     if (membership.clockDoubt !== undefined || kindRefusal(buckets, request) !== undefined) return undefined;
     const record = replica.glance(request.key);
@@ -100,12 +109,13 @@ export class LoneCalls {
     if (!this.#plain.read(found.body) || this.#plain.isDeleted) return undefined;
     const state = states.decode(found.body);
     if (seen !== undefined && !state.vector.equals(seen.context.vector)) return undefined;
-    // The fast path looks for another attempt in the state and the journal. But the counter may be all that knows of it.
+    // The fast path looks for an earlier attempt in the state's receipts and in the journal. But an increment may be
+    // remembered only in the counter's change record, so that is checked here.
     if (receipt !== undefined && hasReceipt(state.siblings, receipt)) return undefined;
     return this.settling.isDue(request, state) ? undefined : state;
   }
 
-  /** Undefined if the value has expired. */
+  /** Builds the function's input from the key's one version. Undefined if its value has expired. */
   #inputOf(call: Call, { siblings, vector }: KeyState, isFromQuorum: boolean): FunctionInput<unknown> | undefined {
     const { buckets, clock, primitives, releases, settings } = this.node;
     const { argument, operation, receipt, request, seen } = call;

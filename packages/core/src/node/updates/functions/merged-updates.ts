@@ -1,21 +1,25 @@
 /**
- * Counts the updates that were merged with another write instead of running again (I915). A retry shows that at once. Two members
- * that took updates at the same time find out when their versions meet, so each remembers those that some owner has missed.
+ * Counts, for a metric, the updates of documents that were merged with a concurrent write instead of running again on
+ * the newer value (I915). A retried update can see that at once. But if two members accept updates at the same time,
+ * they notice only when their versions meet. So each member remembers those of its updates that some owner has missed.
  */
 import type { KeyId } from "../../../base/key-id.js";
 import type { Dot } from "../../../versions/actor.js";
 import type { KeyState } from "../../../versions/key-state.js";
 
-/** About a megabyte. Beyond it, the keys that were remembered first are forgotten. */
+/** How many updates are remembered, which takes about a megabyte. Beyond that, the oldest keys are forgotten. */
 const DOTS_MAX = 10_000;
 
 export class MergedUpdates {
   count = 0;
-  /** By the key's hash. */
+  /** The dots of this node's updates that another member's write may be concurrent with, by the key's hash. */
   readonly #doubted = new Map<bigint, Dot[]>();
   #size = 0;
 
-  /** Another member may have written the key without knowing of these updates. */
+  /**
+   * Remembers updates of this node that not all owners have seen. Another member may have written the key without
+   * knowing of them.
+   */
   doubt({ hash }: KeyId, dots: readonly Dot[]): void {
     if (dots.length === 0) return;
     const known = this.#doubted.get(hash) ?? [];
@@ -29,7 +33,10 @@ export class MergedUpdates {
     }
   }
 
-  /** This node has joined its state of the key with another. */
+  /**
+   * Called when this node has merged its state of the key with another. Counts each remembered update that turns out to
+   * be concurrent with another member's version.
+   */
   met({ hash }: KeyId, { siblings }: KeyState): void {
     const dots = this.#size === 0 ? undefined : this.#doubted.get(hash);
     const instance = dots?.[0]?.actor.instance;

@@ -1,4 +1,4 @@
-/** A PATCH of an available key is a function that runs at an owner (decision 82). */
+/** Starts a PATCH of an eventually consistent key. It is a function that runs at an owner (decision 82). */
 import { ok } from "../../../base/failure.js";
 import { PATCH_VERSIONS, type PatchArgument } from "../../../merging/write/patching.js";
 import type { PutDone } from "../../../wire/messages.js";

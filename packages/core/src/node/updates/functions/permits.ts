@@ -1,10 +1,14 @@
 /**
- * Lets one member at a time write the documents of a partition, also while members disagree on who its first owner is (I912).
+ * Lets one member at a time write the documents of a partition, also while members disagree on who its first owner is
+ * (I912).
  *
- * Each two members share one permit for each partition. A member writes while it has those of all owners, and keeps them until
- * it is asked, so a cluster at rest sends no message for them (Ricart and Agrawala's mutual exclusion, as improved by Carvalho
- * and Roucairol). A member starts without any. One that is down or silent is passed over, and is asked again with each round.
- * One that is only slow is not: the others ask it for its permits ahead of their writes, and keep them.
+ * Each pair of members shares one permit for each partition. A member writes while it holds the permits that it shares
+ * with all other owners. It keeps them until it is asked for one, so an idle cluster sends no messages for them (Ricart
+ * and Agrawala's mutual exclusion, as improved by Carvalho and Roucairol). A member starts without any.
+ *
+ * The store must stay writable, so a write does not wait for a member that is down or silent; that member is only asked
+ * again for each write. A member that is merely slow is not skipped: the others collect its permits ahead of their
+ * writes, and keep them.
  */
 import type { Placement } from "../../../ring/placement.js";
 import type { AskPermit, Permit } from "../../../wire/permit-messages.js";
@@ -12,24 +16,38 @@ import type { Request } from "../../api/request.js";
 import type { Deadline } from "../../rpc/deadlines.js";
 import type { PermitParts } from "../collaborators.js";
 
-/** A question or its answer may be lost, so the question is repeated after this time. */
+/** A request for a permit is repeated after this time, because the request or its response may be lost. */
 const ASK_AGAIN_MS = 1_000;
-/** For so long, a permit also waits for the owners that an answered write has not reached. The next member may read from just those. */
+/**
+ * How long the handover of a permit waits for an acknowledged write to reach the remaining owners too. The member that
+ * gets the permit may read from just those owners, and would miss the write.
+ */
 const SPREAD_MS = 250;
-/** The part of its time for which a round waits. Then it runs without the permits, because the store must stay writable. */
+/**
+ * The fraction of its remaining time for which a write waits for permits. Then it runs without them, because the store
+ * must stay writable.
+ */
 const WAITING_SHARE = 1 / 2;
-/** A slow member is asked for at most so many permits at a time, so that the questions do not add much to its load. */
+/** A slow member is asked for at most this many permits at a time, so that the requests do not add much to its load. */
 const COLLECTED_AT_ONCE = 1_024;
-/** What a message can carry. */
+/** The largest ticket (a Lamport timestamp that orders requests for permits) that a message can carry. */
 const TICKET_MAX = 2 ** 48 - 1;
 
-/** One round's right to run. */
+/**
+ * Lets one round, a read and write of a document, run. No permit of the partition is handed over until the round calls
+ * `leave`.
+ */
 export interface RoundPermit {
-  /** False if a member was passed over, which may be writing too. */
+  /** False if the round runs without some member's permit, so that this member may be writing too. */
   readonly isAlone: boolean;
-  /** False once the partition has other owners than those that were asked. */
+  /**
+   * False once the partition's owners have changed, so that the permits which were collected may not be the right ones.
+   */
   isCurrent(): boolean;
-  /** Call it before the round's write, and its result when all owners have answered that. */
+  /**
+   * Call this before the round's write, and the function that it returns when all owners have replied to that write. In
+   * between, a handover waits for up to `SPREAD_MS`.
+   */
   spread(): () => void;
   leave(): void;
 }
@@ -47,24 +65,36 @@ interface Asker {
 
 /** The permits of one partition. */
 class Desk {
-  /** The members whose permit this node has. */
+  /** The members whose shared permit this node holds. */
   readonly held = new Set<string>();
-  /** The members that have taken theirs. They count even if they are no owners for this node: one of the two may have missed a change. */
+  /**
+   * The members to which this node has handed the shared permit. It must be asked back even from one that this node
+   * does not count as an owner, because either of the two may have missed a change of owners.
+   */
   readonly given = new Set<string>();
-  /** For each member that was asked, what withdraws the question. */
+  /** The members that are being asked for their permit, each with the function that withdraws the request. */
   readonly asked = new Map<string, () => void>();
-  /** The members that could not be reached for the rounds that wait. */
+  /** The members that could not be reached. The rounds that are waiting now run without their permits. */
   readonly unreached = new Set<string>();
   waiters: Waiter[] = [];
-  /** That of the rounds that wait. */
+  /**
+   * The Lamport timestamp of this node's waiting rounds. Of two members that want a permit, the one with the lower
+   * ticket gets it.
+   */
   ticket = 0;
   askers: Asker[] = [];
   running = 0;
   spreading = 0;
   spreadWait: Deadline | "over" | undefined;
-  /** Set while this node has all permits that this placement needs. */
+  /**
+   * The partition's placement at the time when this node had collected the permits of all its owners. Undefined while
+   * one is missing.
+   */
   wholeFor: Placement | undefined;
-  /** Counts the times that it has collected them all. */
+  /**
+   * How often this node has collected all permits. If it is the same at two moments, no permit was handed over in
+   * between.
+   */
   tenure = 0;
 
   constructor(readonly partition: number) {}
@@ -72,15 +102,21 @@ class Desk {
 
 export class Permits {
   readonly #desks = new Map<number, Desk>();
-  /** A Lamport clock, so that no member waits for ever. */
+  /** A Lamport clock that orders the requests for permits, so that no member waits for ever. */
   #ticket = 0;
-  /** Questions can fail at once, and rounds can end at once. What follows from that waits here. */
+  /**
+   * The partitions that need another look. They are handled in a loop, because requests for permits and rounds can end
+   * synchronously, and would otherwise nest calls.
+   */
   readonly #due = new Set<Desk>();
   #isAdvancing = false;
 
   constructor(readonly node: PermitParts) {}
 
-  /** Calls `run` once, when no other member that answers writes documents of the request's partition. */
+  /**
+   * Calls `run` once, when this node holds the permits of all members that respond, so that none of them writes
+   * documents of the request's partition.
+   */
   enter({ key, deadlineAtMs }: Request, run: Waiter["run"]): void {
     const { clock, deadlines } = this.node;
     if (this.tenureOf(key.partition) !== undefined) return run(this.enterAlone(key.partition));
@@ -96,20 +132,27 @@ export class Permits {
     this.#advance(desk);
   }
 
-  /** A number that stays the same while this node holds all permits of the partition. Undefined while it lacks one, or is asked for one. */
+  /**
+   * Returns a number that stays the same for as long as this node holds all permits of the partition. Undefined while
+   * it lacks one, or another member is asking for one.
+   */
   tenureOf(partition: number): number | undefined {
     const desk = this.#desks.get(partition);
     return desk?.wholeFor === this.node.placements.of(partition) && desk.askers.length === 0 ? desk.tenure : undefined;
   }
 
-  /** Only while the partition has a {@link tenureOf tenure}. */
+  /**
+   * Lets a round run at once. Call it only while {@link tenureOf} says that this node holds all permits of the
+   * partition.
+   */
   enterAlone(partition: number): RoundPermit {
     return this.#entry(this.#deskOf(partition), true);
   }
 
   handle({ partition, ticket }: AskPermit, name: string, answer: Asker["answer"]): void {
     const desk = this.#deskOf(partition);
-    // A member that has just started asks before gossip has told of it, and must not be passed over.
+    // The request shows that its sender is alive. A member that has just started asks before gossip reports it as up,
+    // and this node must not then write without its permit.
     this.node.membership.heardFrom(name);
     this.node.slowMembers.of(name).heardFrom();
     desk.unreached.delete(name);
@@ -173,7 +216,10 @@ export class Permits {
     }
   }
 
-  /** Answers the members that come before this node's waiting rounds. Returns false if they must wait for its running ones. */
+  /**
+   * Hands permits to the members that asked before this node's waiting rounds did. Returns false if the handover must
+   * first wait for running rounds, or for their writes to reach all owners.
+   */
   #yield(desk: Desk): boolean {
     const { self, clock, deadlines } = this.node;
     const isFirst = ({ name, ticket }: Asker): boolean =>
@@ -193,7 +239,8 @@ export class Permits {
     desk.wholeFor = undefined;
     desk.askers = desk.askers.filter((each) => !first.includes(each));
     for (const { name, answer } of first) {
-      // The answer to an earlier question may be on its way. With it, both members would have the permit.
+      // This node's own earlier request to that member is withdrawn. Its response may still be on the way, and would
+      // make both members believe that they hold the permit.
       desk.asked.get(name)?.();
       desk.held.delete(name);
       desk.given.add(name);
@@ -202,7 +249,10 @@ export class Permits {
     return true;
   }
 
-  /** Asks for the missing permits, and runs the waiting rounds if none is worth waiting for. */
+  /**
+   * Asks for the missing permits. Runs the waiting rounds when all have come, or when the only ones missing are from
+   * members that do not respond.
+   */
   #collect(desk: Desk): void {
     const { self, placements, releases } = this.node;
     const placement = placements.of(desk.partition);

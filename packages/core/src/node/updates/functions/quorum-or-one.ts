@@ -1,4 +1,7 @@
-/** A read that asks for a quorum, and makes do with one replica when none answers: so no split refuses it (I470). */
+/**
+ * A read that asks for a quorum, and falls back to a single replica if no quorum responds in time. So it succeeds on
+ * both sides of a network partition (I470).
+ */
 import type { Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
 import type { Reply } from "../../api/api.js";

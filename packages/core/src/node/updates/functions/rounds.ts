@@ -1,6 +1,7 @@
 /**
- * Runs functions on available keys (decision 82). The calls that wait for a key share one read from a quorum and one
- * write, and each makes versions of its own (versions-round.ts). Most calls are alone, and take the fast path (lone-calls.ts).
+ * Runs functions on eventually consistent keys (decision 82). The calls that wait for one key run together as a
+ * *round*: they share one read from a quorum and one write, and each creates versions of its own (versions-round.ts).
+ * Most calls are alone in their round, and take the fast path (lone-calls.ts).
  */
 import { compute, isOffloaded, NOT_COMPUTED } from "../../../base/computation.js";
 import { fail, ok, type Effect, type Failure, type Outcome } from "../../../base/failure.js";
@@ -31,23 +32,32 @@ interface Waiting extends Pending {
   deadline: Deadline | undefined;
   /** Set when a round has applied or refused the call. */
   result: Outcome<Applied> | undefined;
-  /** It has its answer. */
+  /** Whether the caller has been sent its response, which may be a timeout. No round may apply the call after that. */
   isGivenUp: boolean;
-  /** A round has found that its work is too long to be done in place. */
+  /**
+   * Set once a round has found that the call's function is too much work for the event loop, so that the next round has
+   * a worker run it.
+   */
   isLong: boolean;
-  /** Set while its work is done elsewhere. */
+  /** Set while a worker runs the call's function or its check: cancels that work. */
   stopWork: (() => void) | undefined;
 }
 
 type Counted = Omit<WriteResult<unknown>, "value">;
 
-/** A check of the argument that need not hold up the key. It returns what `compute` does. */
+/**
+ * A check of the call's argument that runs before the call is queued, so that it does not delay other calls of the key.
+ * If a worker does the check, it returns the function that cancels that work.
+ */
 type Check = (reply: Reply<undefined>) => (() => void) | undefined;
 
 const UNREAD: ReadResult = { merged: undefined, needed: 0, received: 0, fallbacks: 0 };
-/** Most functions weigh no more than this multiple of their key's state. One that does costs a second round. */
+/**
+ * Estimates a function's work as this multiple of the size of its key's state, to guess whether it needs a worker. If a
+ * function turns out heavier, it is put off to a second round.
+ */
 const WEIGHT_OF_STATE = 4;
-/** Stops the round's write. No caller gets it. */
+/** Stops a round's write if no function has created a version. No caller sees this failure. */
 const UNCHANGED = fail("unpatchable", "no function has made a version");
 
 export class Rounds {
@@ -86,7 +96,10 @@ export class Rounds {
     waiting.stopWork ??= stopWork;
   }
 
-  /** Calls that the round leaves unanswered stay in the line. */
+  /**
+   * Runs one round for the calls at the head of a key's queue. Calls that get no response in this round stay in the
+   * queue for the next.
+   */
   #run(line: KeyLine<Waiting>): void {
     const round = sharers(line.waiting);
     // The request with the most time left reads and writes for all, and those steps observe its deadline.
@@ -133,7 +146,10 @@ export class Rounds {
     });
   }
 
-  /** Returns false, and has done nothing, if the call needs the general path. */
+  /**
+   * Applies and replicates a round's only call on the fast path. Returns false, and has done nothing, if the call needs
+   * the general path.
+   */
   #writeAlone(
     { request, w, sloppy, isOneEnough = false }: PutOrder,
     waiting: Waiting,
@@ -168,7 +184,10 @@ export class Rounds {
     return true;
   }
 
-  /** Asks the owners for the first attempts of possible retries, and at the same time for what is settled. */
+  /**
+   * Collects what a round needs after its read, with two requests at the same time: the receipts of earlier attempts of
+   * its calls, and which writes all owners have (settling.ts).
+   */
   #gather(request: Request, round: readonly Waiting[], read: ReadResult, done: (gathered: Gathered) => void): void {
     const { dotSearch, states } = this.node;
     const found = read.merged && states.parse(read.merged.body);
@@ -203,7 +222,8 @@ export class Rounds {
     const first = round.find(({ isGivenUp }) => !isGivenUp);
     let ahead: Ahead | undefined;
     let hasBegun = false;
-    // To weigh a call, the state is merged and decoded once more. That is not worth it for a small one.
+    // Finding out exactly whether a call needs a worker means merging and decoding the state once more. For a small
+    // state that is not worth it.
     const mayBeLong =
       first?.isLong === true || isOffloaded(this.node.primitives, WEIGHT_OF_STATE * (gathered.found?.body.length ?? 0));
     if (first && mayBeLong) this.#workAhead(first, roundOn, (work) => (ahead = work));
@@ -222,7 +242,8 @@ export class Rounds {
       if (digest !== undefined) confirmedStates.spread(request.key, digest, isOnAllOwners);
       spread?.();
     };
-    // Its turn at the record is the next one.
+    // If `#workAhead` has locked the record, this write queues directly behind it, so that no other write comes
+    // between.
     new PutDriver(this.node.putting, { request, w, sloppy, isOneEnough, onSpread }, end).start((held) => {
       hasBegun = true;
       const applying = roundOn(held);
@@ -240,7 +261,10 @@ export class Rounds {
     });
   }
 
-  /** If the call needs long work, holds the key's record until that is done, or until the call's time is over. */
+  /**
+   * Has a worker run the call's function, if it is too much work for the event loop. The key's record stays locked
+   * until the worker is done or the call times out, so that the result still fits the record.
+   */
   #workAhead(waiting: Waiting, roundOn: (held: Held) => VersionsRound, take: (ahead: Ahead) => void): void {
     const { primitives, replica } = this.node;
     const { request, function: computation } = waiting.call;
@@ -267,7 +291,10 @@ export class Rounds {
   }
 }
 
-/** The first call of a line, and those behind it that can share its round. A trace tells of one request, so an explained call shares none. */
+/**
+ * The calls of the next round: the first in the queue, and those behind it that have the same quorums. A call with
+ * `explain` runs alone, because a trace describes one request.
+ */
 function sharers(line: readonly Waiting[]): readonly Waiting[] {
   const a = (line[0] as Waiting).call;
   const mayShare = (b: Call): boolean =>
@@ -281,7 +308,10 @@ function sharers(line: readonly Waiting[]): readonly Waiting[] {
   return line.slice(0, end < 0 ? line.length : end);
 }
 
-/** For an update from HTTP, the question also tells the other owners that this node is about to apply it (recent-searches.ts). */
+/**
+ * Whether all owners must be searched for an earlier attempt of the call. For an update over HTTP they always are,
+ * because the search also tells them that this node is about to apply it (recent-searches.ts).
+ */
 function asksOwners({ operation, judgesAttempt }: Call): boolean {
   return operation !== undefined && (operation.maybeRetry || judgesAttempt === true);
 }
@@ -306,7 +336,10 @@ function outcomeFor(waiting: Waiting, written: Outcome<Counted>): Outcome<WriteR
   return ok({ value: (result as { value: Applied }).value, needed, received, fallbacks });
 }
 
-/** Only a lack of room says nothing about an earlier attempt. */
+/**
+ * The outcome of a call that its function or its check has refused. Such a refusal is final, except for `overloaded`:
+ * that says nothing about an earlier attempt, which may have taken effect.
+ */
 function refusedWith(waiting: Waiting, failure: Failure): Outcome<never> {
   return failure.code === "overloaded" ? failedWith(waiting, failure) : { ok: false, failure };
 }
@@ -319,7 +352,10 @@ function tooLate(waiting: Waiting): Outcome<never> {
   );
 }
 
-/** A retry that was not applied here may have taken effect with its first attempt. */
+/**
+ * The outcome of a call that has failed. Its effect is unknown if this node has applied it, or if it is a retry whose
+ * first attempt may have taken effect.
+ */
 function failedWith({ call, result, stopWork }: Waiting, failure: Failure): Outcome<never> {
   const effect: Effect = result?.ok === true || call.operation?.maybeRetry === true ? "unknown" : "none";
   return { ok: false, failure: stopWork === undefined ? { ...failure, effect } : { ...NOT_COMPUTED, effect } };

@@ -1,4 +1,8 @@
-/** Finds out which writes of a key every owner has, so that a function may drop their receipts (decision 82). */
+/**
+ * Finds out which writes of a key are *settled*: every owner has them. A counter remembers each increment by a receipt,
+ * so that a retry is not counted twice. No retry of a settled write can run again, so its receipt may be dropped
+ * (decision 82).
+ */
 import { limits } from "../../../base/limits.js";
 import { receiptsIn } from "../../../merging/record/codec.js";
 import type { KeyState } from "../../../versions/key-state.js";
@@ -9,29 +13,41 @@ import type { Parsed } from "../../replica/states.js";
 import type { FunctionParts } from "../collaborators.js";
 
 export interface Settled {
-  /** They contain every second attempt of a settled write, so they must be merged before its receipt is dropped. */
+  /**
+   * The states of all members that were asked. If a retry of a settled write has run a second time, its version is in
+   * one of them. So they must be merged before the write's receipt is dropped.
+   */
   readonly states: readonly Parsed[];
   readonly writes: VersionVector;
 }
 
 export class Settling {
-  /** On the monotonic clock. A member that is silent, but not yet taken for down, must not delay every round. */
+  /**
+   * No owners are asked before this time, on the monotonic clock. It is set after a member has failed to reply, so that
+   * one which is silent but not yet known as down does not delay every write.
+   */
   #asksFromMs = 0;
 
   constructor(readonly node: FunctionParts) {}
 
-  /** Whether the state has so many receipts that a write should ask first. */
+  /**
+   * Whether a write should first ask the owners which writes they all have: the counters in the state hold so many
+   * receipts that some should be dropped, and all members to be asked seem prompt.
+   */
   isDue(request: Request, { siblings }: KeyState): boolean {
     const { self, clock, membership, slowMembers } = this.node;
     const { placement } = request;
     if (siblings.every(({ changes }) => receiptsIn(changes).length <= limits.receiptsBytesUsual)) return false;
     if (clock.monotonicMs() < this.#asksFromMs || !placement.all.every((owner) => membership.seemsAlive(owner)))
       return false;
-    // Every one of them must answer, so a slow one would delay the write.
+    // The result needs a reply from every member that is asked, so a single slow one would delay the write.
     return this.#askedFor(request).every((member) => member === self || slowMembers.rankOf(member) === 0);
   }
 
-  /** Answers undefined if `found` has few receipts, or if a member's state is missing. */
+  /**
+   * Asks the owners and the nearest fallbacks for their states. Calls `done` without a result if `found` has too few
+   * receipts to make that worthwhile, or if a member's state is missing.
+   */
   ask(request: Request, found: Parsed | undefined, done: (settled?: Settled) => void): void {
     if (found === undefined || !this.isDue(request, found.state)) return done();
     const { clock, peers, replicaService, slowMembers, states } = this.node;
@@ -71,7 +87,10 @@ export class Settling {
     });
   }
 
-  /** If a coordinator has died before its flush, only a fallback may have its last version. So these are asked too. */
+  /**
+   * The members to ask: the owners, and the nearest fallbacks. If a coordinator has crashed before its fsync, only a
+   * fallback may have its last version.
+   */
   #askedFor({ key, placement }: Request): string[] {
     const { membership, placements } = this.node;
     const fallbacks = placements.fallbacks(key.partition).slice(0, placement.all.length);

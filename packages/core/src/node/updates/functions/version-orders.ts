@@ -1,4 +1,4 @@
-/** Turns a version that a function has made into the order to create it. */
+/** Turns a version that a function has returned into the order by which writes/new-version.ts creates it. */
 import { equalBytes, Writer } from "../../../base/bytes.js";
 import { ok, type Outcome } from "../../../base/failure.js";
 import { limits } from "../../../base/limits.js";
@@ -20,8 +20,9 @@ import type { Call } from "./call.js";
 const NOTHING = new Uint8Array();
 
 /**
- * `input`: what the function was given. `state` also has the call's earlier versions. `name`: the call's, if this version must
- * have it, as its operation or as a receipt.
+ * Plans the creation of one of a function's versions. `input` is what the function was given, and `state` is the key's
+ * state including the call's earlier versions. `name` is the call's operation id, if this version must record it: as
+ * its own operation, or else as a receipt.
  */
 export function orderOf(
   { buckets, primitives, settings }: FunctionParts,
@@ -36,7 +37,7 @@ export function orderOf(
   const siblings = replaces ? versions.filter(({ dot }) => replaces.vector.covers(dot)) : versions;
   const context = replaces ?? { vector, stamp: newestStamp({ siblings, vector }) };
   const operation = isTouch ? touchOn(primitives, context.vector, value) : version.operation;
-  // An undo brings back versions that the key has held.
+  // An undo may exceed the node's size limit, because it only brings back versions that the key has held before.
   const bytesMax = checksSize === true || isRestoring(operation) ? limits.valueBytesCeiling : settings.valueBytesMax;
   if (value !== undefined && isTooLarge(request.key.id, value, bytesMax)) return tooLarge(value, bytesMax);
   const bucket = buckets.configOf(request.key.id);
@@ -67,13 +68,20 @@ export function orderOf(
   return ok({ request, plan, context, copies });
 }
 
-/** A worker's answer has the fields of a version vector, but not its class. */
+/**
+ * Restores the class of the version vectors in a worker's result. They arrive from the worker's process as plain
+ * objects.
+ */
 export function reviveContexts({ versions }: Made): void {
   for (const { replaces } of versions)
     if (replaces) Object.assign(replaces, { vector: VersionVector.ofLifetimes(replaces.vector.lifetimes) });
 }
 
-/** Attempts that have replaced different versions are different writes: removing one of them would lose what it has replaced. */
+/**
+ * The operation id for a version that a call makes from the versions `seen`. It differs for attempts that have replaced
+ * different versions. With equal ids, one of the two would be dropped as a duplicate, and what it had replaced would be
+ * lost.
+ */
 export function attemptOn(
   primitives: Primitives,
   { id, check }: Operation,

@@ -1,6 +1,7 @@
 /**
- * Applies functions, one after the other, to all that this node knows of a key. It runs while the key's record is locked,
- * so the calls at one node never become siblings of each other. Only the last state is stored and sent.
+ * Applies the functions of one round, one after the other, to all that this node knows of a key. It runs while the
+ * key's record is locked, so the calls at one node never become siblings of each other. Only the last state is stored
+ * and sent.
  */
 import { assert } from "../../../base/assert.js";
 import { ANY_ATTEMPT, isFirstAttempt } from "../../../base/call-check.js";
@@ -36,7 +37,10 @@ import { attemptOn, orderOf } from "./version-orders.js";
 import { judgeRemembered } from "./remembered.js";
 import type { Settled } from "./settling.js";
 
-/** What the other owners have told before the round. */
+/**
+ * What this node has learned from the other owners before it applies a round: their merged state, and the receipts of
+ * earlier attempts.
+ */
 export interface Gathered {
   readonly found: Parsed | undefined;
   readonly isFromQuorum: boolean;
@@ -44,39 +48,54 @@ export interface Gathered {
   readonly searched: Searched;
 }
 
-/** A call, as it stays from one round to the next. */
+/** A call in a key's queue, with what is kept of it if it is put off to a later round. */
 export interface Pending {
   readonly call: Call;
   isPrepared: boolean;
 }
 
-/** The work of a round's first call, which was done elsewhere while the key's record was held. */
+/** The result of a round's first call, which a worker has computed in advance while the key's record was locked. */
 export interface Ahead {
   readonly input: FunctionInput<unknown>;
   readonly outcome: Outcome<Made>;
 }
 
 const NOTHING = new Uint8Array();
-/** It leaves no deduplication record, so the client sends the same write again under its idempotency key. */
+/**
+ * Asks the client to send the state that it has read along with its write. This refusal leaves no receipt, so the
+ * client can repeat the write under the same idempotency key.
+ */
 const READ_NEEDED = fail("not-found", "the versions that this write has read are not known here: send them along");
-/** It leaves no deduplication record either. */
+/**
+ * Refuses a write that builds on an earlier write which has not arrived yet. This refusal leaves no receipt, so the
+ * write can be tried again.
+ */
 export const NOTHING_TO_FOLLOW = fail("condition-failed", "the write that this one follows has not been stored");
 
 export class VersionsRound {
-  /** The versions that updates of documents have made, unless they count as merged already. */
+  /**
+   * The dots of the versions that updates of documents have created, for the metric of merged updates. An update that
+   * is already counted there is left out.
+   */
   readonly updates: Dot[] = [];
-  /** The receipts of the calls that have made no version. */
+  /**
+   * The receipts of the calls that have created no version. No state carries them, so the caller stores them in the
+   * journals.
+   */
   readonly withoutEffect: PastOperation[] = [];
   #state: KeyState;
   readonly #firstState: KeyState;
   readonly #stored: Uint8Array | undefined;
-  /** Of the first state, if that is the stored one. */
+  /** The digest of the state that the round began with, if that is exactly the stored one. */
   readonly #firstDigest: bigint | undefined;
-  /** Undefined while the key has no record. */
+  /** The record that the round would store now. Undefined while the key has no state at all. */
   #change: Change | undefined;
-  /** The dot of the last version that this round has made, and the receipts that it must carry, the newest first. */
+  /**
+   * The dot of the last version that this round has created, and the receipts of the round's replaced versions, which
+   * that last version must carry, the newest first.
+   */
   #last: { readonly dot: Dot; readonly receipts: readonly PastOperation[] } | undefined;
-  /** Those that were searched for, and those in the states that the round began with. */
+  /** The receipts that the search has found, and those in the states that the round began with. */
   readonly #receipts: readonly PastOperation[];
   #discardings: Discarding[] | undefined;
   #mustStore = false;
@@ -110,12 +129,12 @@ export class VersionsRound {
     ];
   }
 
-  /** What the function would get if it were applied next. */
+  /** Builds the input that the call's function would get if it were applied next, or returns the call's refusal. */
   inputOf({ call, isPrepared }: Pending, earlier = this.#earlier(call)): Outcome<FunctionInput<unknown>> {
     const { buckets, clock, membership, primitives, releases, settings } = this.node;
     const { argument, operation, receipt } = call;
     const state = this.#state;
-    // Its bucket may have been deleted while the call waited.
+    // The key's bucket may have been deleted, and created again as another kind, while the call waited.
     const refusal = kindRefusal(buckets, call.request);
     if (refusal !== undefined) return refusal;
     const unclear = membership.clockDoubt && timedReadRefusal(this.node.states, membership.clockDoubt, state);
@@ -134,7 +153,8 @@ export class VersionsRound {
     if (lacksRead && earlier.kind !== "done" && isReadOnRequest(call.seen?.body)) return READ_NEEDED;
     const body = ttl || hasValue ? undefined : call.seen?.body;
     const read = body && this.node.states.receive(body)?.state;
-    // A writer over HTTP cannot send the state that it has read, but the expired versions may still be here.
+    // If a document has expired since it was read, the function needs the versions of that read (`gone`). A writer over
+    // HTTP cannot send them along, but this node may still store them.
     const expired = call.hasBase === true && !ttl && !hasValue ? valued(state) : undefined;
     return ok({
       argument,
@@ -156,13 +176,19 @@ export class VersionsRound {
     });
   }
 
-  /** Whether an earlier attempt may take effect, although the key's state has none (I1590). */
+  /**
+   * Whether an earlier attempt of the call may still take effect, although the key's state shows none. The function is
+   * then told that it runs as a retry (I1590).
+   */
   #isRetry({ operation, judgesAttempt }: Call): boolean {
     if (operation?.maybeRetry !== true) return false;
     return judgesAttempt !== true || this.node.dotSearch.hasBegunElsewhere(this.key, operation, this.gathered.searched);
   }
 
-  /** Undefined if the call must wait for the next round: this one is full, or the work was done ahead on versions that are gone. */
+  /**
+   * Applies one call to the round's state. Returns undefined if the call must wait for the next round: this round has
+   * done enough work, or a worker's result is for versions that have changed since.
+   */
   apply(pending: Pending, ahead?: Ahead): Outcome<Applied> | undefined {
     const { call } = pending;
     const earlier = this.#earlier(call);
@@ -176,12 +202,14 @@ export class VersionsRound {
     const made = ahead?.outcome ?? computedHere(this.node.primitives, call.function, input);
     const isRepeat = input.attempt === "done";
     const refusal = earlier.kind === "done" ? refusalIn(earlier.receipt) : undefined;
-    // If the function still refuses like that, its words say more.
+    // An earlier attempt was refused, so this one must be too. If the function refuses with the same code now, its own
+    // failure is returned, because that has the more detailed message.
     if (refusal !== undefined) return !made.ok && made.failure.code === refusal ? made : refusedBefore(refusal);
     if (!made.ok && isRepeat) return { ok: false, failure: { ...made.failure, effect: "unknown" } };
     if (!made.ok) {
-      // An update that has lost a race runs again under a new name, and its retry is merged on purpose (I621).
-      // But one whose attempts are judged here may have an earlier attempt on its way, which must be refused too.
+      // A refusal normally leaves a receipt, so that a retry is refused too. An update that has lost a race leaves
+      // none: its client runs it again under a new id, and a retry under the old id is merged on purpose (I621). But an
+      // update over HTTP may have an earlier attempt on its way, which must be refused as well.
       const isFinal = call.action !== "update" || (call.judgesAttempt === true && call.operation?.maybeRetry === true);
       if (isFinalRefusal(made.failure.code) && isFinal) this.#noteNoEffect(call, made.failure.code);
       return made;
@@ -225,14 +253,18 @@ export class VersionsRound {
     else if (this.#last !== undefined) this.updates.push(this.#last.dot);
   }
 
-  /** The answer to an update from a remembered value, unless that may be applied. */
+  /**
+   * Judges an update whose client has skipped the read (remembered.ts). Returns the response that declines it, or
+   * undefined if it may be applied.
+   */
   #declined(input: FunctionInput<unknown>): Outcome<Applied> | undefined {
     const { identity } = this.writes.node;
     const mark = this.#change?.lifetime;
     const lifetime = mark && { instance: identity.instance, boot: mark.boot, birth: mark.birth };
     const declined = judgeRemembered(input, { lifetime, isSearchComplete: this.gathered.searched.isComplete });
     if (declined === undefined) return undefined;
-    // The first attempt may still arrive, and read other owners. So this node must keep what has made the value stale.
+    // A retry is told that its value is stale, but the first attempt may still arrive, and read from other owners. So
+    // the state that makes the value stale is stored and replicated, and that attempt will find it too.
     this.#mustStore ||= input.attempt === "retry" && declined === "stale";
     return ok({
       result: NOTHING,
@@ -246,7 +278,10 @@ export class VersionsRound {
     });
   }
 
-  /** What to store and send, if anything. For a retry, that is a state which contains its first attempt. */
+  /**
+   * The record to store and replicate, or undefined if no call needs that. A retry needs it even without a new version,
+   * so that its first attempt is on W disks.
+   */
   change(): Change | undefined {
     const made = this.#mustStore ? this.#change : undefined;
     const change = made && this.#discardings ? { ...made, discardings: this.#discardings } : made;
@@ -279,7 +314,10 @@ export class VersionsRound {
     );
   }
 
-  /** What the client would have sent, if it had waited for the response to the write `id` (I1491). */
+  /**
+   * For a call that builds on the earlier write `id`: the context that its client would have sent if it had waited for
+   * the response to that write (I1491).
+   */
   #followed(call: Call, id: Uint8Array): Outcome<Call["seen"]> {
     const followed = { ...call, operation: { id, check: 0n, maybeRetry: true }, receipt: undefined };
     const earlier = this.#earlier(followed);
@@ -288,7 +326,8 @@ export class VersionsRound {
   }
 
   #contextOfRepeat(call: Call): CausalContext {
-    // A counter's receipt would name a version that contains later writes too.
+    // The receipts inside counters are left out of this search. They lead to the counter's current version, whose
+    // context would cover later writes that the client has not seen.
     const earlier = this.#earlier({ ...call, receipt: undefined });
     const seen = call.seen?.context ?? EMPTY_CONTEXT;
     if (earlier.kind !== "done" || !this.#state.vector.covers(earlier.receipt.dot)) return seen;
@@ -300,7 +339,11 @@ export class VersionsRound {
       : this.#withSeenDeletes(call, { vector: own.clock, stamp });
   }
 
-  /** A write of a document leaves a raced delete standing. Its writer has seen that, and must be able to go on or decide (I920). */
+  /**
+   * Widens the context of a response by the tombstones that the writer had read. A write of a document does not remove
+   * a concurrent delete, which stays as a conflict. The writer has seen that delete, so its next write must be able to
+   * go on from it or to resolve it (I920).
+   */
   #withSeenDeletes({ seen }: Call, context: CausalContext): CausalContext {
     let { vector } = context;
     for (const { deleted, dot, clock } of this.#state.siblings)
@@ -308,7 +351,10 @@ export class VersionsRound {
     return vector === context.vector ? context : { vector, stamp: context.stamp };
   }
 
-  /** Long work is done before a round, for its first call. */
+  /**
+   * Whether this round may run a function with this much work, which is then added to the round's total. Work that
+   * needs a worker must have been done `ahead`, which only happens for a round's first call.
+   */
   #takes(weight: number, ahead: Ahead | undefined): boolean {
     if (this.#weight >= limits.patchRoundBytesMax) return false;
     if (ahead === undefined && isOffloaded(this.node.primitives, weight)) return false;
@@ -316,7 +362,10 @@ export class VersionsRound {
     return true;
   }
 
-  /** A counter's receipts count too: they reach members that have no journal of that time. */
+  /**
+   * Looks for an earlier attempt of the call. The receipts inside a counter's change record count too, because they
+   * also reach members whose journals have missed that write.
+   */
   #earlier({ operation, receipt }: Call): EarlierAttempt<PastOperation> {
     if (operation === undefined) return { kind: "new" };
     const among = (receipts: readonly PastOperation[]): EarlierAttempt<PastOperation> =>
@@ -325,13 +374,17 @@ export class VersionsRound {
     if (earlier.kind === "done" || earlier.kind === "mismatch") return earlier;
     const counter = receipt && this.#state.siblings.find((each) => hasReceipt([each], receipt));
     if (counter === undefined) return earlier;
-    // They have no check. A first attempt that has not run before cannot have left one.
+    // A counter's receipt has no checksum of its write, so the call's own is assumed. But a call's very first attempt
+    // cannot have left that receipt: it gets another checksum, so that the reused id is reported as a mismatch.
     const check =
       isFirstAttempt(Number(operation.check)) && !operation.maybeRetry ? BigInt(ANY_ATTEMPT) : operation.check;
     return among([{ operation: { id: operation.id, check }, dot: counter.dot, stamp: counter.stamp }]);
   }
 
-  /** Makes all versions or none (I600). Returns the context of the last, and of those that replace the same. */
+  /**
+   * Creates all of the function's versions, or none (I600). Returns the signed context that covers the last version,
+   * and the others that replace the same versions as it does.
+   */
   #write(call: Call, input: FunctionInput<unknown>, made: Made): Outcome<Uint8Array | undefined> {
     let state = this.#state;
     let change = this.#change;
@@ -342,7 +395,8 @@ export class VersionsRound {
       made.versions.some((each) => each.replaces?.vector.covers(dot) !== false),
     );
     const isBounded = made.versions.length > replaced.length;
-    // Encoding the state after each of many siblings would take quadratic time.
+    // The state is encoded only from the last version with a value on. Encoding it after each of many siblings would
+    // take quadratic time.
     const lastValue = made.versions.findLastIndex(({ value, isTouch }) => value !== undefined && isTouch !== true);
     for (const [at, version] of made.versions.entries()) {
       const name = at >= lastValue ? unwritten : undefined;
@@ -359,7 +413,7 @@ export class VersionsRound {
       if (!created.ok) return created;
       const { dot } = created.value;
       const sibling = created.value.state.siblings.find((each) => compareDots(each.dot, dot) === 0);
-      // A touch may yield to a delete at once.
+      // A touch, which only renews an expiry, is dropped at once if the key has a concurrent delete.
       if (sibling === undefined) continue;
       const { stamp, replaced } = sibling;
       const most = state.siblings.length + PASSED_ON_MAX + (order.value.plan.receipt ? 1 : 0);

@@ -14,16 +14,19 @@ import { readFlags, readList, writeFlags, writeList } from "../../../wire/codec-
 import { readOperation, writeOperation } from "../../../wire/put-messages.js";
 
 export interface GivenVersion extends Omit<NewVersion, "replaces" | "isTouch" | "changes" | "isCopy"> {
-  /** From `historiesOf`. With theirs, the versions merge as their originals did. */
+  /**
+   * The version's exported history, from `historiesOf`. With their histories, imported versions merge in the same way
+   * as their originals did.
+   */
   readonly history?: Uint8Array | undefined;
 }
 
 export interface Siblings {
-  /** The oldest first. */
+  /** The versions to store, the oldest first. */
   readonly versions: readonly GivenVersion[];
-  /** Whether the key's versions stay beside them. */
+  /** Whether the key's current versions stay, as further siblings. Otherwise they are replaced. */
   readonly keepsOthers: boolean;
-  /** Unless the key has had exactly these writes, the call fails with `condition-failed`. */
+  /** If set, the call fails with `condition-failed` unless the key's version vector is exactly this one. */
   readonly expected?: VersionVector | undefined;
 }
 
@@ -41,7 +44,8 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
     if (attempt === "done") return ok({ versions: [] });
     const problem = versions.map(problemOf).find((each) => each !== undefined);
     if (problem !== undefined) return fail("bad-parameter", problem);
-    // The caller may have read from owners that have removed the key's tombstone already.
+    // A caller that expects an absent key may have read from owners that have removed its tombstone already. If this
+    // node still has the tombstone, the key is absent all the same.
     const isStillGone = expected?.isEmpty === true && standing.every(({ deleted }) => deleted);
     if (expected !== undefined && expected.compare(vector) !== "equal" && !isStillGone) return CHANGED;
     const seen = keepsOthers ? EMPTY_CONTEXT : { vector, stamp: newestStamp({ siblings: standing, vector }) };
@@ -75,7 +79,10 @@ export const WRITE_SIBLINGS: VersionsFunction<Siblings> = {
   },
 };
 
-/** Each version has a name of its own. So readers see it once, also if two owners have run the call (I13). */
+/**
+ * Derives an operation id for the version at index `at` from that of the call. If two owners run the same call, their
+ * copies of each version have the same id, and readers see each only once (I13).
+ */
 function partOf({ id, check }: Operation, at: number): Operation {
   const own = new Uint8Array(id);
   const view = new DataView(own.buffer);
