@@ -1,7 +1,7 @@
 // tier: more
 /**
  * Explained reads, writes and deletes on real processes, over HTTP and through the client: the trace is right when an owner is slow or dead, or a
- * fallback replaces it (SPEC I121).
+ * fallback replaces it (I121).
  */
 import { connect, text, type Kvorum, type Trace } from "@kvorum/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

@@ -1,5 +1,5 @@
 // tier: more
-/** Commands that run as root leave a service user's files to that user, and missing permissions are named (SPEC, I980). */
+/** Commands that run as root leave a service user's files to that user, and missing permissions are named (I980). */
 import { execFileSync } from "node:child_process";
 import { chmodSync, chownSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

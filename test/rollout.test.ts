@@ -1,5 +1,5 @@
 // tier: more
-/** Tokens and TLS are turned on in a running cluster, one member after the other, while programs read and write (SPEC, I163). */
+/** Tokens and TLS are turned on in a running cluster, one member after the other, while programs read and write (I163). */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,5 +1,5 @@
 // tier: short
-/** The client and its fake need nothing of Node.js: neither to be bundled, nor to run, nor for their types (SPEC, I1031). */
+/** The client and its fake need nothing of Node.js: neither to be bundled, nor to run, nor for their types (I1031). */
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";

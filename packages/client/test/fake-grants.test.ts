@@ -1,4 +1,4 @@
-/** An application tests its permissions with `openFake` (SPEC, I1286). */
+/** An application tests its permissions with `openFake` (I1286). */
 import { json, signGrant } from "@kvorum/client";
 import { openFake } from "@kvorum/client/testing";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";

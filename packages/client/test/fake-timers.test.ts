@@ -1,4 +1,4 @@
-/** A program's tests that use `openFake` with fake timers (SPEC, I1032 and I1033). */
+/** A program's tests that use `openFake` with fake timers (I1032 and I1033). */
 import { mock } from "node:test";
 import { json } from "@kvorum/client";
 import { openFake, type FakeKvorum } from "@kvorum/client/testing";

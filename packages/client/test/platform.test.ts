@@ -1,4 +1,4 @@
-/** What pages get for `#platform` gives the same results as what Node.js gets (SPEC, I1030). */
+/** What pages get for `#platform` gives the same results as what Node.js gets (I1030). */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import * as node from "../src/platform/node.js";

@@ -1,5 +1,5 @@
 // tier: more
-/** What the libraries' own stores never meet: a cluster that is far away, refuses, starts late, or changes its settings (SPEC, I532). */
+/** What the libraries' own stores never meet: a cluster that is far away, refuses, starts late, or changes its settings (I532). */
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { bytes, connect, json, KvorumError, UnreachableError } from "@kvorum/client";

@@ -1,5 +1,5 @@
 // tier: more
-/** Each adapter and its library's own store get the same random options and calls, and must answer alike (SPEC, I531). */
+/** Each adapter and its library's own store get the same random options and calls, and must answer alike (I531). */
 import { promisify } from "node:util";
 import { KvorumStore } from "@kvorum/client/express-session";
 import { KeyvKvorum, type AdapterOptions } from "@kvorum/client/keyv";

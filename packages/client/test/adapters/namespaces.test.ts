@@ -1,5 +1,5 @@
 // tier: more
-/** Several Keyv in one bucket are kept apart, or refused with the cause (SPEC, I983). */
+/** Several Keyv in one bucket are kept apart, or refused with the cause (I983). */
 import { text } from "@kvorum/client";
 import { KeyvKvorum } from "@kvorum/client/keyv";
 import { Keyv } from "keyv";

@@ -1,4 +1,4 @@
-/** `putMany` over real connections: which values share a message, and what happens to those that it did not store (SPEC I141). */
+/** `putMany` over real connections: which values share a message, and what happens to those that it did not store (I141). */
 import { connect, text } from "@kvorum/client";
 import type { ClientPuts, PutCommand, PutResult } from "@kvorum/core";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,4 +1,4 @@
-/** Batches of values: each value is stored once, also if its batch is lost, refused or only partly written (SPEC I141). */
+/** Batches of values: each value is stored once, also if its batch is lost, refused or only partly written (I141). */
 import { keyIdOf, type ClientPuts, type Message, type PutResult } from "@kvorum/core";
 import { expect, it } from "vitest";
 import { testPrimitives } from "../../../core/test/primitives.js";

@@ -1,4 +1,4 @@
-/** What passes the calls that wait in a client (SPEC, I530). */
+/** What passes the calls that wait in a client (I530). */
 import { json, resolvers, type Kvorum } from "@kvorum/client";
 import { expect, test, vi } from "vitest";
 import { bytes, cluster, connected, inboxOf } from "../fake-cluster.js";

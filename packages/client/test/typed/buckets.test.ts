@@ -1,6 +1,6 @@
 /**
  * Typed buckets with the real core in memory: the results of reads, what writes replace, and the contents of errors
- * (SPEC, I70 and I74).
+ * (I70 and I74).
  */
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ConflictError, json, ResolverError, resolvers, text, union, type Sibling } from "@kvorum/client";

@@ -1,4 +1,4 @@
-/** Compaction, pieces and invalid items of a Yjs document (SPEC, I1306 to I1310). */
+/** Compaction, pieces and invalid items of a Yjs document (I1306 to I1310). */
 import { KvorumError } from "@kvorum/client";
 import { loadDoc } from "@kvorum/client/yjs";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** `connect` and `disconnect`, and changes that outlive their provider or their page (SPEC, I1506 to I1509). */
+/** `connect` and `disconnect`, and changes that outlive their provider or their page (I1506 to I1509). */
 import { loadDoc } from "@kvorum/client/yjs";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import * as Y from "yjs";

@@ -1,4 +1,4 @@
-/** A document that is deleted, or loses items in another way, while providers have it open (SPEC, I1500 to I1504). */
+/** A document that is deleted, or loses items in another way, while providers have it open (I1500 to I1504). */
 import { bytes } from "@kvorum/client";
 import { deleteDoc } from "@kvorum/client/yjs";
 import { describe, expect, onTestFinished, test, vi } from "vitest";

@@ -1,4 +1,4 @@
-/** A provider's life: syncing, presence, outages and its end (SPEC, I1305 and I1311 to I1314). */
+/** A provider's life: syncing, presence, outages and its end (I1305 and I1311 to I1314). */
 import { KvorumError, signGrant, text as textCodec, ValidationError } from "@kvorum/client";
 import { openFake } from "@kvorum/client/testing";
 import { KvorumProvider, loadDoc } from "@kvorum/client/yjs";

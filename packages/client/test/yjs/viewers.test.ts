@@ -1,4 +1,4 @@
-/** Formatted text, and users who may only read it (SPEC, I1315 and I1505). */
+/** Formatted text, and users who may only read it (I1315 and I1505). */
 import { KvorumError } from "@kvorum/client";
 import { loadDoc } from "@kvorum/client/yjs";
 import { describe, expect, onTestFinished, test, vi } from "vitest";

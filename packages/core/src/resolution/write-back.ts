@@ -1,5 +1,5 @@
 /**
- * Computes what to write when a conflict is resolved: the bytes, the content type and the expiry (SPEC, I237).
+ * Computes what to write when a conflict is resolved: the bytes, the content type and the expiry (I237).
  * Automatic rules, the command line, its interactive dialog and the console all use this. They pass the versions that
  * they showed, because the node may no longer have those when the resolution arrives.
  */

@@ -1,6 +1,6 @@
 /**
  * A special context for a document write that builds on an earlier write whose response the client has not received
- * yet. A client sends it when its web page is about to close and it cannot wait (SPEC, I1491;
+ * yet. A client sends it when its web page is about to close and it cannot wait (I1491;
  * docs/formats/key-state.md). Earlier releases refuse it as a bad context.
  */
 import { OPERATION_ID_BYTES } from "./operation.js";

@@ -147,7 +147,7 @@ async function one(
   }
 }
 
-/** Includes the result, because the bucket's rules may change between a preview and its run (SPEC, I296). */
+/** Includes the result, because the bucket's rules may change between a preview and its run (I296). */
 function fingerprint(versions: readonly Sibling[], decided: WriteBack): string {
   const dots = versions.map(({ dot }) => formatDot(dot));
   return createHash("sha256")

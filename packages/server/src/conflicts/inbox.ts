@@ -85,7 +85,7 @@ export interface OpenCounts {
   readonly partial: true | undefined;
 }
 
-/** Counts the conflicts that are not postponed, in the whole cluster (SPEC, I295). */
+/** Counts the conflicts that are not postponed, in the whole cluster (I295). */
 export async function countOpen(keys: NodeKeys): Promise<OpenCounts> {
   const except = postponedKeys(keys, await unless(readNotes(keys), {}));
   const page = await keys.renewed().conflicts({ limit: 1, deletes: true, merges: false, except });

@@ -195,7 +195,7 @@ async function merged(keys: NodeKeys, name: Name, way: Way, shown: KeyState): Pr
 }
 
 /**
- * Adds the versions that the context covers and that have expired, from which a value may have been taken (SPEC, I551).
+ * Adds the versions that the context covers and that have expired, from which a value may have been taken (I551).
  * @throws NodeFailure if they have been removed
  */
 async function withExpired(
@@ -266,7 +266,7 @@ async function record(
 }
 
 /**
- * The change record of a decision: every answer to a question is a new change (SPEC, I297). Undefined if a version that
+ * The change record of a decision: every answer to a question is a new change (I297). Undefined if a version that
  * the context covers has been replaced since, because a record without its changes would be wrong.
  */
 async function changesOf(

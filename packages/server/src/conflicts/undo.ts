@@ -1,5 +1,5 @@
 /**
- * Takes a decision back, and nothing else (SPEC, I238). That no other version stands is not enough for this: a later
+ * Takes a decision back, and nothing else (I238). That no other version stands is not enough for this: a later
  * write may have expired, and a later delete may have left no tombstone. The key must show that the decision was its
  * last write.
  */

@@ -1,7 +1,7 @@
 /**
  * Checks that contexts cover exactly what they may: after a write, that write and what the request's context covered; after a read, all
  * versions that the read returned or knew to be replaced. A client whose context covers more would delete versions that it has never
- * seen (SPEC, I7).
+ * seen (I7).
  */
 import { limits, type Dot, type PutCommand, type VersionVector } from "@kvorum/core";
 import type { Excuse } from "../excuses.js";

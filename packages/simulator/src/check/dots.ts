@@ -1,4 +1,4 @@
-/** A dot identifies one write permanently (SPEC, I5; riak_kv #679): all nodes that show it show the same content, stamp and clock. */
+/** A dot identifies one write permanently (I5; riak_kv #679): all nodes that show it show the same content, stamp and clock. */
 import { clockJson, equalBytes, formatDot, type KeyState, type Sibling } from "@kvorum/core";
 import { nameOf } from "../history.js";
 import type { Bench, Checker } from "./checker.js";

@@ -1,5 +1,5 @@
 /**
- * A member that errs or lies (SPEC, I165), in some runs. While clients work, a share of its messages to other members is altered
+ * A member that errs or lies (I165), in some runs. While clients work, a share of its messages to other members is altered
  * (world/distortion.ts). Then its operator starts it again, and it sends the right ones.
  *
  * It may spoil the partitions that it owns. So the workload is divided: of the keys in these, the judge demands nothing but that they can be read and

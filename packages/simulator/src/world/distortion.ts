@@ -1,5 +1,5 @@
 /**
- * The frames of a member that errs or lies (SPEC, I165): its own messages, some of them altered. An alteration knows the structure of a message. It
+ * The frames of a member that errs or lies (I165): its own messages, some of them altered. An alteration knows the structure of a message. It
  * changes one or a few fields, often to a value that another message had in the same field: the state of another key, the answer "absent", another
  * member's name, an epoch or a stamp from the far future. Others are cut off, or get the number of another kind.
  *

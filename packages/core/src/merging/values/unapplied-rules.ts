@@ -1,5 +1,5 @@
 /**
- * Finds the merge rules that name a part of a value, but that a merge would not apply to it (SPEC, I1480).
+ * Finds the merge rules that name a part of a value, but that a merge would not apply to it (I1480).
  *
  *     rules                              value                     why
  *     /seats/*: sum                      { seats: [4, 2] }         the elements have no ids

@@ -1,4 +1,4 @@
-/** Checks written values against their bucket's merge rules, for all interfaces, within a budget of time (SPEC, I1480, I1481). */
+/** Checks written values against their bucket's merge rules, for all interfaces, within a budget of time (I1480, I1481). */
 import type { TextCodec } from "../../base/bytes.js";
 import { contentOf } from "../record/contents.js";
 import type { MergeSettings } from "../read/settings.js";

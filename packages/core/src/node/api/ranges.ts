@@ -195,7 +195,7 @@ export interface OwnIndexEntries {
    * Counts how often the store has rolled back writes because the disk was full. A rollback can bring removed index
    * entries back, and `watch` does not report those.
    */
-  readonly retryReasons: number;
+  readonly rollbacks: number;
 }
 
 /**

@@ -172,7 +172,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
   readonly #first: bigint | undefined;
   /** The latest known digest of this node's state. */
   #digest: bigint | undefined;
-  readonly #retryReasons: number;
+  readonly #rollbacks: number;
   #startedAtMs = 0;
   #isAnswered = false;
   /** Whether the read has ended or continues on the general path. */
@@ -198,7 +198,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     this.phase = placement.phase;
     this.#first = digest;
     this.#digest = digest;
-    this.#retryReasons = reads.options.replica.writer.retryReasons;
+    this.#rollbacks = reads.options.replica.writer.rollbacks;
   }
 
   start(first: readonly OtherOwner[], nowMs: number): void {
@@ -275,8 +275,7 @@ class FastRead<O extends Order> implements Asker<DigestSaid>, KeyAsked {
     const { request } = this.order;
     const { replica } = this.reads.options;
     const record = replica.glance(request.key);
-    const isBack =
-      replica.writer.retryReasons !== this.#retryReasons || (record === "absent" && this.#digest !== undefined);
+    const isBack = replica.writer.rollbacks !== this.#rollbacks || (record === "absent" && this.#digest !== undefined);
     if (record === undefined || isBack) return this.#goGeneral();
     this.#isAnswered = true;
     request.answeredAtMs = nowMs;

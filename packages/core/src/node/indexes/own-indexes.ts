@@ -87,15 +87,15 @@ export class OwnIndexes implements OwnIndexEntries {
     return () => indexListeners.delete(hear);
   }
 
-  get retryReasons(): number {
-    return this.#options.replica.writer.retryReasons;
+  get rollbacks(): number {
+    return this.#options.replica.writer.rollbacks;
   }
 
   #witness(ask: AskCandidates, group: number, answer: (said: CandidatesSaid) => void): void {
     const { environment, placements, storage, replica, votingRights } = this.#options;
     const partition = partitionOfGroup(group, environment.identity.partitions);
     const { epoch } = placements.of(partition);
-    const { retryReasons } = replica.writer;
+    const { rollbacks } = replica.writer;
     const before = this.#sumOf(partition, group);
     this.#candidates(ask, (said) => {
       if (covers(said, partition) === 0 || !votingRights.mayPromise(partition)) return answer(said);
@@ -104,9 +104,7 @@ export class OwnIndexes implements OwnIndexEntries {
       // a power failure or a full disk would bring it back.
       storage.apply({}, (error) => {
         const stands =
-          error === undefined &&
-          retryReasons === replica.writer.retryReasons &&
-          epoch === placements.of(partition).epoch;
+          error === undefined && rollbacks === replica.writer.rollbacks && epoch === placements.of(partition).epoch;
         answer(stands ? { ...said, witness: { epoch, sum } } : said);
       });
     });

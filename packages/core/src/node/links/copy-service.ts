@@ -47,7 +47,7 @@ export class CopyService {
   *show(ask: AskCopies): Task<Message> {
     const { storage, replica, linked } = this.options;
     if (linked.agreedOn(ask) === undefined) return NOT_AGREED;
-    const { retryReasons } = replica.writer;
+    const { rollbacks } = replica.writer;
     const room = { bytes: ask.bytesMax };
     const reads = ask.keys.map((asked) => this.#read(asked, room));
     const copies = yield* all(reads, READS_AT_ONCE);
@@ -56,7 +56,7 @@ export class CopyService {
     // A read also returns writes that are not fsynced yet, and no state may leave this site before it is on disk. So
     // wait for an empty write, which completes after all earlier ones, and check that none of them was rolled back.
     const error = yield* wait<StorageError | undefined>((done) => storage.apply({}, done));
-    return error === undefined && replica.writer.retryReasons === retryReasons ? said : DISK_FULL;
+    return error === undefined && replica.writer.rollbacks === rollbacks ? said : DISK_FULL;
   }
 
   *store(ask: StoreCopies, from: string): Task<Message> {

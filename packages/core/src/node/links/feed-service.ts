@@ -141,7 +141,7 @@ export class FeedService {
 
   *#read({ feeds, limit }: AskFeed, askedMs: number): Task<Message> {
     const { environment, replica } = this.#options;
-    const { retryReasons } = replica.writer;
+    const { rollbacks } = replica.writer;
     const waitedMs = Math.floor(environment.clock.monotonicMs() - askedMs);
     const pages: FeedPage[] = [];
     let left = limit;
@@ -158,7 +158,7 @@ export class FeedService {
       left -= page.entries.length;
     }
     const said = { ...this.#said("fits"), pages, waitedMs };
-    if (replica.writer.retryReasons !== retryReasons) return DISK_FULL;
+    if (replica.writer.rollbacks !== rollbacks) return DISK_FULL;
     if (left === limit) return said;
 
     // Respond only after an fsync, which storing the history provides. Otherwise a crash could undo a listed entry, and

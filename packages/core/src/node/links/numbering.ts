@@ -89,10 +89,10 @@ export class Numbering {
   *#number({ id, terms }: SiteLink): Task<boolean> {
     const { environment, storage, replica, stats } = this.#options;
     const counted = new Set(terms.buckets.filter((bucket) => !this.isDone(bucket)).flatMap(allCountedAs));
-    const { retryReasons } = replica.writer;
+    const { rollbacks } = replica.writer;
     for (let partition = 0; counted.size > 0 && partition < environment.identity.partitions; partition++) {
       if (stats.mayHave(partition, counted)) yield* this.#numberPartition(partition, counted);
-      if (replica.writer.retryReasons !== retryReasons) return false;
+      if (replica.writer.rollbacks !== rollbacks) return false;
     }
     return (yield* wait((done) => storage.apply({ meta: [{ name: PREFIX + id, value: YES }] }, done))) === undefined;
   }

@@ -248,7 +248,7 @@ export class Builder {
    * lost.
    */
   get #rollbacks(): number {
-    return this.#options.replica().writer.retryReasons + this.#options.storage.orderLosses;
+    return this.#options.replica().writer.rollbacks + this.#options.storage.orderLosses;
   }
 
   #encoded(marks: readonly (BuildMark | undefined)[]): Uint8Array[] {

@@ -109,7 +109,7 @@ export class TransferService {
    */
   *#verify({ partition, records }: MessageOf<"verify">): Task<Message> {
     const { storage, placements, replica } = this.#options;
-    const { retryReasons } = replica.writer;
+    const { rollbacks } = replica.writer;
     const isHeld = ({ id, digest }: (typeof records)[number]): Task<boolean> =>
       wait((done) => {
         const place = { partition, hash: placements.keyOf(id).hash, key: id };
@@ -121,7 +121,7 @@ export class TransferService {
     // What was read may not be on disk yet, and a full disk may still roll it back. An empty batch becomes durable only
     // after it.
     const error = yield* wait((done) => storage.apply({}, done));
-    const isDurable = error === undefined && replica.writer.retryReasons === retryReasons;
+    const isDurable = error === undefined && replica.writer.rollbacks === rollbacks;
     return { kind: "verify-reply", held: isDurable ? held : [] };
   }
 }

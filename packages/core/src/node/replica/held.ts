@@ -77,7 +77,7 @@ export function recordOf(held: Held): LocalRecord | undefined {
 }
 
 /** Whether `change` leaves the record's flags and lifetime as they are in `before`. The bodies are not compared. */
-export function isSameBeside(before: LocalRecord, change: Change): boolean {
+export function hasSameFlags(before: LocalRecord, change: Change): boolean {
   if (change.unlisted !== undefined && change.unlisted !== (before.unlisted === true)) return false;
   const sameReaped = (before.reaped === true) === (change.reaped === true);
   const sameVoted = (before.voted === true) === (change.voted === true);

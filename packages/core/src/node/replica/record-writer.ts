@@ -31,7 +31,7 @@ import type { FeedNumbers } from "./feed-numbers.js";
 import { LeavingReceipts } from "./leaving-receipts.js";
 import type { OverwrittenValues } from "./overwritten-values.js";
 import type { PartitionStats, StateSummary } from "./partition-stats.js";
-import { isSameBeside, recordOf, type Change, type Held, type Removal, type Replacement } from "./held.js";
+import { hasSameFlags, recordOf, type Change, type Held, type Removal, type Replacement } from "./held.js";
 import type { RecentStates } from "./recent-states.js";
 import type { EnteredRecord, EntriesToKeep } from "./entries-to-keep.js";
 import { ONE_VALUE, type States } from "./states.js";
@@ -95,7 +95,7 @@ export class RecordWriter {
    * never returns to an earlier one. Callers compare this number before and after their work, and retry if it has
    * changed.
    */
-  retryReasons = 0;
+  rollbacks = 0;
 
   constructor(options: RecordWriterOptions, recent: RecentStates, damaged: DamagedKeys) {
     this.#options = options;
@@ -171,7 +171,7 @@ export class RecordWriter {
     const receipts = this.#leaving.of(key, before?.body, change);
     const digest = sameBody ? before.digest : digestOf(primitives, key.hash, change.body);
     const number = this.#numberOf(key, change.isOfferedAgain ? undefined : before, change.body, digest);
-    if (sameBody && isSameBeside(before, change) && number === before.number) {
+    if (sameBody && hasSameFlags(before, change) && number === before.number) {
       // The record is unchanged, but may not be on disk yet. A batch without the record becomes durable only after all
       // earlier batches, so `done` still waits for the record's fsync.
       //
@@ -292,7 +292,7 @@ export class RecordWriter {
   #applied(key: KeyId, error: StorageError | undefined): void {
     const { actors, trees, onFull } = this.#options;
     if (error !== "full") return;
-    this.retryReasons++;
+    this.rollbacks++;
     // The disk was full, so the store has rolled back to the earlier record. Other members may already have received a
     // dot from the lost write. This node no longer knows that dot, and its actors could create it again (I5).
     actors.retireAll();

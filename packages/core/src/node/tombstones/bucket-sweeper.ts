@@ -98,7 +98,7 @@ export class BucketSweeper {
     this.#due = new Set();
     this.#hasFailed = this.#hasDoubts = false;
     const marks = buckets.map((bucket) => sweptMark(deleted, bucket));
-    const { retryReasons } = replica.writer;
+    const { rollbacks } = replica.writer;
     for (const bucket of buckets) for (const kind of keyKinds) yield* this.#sweep(bucket, kind);
     yield* this.#sweep(SYSTEM_BUCKET, "plain");
     // A deleted table's stream is in the system bucket too. The streams of other tables are next to it and may be
@@ -109,8 +109,7 @@ export class BucketSweeper {
     const error = yield* wait((done) => storage.apply({}, done));
     // If a full disk has rolled back a write meanwhile, that may have restored an old record that the sweep had already
     // passed.
-    const isDone =
-      isHistoryGone && error === undefined && !this.#hasFailed && retryReasons === replica.writer.retryReasons;
+    const isDone = isHistoryGone && error === undefined && !this.#hasFailed && rollbacks === replica.writer.rollbacks;
     if (isDone && !this.#hasDoubts) storage.apply({ entries: { removed: [], added: marks } }, () => {});
     for (const bucket of buckets) {
       if (!isDone) this.#due.add(bucket);

@@ -1,4 +1,4 @@
-/** The fast path of reads and writes (SPEC I130 to I134): what owners are asked on it, and when a request leaves it. */
+/** The fast path of reads and writes (I130 to I134): what owners are asked on it, and when a request leaves it. */
 import { describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";
 import type { MessageKind, OperationTag } from "../../../src/wire/messages.js";

@@ -1,6 +1,6 @@
 /**
  * The paper's sentences on GET and PUT, one test for each (Dynamo §4.5, "Execution of get() and put() operations"). A
- * replica answers with a state, "not found" or "don't know" (SPEC, I17).
+ * replica answers with a state, "not found" or "don't know" (I17).
  */
 import { describe, expect, it } from "vitest";
 import { limits } from "../../../src/base/limits.js";

@@ -1,4 +1,4 @@
-/** Many small values in one message (SPEC I141): what is written, what is left to the client, and what a failure leaves behind. */
+/** Many small values in one message (I141): what is written, what is left to the client, and what a failure leaves behind. */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import { limits } from "../../../src/base/limits.js";

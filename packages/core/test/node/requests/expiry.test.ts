@@ -1,6 +1,6 @@
 /**
  * A value expires at an absolute time, which is part of the replicated state. From then on it is hidden, and no repair
- * brings it back (SPEC, I54).
+ * brings it back (I54).
  */
 import { describe, expect, it } from "vitest";
 import type { BucketChange, KeyPage } from "../../../src/node/api/api.js";

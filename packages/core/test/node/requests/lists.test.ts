@@ -1,6 +1,6 @@
 /**
  * Lists from the whole cluster. A key that exists all the time is listed exactly once and a deleted key never; a list
- * is complete or fails (SPEC, I22).
+ * is complete or fails (I22).
  */
 import { describe, expect, it, vi } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";

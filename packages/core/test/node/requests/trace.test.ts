@@ -1,4 +1,4 @@
-/** `explain=true` on a request returns the path that this request took (SPEC, I121). */
+/** `explain=true` on a request returns the path that this request took (I121). */
 import { describe, expect, it } from "vitest";
 import type { Outcome } from "../../../src/base/failure.js";
 import type { Trace, TracedCall } from "../../../src/base/trace.js";

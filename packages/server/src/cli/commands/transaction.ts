@@ -50,7 +50,7 @@ async function transact(
   await cli.print(answer.results.map(lineOf).join(""));
 }
 
-/** Then another idempotency key is safe, and may select owners that are up (SPEC, I553). */
+/** Then another idempotency key is safe, and may select owners that are up (I553). */
 function isRecordAway(error: unknown): boolean {
   return error instanceof CliError && error.problem["effect"] === "none" && reasonOf(error) === "record-away";
 }

@@ -1,4 +1,4 @@
-/** An embedded node in a test that has faked the timers (SPEC, I1032). */
+/** An embedded node in a test that has faked the timers (I1032). */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

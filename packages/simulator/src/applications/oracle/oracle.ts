@@ -1,5 +1,5 @@
 /**
- * Judges a document by what its users did and were shown (SPEC, I910, I911). It knows nothing of versions, change records or the merge,
+ * Judges a document by what its users did and were shown (I910, I911). It knows nothing of versions, change records or the merge,
  * and it has no excuse.
  */
 import type { Violation } from "../../run/result.js";

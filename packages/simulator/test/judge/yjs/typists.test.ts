@@ -1,5 +1,5 @@
 // tier: more
-/** Typists and compactions lose and double nothing through partitions, lost responses and kills (SPEC, I1305 and I1306). */
+/** Typists and compactions lose and double nothing through partitions, lost responses and kills (I1305 and I1306). */
 import { expect, it } from "vitest";
 import { isLong } from "../../../../core/test/counts.js";
 import { typeTogether } from "./typists.js";

@@ -1,4 +1,4 @@
-/** Tells an HTTP client, and once the log, about merge rules that do not apply to the value that it has written (SPEC, I1482). */
+/** Tells an HTTP client, and once the log, about merge rules that do not apply to the value that it has written (I1482). */
 import type { PutCommand, PutDone } from "@kvorum/core";
 import type { Exchange } from "../exchange.js";
 import { siblingsOf } from "./envelope.js";

@@ -15,7 +15,7 @@ export class DueTables {
   /** By bucket: no item of its table expires earlier. A table without items that will expire is missing. */
   readonly #earliestMs = new Map<string, number>();
   readonly #watches: readonly (() => void)[];
-  #retryReasons: number | undefined;
+  #rollbacks: number | undefined;
   #latestMs = 0;
 
   constructor(context: Pick<Context, "node" | "catalog">) {
@@ -34,11 +34,11 @@ export class DueTables {
   candidates(): string[] {
     const { node, catalog } = this.#context;
     const nowMs = node.functions.earliestMs();
-    const { retryReasons } = node.indexes.own;
+    const { rollbacks } = node.indexes.own;
     // A clock that was years ahead has passed over items as too old to count.
-    if (retryReasons !== this.#retryReasons || nowMs < this.#latestMs - STEP_BACK_MS)
+    if (rollbacks !== this.#rollbacks || nowMs < this.#latestMs - STEP_BACK_MS)
       for (const { bucket } of catalog.all()) this.#doubt(bucket);
-    this.#retryReasons = retryReasons;
+    this.#rollbacks = rollbacks;
     this.#latestMs = nowMs;
     const buckets: string[] = [];
     for (const [bucket, atMs] of this.#earliestMs) if (atMs <= nowMs) buckets.push(bucket);
