@@ -1,5 +1,5 @@
 /**
- * Finds the mutants that a test file kills. To run the simulations once for each mutant would take hours, so a file runs
+ * The second pass of a mutation run, for mutants that must be on from the start of a process. A file runs
  * with all living mutants at once. When a test fails, the mutants that it reached are halved until it fails with one alone.
  * A mutant that turns code off hides the mutants in that code, so survivors may be too many; kills are certain.
  */
@@ -16,7 +16,7 @@ export interface Times {
 /** A test that takes longer is only suspected. It is then timed without mutants, on the machine as busy as it is. */
 const SUSPECT: Times = { cpuS: 12, wallS: 40 };
 const endlessAfter = ({ cpuS, wallS }: Times): Times => ({ cpuS: 3 + 10 * cpuS, wallS: 20 + 10 * wallS });
-const TIMEOUT = "TIMEOUT, or out of memory";
+export const TIMEOUT = "TIMEOUT, or out of memory";
 
 export interface Kill {
   name: string;

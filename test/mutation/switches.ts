@@ -1,9 +1,9 @@
-/** Runs before each test file of a mutation run: switches mutants on, and logs which of them and which tests were reached. */
+/** Runs before each test file in the second pass: switches mutants on, and logs which of them and which tests were reached. */
 import { appendFileSync } from "node:fs";
-import { Worker } from "node:worker_threads";
 import fc from "fast-check";
 import { beforeEach, inject } from "vitest";
 import type { Times } from "./judge.js";
+import { startWatchdog } from "./watchdog.js";
 
 const { names, limits, logFile }: { names: string[]; limits: Times; logFile: string } = inject("mutation");
 /** Written at once: a mutant may end the process. */
@@ -24,19 +24,11 @@ Object.assign(globalThis, { mutantSwitch });
 // The first counterexample is enough.
 fc.configureGlobal({ ...fc.readConfigureGlobal(), endOnFailure: true });
 
-// Only another thread can end an endless loop.
-const watchdog = new Worker(
-  `let cpu, beganMs = Date.now();
-  require("node:worker_threads").parentPort.on("message", () => ([cpu, beganMs] = [process.cpuUsage(), Date.now()]));
-  setInterval(() => {
-    if (process.cpuUsage(cpu).user > ${limits.cpuS * 1e6} || Date.now() - beganMs > ${limits.wallS * 1e3}) process.kill(process.pid, "SIGKILL");
-  }, 500);`,
-  { eval: true, execArgv: [] },
-);
-watchdog.unref();
+const limit = startWatchdog();
+limit(limits);
 
 beforeEach(({ task, onTestFinished }) => {
-  watchdog.postMessage("a test begins");
+  limit(limits);
   const cpu = process.cpuUsage();
   const beganMs = Date.now();
   log({ began: task.id, title: task.name });
