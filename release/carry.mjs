@@ -7,7 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { noticesOf, recordedPackages } from "../packages/server/licences.js";
-import { build, COMPACT, copyShipped } from "./shipped.mjs";
+import { buildWithoutComments, COMPACT, copyShipped } from "./shipped.mjs";
 import { vendor, VENDORED } from "./vendor.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
@@ -96,7 +96,7 @@ async function writeSharedEntries(workspace, to) {
 /** Writes first-copy.js: these lines, with the modules that they import. Node.js takes longer to find hundreds of modules than to run them. */
 async function bundleModules({ folder, manifest }, outdir, lines) {
   const resolveDir = join(folder, "dist");
-  await build({
+  await buildWithoutComments({
     stdin: { contents: lines.join("\n"), resolveDir },
     absWorkingDir: resolveDir,
     outdir,

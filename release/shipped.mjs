@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 /** Also finds a module's name in `new URL` or in a constant. */
 const RELATIVE_MODULE = /(?<=")\.\.?\/[^"\n]+(?=\.js")/g;
 const MAP_COMMENT = /^\/\/# sourceMappingURL=.*/m;
+const COMMENT_LINES = /^ +(\/\/.*|\/\*\*([^*]|\*(?!\/))*\*\/)\n/gm;
 
 /** For bundles. Names stay, for stack traces. */
 export const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 200 };
@@ -12,7 +13,22 @@ export const COMPACT = { minifyWhitespace: true, minifySyntax: true, lineLimit: 
 export async function build(options) {
   // In a fresh clone, prepare.mjs installs esbuild after it has loaded this module.
   const esbuild = await import("esbuild");
-  await esbuild.build({ platform: "node", target: "node20", logLevel: "warning", ...options });
+  return esbuild.build({ platform: "node", target: "node20", logLevel: "warning", ...options });
+}
+
+/** For our own code. esbuild keeps the comments of class members, unless it also drops the `@__PURE__` marks that users' bundlers need. */
+export async function buildWithoutComments(options) {
+  const { transform } = await import("esbuild");
+  const codeOf = async (text) => (await transform(text, { minifyWhitespace: true })).code;
+  const { outputFiles } = await build({ ...options, write: false });
+  const write = async ({ path, text }) => {
+    const bare = text.replaceAll(COMMENT_LINES, "");
+    // A template literal may have lines that look like comments.
+    const isSame = bare === text || (await codeOf(bare)) === (await codeOf(text));
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, isSame ? bare : text);
+  };
+  await Promise.all(outputFiles.map(write));
 }
 
 /** Leaves out sources, their maps, and the modules that no entry point leads to. Only declarations keep their comments, which editors show. */
@@ -23,7 +39,7 @@ export async function copyShipped(workspace, to) {
     writeFileSync(join(to, file), readFileSync(join(folder, file), "utf8").replace(MAP_COMMENT, ""));
   }
   const places = { absWorkingDir: folder, outbase: ".", outdir: to };
-  await build({ ...places, minifySyntax: true, entryPoints: reached(workspace, ".js") });
+  await buildWithoutComments({ ...places, minifySyntax: true, entryPoints: reached(workspace, ".js") });
   if (!existsSync(join(folder, "bin"))) return;
   // The command runs from its bundle.
   for (const part of ["bin", "dist/bundle", "dist/console"])
