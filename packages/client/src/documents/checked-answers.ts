@@ -1,4 +1,4 @@
-/** The answers of a decision under a schema (SPEC, I631 and I632). */
+/** Converts and validates the values that are passed to `decide`, for documents that have a schema (I631, I632). */
 import { applyAnswers, parseJson, printJson, valueAt } from "@kvorum/core/client";
 import type { Json } from "@kvorum/core/client";
 import { utf8 } from "#platform";
@@ -15,7 +15,10 @@ import { shownBy, type View } from "./view.js";
 
 export type Answered = readonly (readonly [path: string, value: unknown])[];
 
-/** A candidate is in its stored form already. Any other answer counts as an edit of what `value` has shown at its path. */
+/**
+ * Converts the values passed to `decide` into the form in which they are stored. One that equals a conflicting value
+ * has that form already. Any other is treated as an edit of what the document showed at its path.
+ */
 export async function storedAnswers<T>(
   codec: Codec<T>,
   read: ReadResult,
@@ -34,7 +37,11 @@ export async function storedAnswers<T>(
   });
 }
 
-/** `decision`: as it is sent. Paths without a question are left to the cluster. @throws ValidationError if the schema refuses the result. */
+/**
+ * Checks the document that would result from resolving conflicts. `decision` is the encoded list of paths and values,
+ * as it will be sent. Paths that have no conflict are skipped here, and the cluster checks them.
+ * @throws ValidationError if the schema rejects the result.
+ */
 export async function checkDecision<T>(
   codec: Codec<T>,
   read: ReadResult,

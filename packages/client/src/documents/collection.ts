@@ -20,7 +20,10 @@ import type { Editor, EditorOptions } from "./editor.js";
 import type { ListEditor } from "./list-editor.js";
 import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } from "./options.js";
 
-/** The calls on one item, as `Documents` describes them for one key. `Sort` names the item. */
+/**
+ * The calls on one item of a collection. They work like those of `Documents`, but take the item's sort key (`Sort`)
+ * instead of a key.
+ */
 export interface DocumentCalls<Sort, T, out Missing extends undefined = undefined, In = never> {
   get(sort: Sort, options?: ReadOptions): Promise<Document<T> | undefined>;
   update(
@@ -46,7 +49,9 @@ export interface DocumentCalls<Sort, T, out Missing extends undefined = undefine
   edit(sort: Sort, options?: EditorOptions): Editor<T>;
 }
 
-/** `documents.collection(key)` gives it, and sends nothing. */
+/**
+ * The documents under one key of an ordered bucket. Create it with `documents.collection(key)`, which sends no request.
+ */
 export interface DocumentCollection<
   T,
   out Missing extends undefined = undefined,
@@ -55,11 +60,17 @@ export interface DocumentCollection<
 >
   extends DocumentCalls<string, T, Missing, In>, ItemChanges<Document<T>> {
   readonly key: string;
-  /** Lists documents in the order of their sort keys' UTF-8 bytes. It is no snapshot. */
+  /** Lists documents in the order of their sort keys' UTF-8 bytes. The list is not a snapshot. */
   range(options?: Omit<RangeOptions<T>, "resolve">): Listing<Sorted<Document<T>> & WithCursor>;
-  /** As `Documents.find`, for an index with `local: true`. It lists only this key's documents, and asks only its owners. */
+  /**
+   * Like `Documents.find`, for an index with `local: true`. It lists only this collection's documents, and asks only
+   * its replicas.
+   */
   find(index: Index, options?: FindOptions<bigint>): Listing<Sorted<Listed<Document<T>>> & WithCursor>;
-  /** Opens all documents for a person: changes show at once, are saved in the background, and merge with those of others. */
+  /**
+   * Opens an editor for the whole collection. The user's changes show at once, are saved in the background, and are
+   * merged with those of others.
+   */
   editAll(options?: EditorOptions): ListEditor<T>;
   getMany(sorts: Iterable<string>, options?: ReadOptions): Promise<GetOutcome<Document<T>>[]>;
   putMany(entries: Iterable<OfItem<Entry<T | In>>>, options?: Omit<PutOptions, "context">): Promise<PutOutcome[]>;

@@ -1,4 +1,7 @@
-/** The JSON values of an available bucket, read through the merge (decision 84). */
+/**
+ * The API for documents: JSON values in an eventually consistent bucket, whose concurrent versions are merged on each
+ * read (decision 84).
+ */
 import { markRaw } from "../base/reactivity.js";
 import { NO_OPTIONS } from "../buckets/asked.js";
 import type { Bucket } from "../buckets/bucket.js";
@@ -53,14 +56,22 @@ import type { DecideOptions, Document, DocumentUpdateOptions, InitialOptions } f
 import { DocumentSteps } from "./steps.js";
 import { DocumentRequests } from "./update-requests.js";
 
-/** Create it with `kv.documents(name)`, which sends nothing. Writes need the right to read too. `Missing` is what `update` may get instead of a value: `never` with `initial`. `In` is what writes take besides `T`: the input type of a schema. `Index`: the names that `find` takes. */
+/**
+ * The documents of a bucket. Create it with `kv.documents(name)`, which sends no request. Writes need the permission to
+ * read too.
+ *
+ * The type parameters after `T` are:
+ * - `Missing`: what the function of `update` gets for a missing key. It is `never` if you set `initial`.
+ * - `In`: what writes accept besides `T`, which is the input type of a schema.
+ * - `Index`: the index names that `find` accepts.
+ */
 export class Documents<T, out Missing extends undefined = undefined, In = never, Index extends string = string> {
   static {
     markRaw(this);
   }
 
   readonly name: string;
-  /** @internal The same keys, with their siblings. */
+  /** @internal The same keys as a plain bucket, whose reads return siblings instead of merging them. */
   readonly bucket: Bucket<T>;
   readonly #steps: DocumentSteps<T>;
   readonly #lines: UpdateLines;
@@ -74,8 +85,8 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Returns undefined if the key has no value. It never rejects because of a conflict. If the schema refuses the merged value, it
-   * gives the newest version that the schema accepts, and a question at "".
+   * Returns the document, or undefined if the key has no value. It never rejects because of a conflict. If the schema
+   * rejects the merged value, it returns the newest version that the schema accepts, with a conflict at the path `""`.
    */
   get(key: Key, options: ReadOptions = NO_OPTIONS): Promise<Document<T> | undefined> {
     return this.#call("get", key, options, async ({ steps, key, deadline }, each) => {
@@ -86,20 +97,27 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Calls `change` with the value (for a missing key a copy of `initial`, or else undefined), and writes the result.
-   * If another write came first, it calls `change` again, so that should have no other effects.
-   * This is no lock: while owners cannot reach each other, each takes writes, which are merged later.
-   * If `change` throws on the current value, the call rejects with that error and writes nothing. The value keeps its expiry, unless `ttl` is given.
+   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of `initial`,
+   * or else undefined. If another write came first, `change` is called again, so it should have no side effects. If it
+   * throws on the current value, the call rejects with that error and writes nothing. The value keeps its expiry,
+   * unless `ttl` is given.
    *
-   * Updates of one key that wait in this client share one write. The context of any but the last is valid only in this process, and a write with
-   * it rejects with a ConditionFailedError if it would undo one of the later updates.
+   * This is not a lock. During a network partition each side accepts writes, which are merged later.
+   *
+   * Updates of one key that are queued in this client share one write. The `context` that any but the last of them
+   * returns is valid only in this process. A write with that context rejects with a ConditionFailedError if it would
+   * undo one of the later updates.
    */
   update(
     key: Key,
     change: (current: T) => T | In | Promise<T | In>,
     options: InitialOptions<T | In> & { readonly initial: T | In },
   ): Promise<Document<T>>;
-  /** The same without an `initial` of its own. */
+  /**
+   * Calls `change` with the current value, and writes the result. For a missing key, `change` gets a copy of the
+   * `initial` of `kv.documents`, or else undefined. If another write came first, `change` is called again, so it should
+   * have no side effects.
+   */
   update(
     key: Key,
     change: (current: T | Missing) => T | In | Promise<T | In>,
@@ -123,22 +141,29 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Replaces the current value. With a `context` it is an edit of what was read: only the differences count, and the changes of others stay.
-   * An edit keeps the expiry, unless the call or this object has a `ttl`. The result's context is that of `value`, for the next save.
+   * Replaces the current value. With a `context`, the put is an edit of the value that was read: only the differences
+   * are applied, and the changes of others stay. An edit keeps the expiry, unless the call or `kv.documents` has a
+   * `ttl`. To save a further edit of `value`, pass the `context` of the result.
    */
   put(key: Key, value: T | In, options: PutOptions = NO_OPTIONS): Promise<Written> {
     return this.#call("put", key, options, (editing, each) => editing.put(value as T, each));
   }
 
-  /** Changes the document at its owner, and returns it. A missing key counts as `initial`, or else as `{}`. The patch is `{ increment, add, remove, set }`, or else the fields to set. */
+  /**
+   * Applies a patch to the document on one of its replicas, and returns the result. The patch is either `{ increment,
+   * add, remove, set }` or an object with the fields to set. A missing key counts as `initial`, or else as `{}`.
+   */
   patch(key: Key, patch: Operations | MergePatch<T>, options: PatchOptions = NO_OPTIONS): Promise<Document<T>> {
     return this.#call("patch", key, options, (editing, each) => editing.patch(patch, each, this.#lines));
   }
 
   /**
-   * Answers questions by their paths, also with the value that is shown; `undefined` removes what is there. Other questions stay open.
-   * Where a delete has raced a change, `{ "": undefined }` deletes the document, and the result is undefined.
-   * @throws ValidationError if a path has no question.
+   * Resolves conflicts. `answers` maps the path of each conflict to the value to keep, which may be the one that is
+   * already shown. `undefined` removes what is at the path. Conflicts at other paths stay open.
+   *
+   * If a delete conflicts with a concurrent change, `{ "": undefined }` deletes the document, and the result is
+   * undefined.
+   * @throws ValidationError if a path has no conflict.
    */
   decide(key: Key, answers: { readonly "": undefined }, options?: DecideOptions): Promise<Document<T> | undefined>;
   decide(key: Key, answers: Answers<T>, options?: DecideOptions): Promise<Document<T>>;
@@ -146,7 +171,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return this.#call("decide", key, options, (editing, each) => editing.decide(answers, each));
   }
 
-  /** Deletes what `context` covers; without a context, what a quorum read sees now. A value that is written at the same time remains. */
+  /**
+   * Deletes the versions that `context` covers, or without a context those that a quorum read finds now. A concurrent
+   * write survives the delete.
+   */
   delete(key: Key, options: WriteOptions | PutOptions = NO_OPTIONS): Promise<Written> {
     return this.#call("delete", key, options, ({ key }, each) => {
       if (isOfDraft(each.context)) refuseDraft();
@@ -154,7 +182,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     });
   }
 
-  /** Sets how long the document stays from now on, in seconds (0: it never expires), and returns it. A delete at the same time wins. */
+  /**
+   * Sets the document's TTL in seconds from now (0 means that it never expires), and returns the document. A concurrent
+   * delete wins.
+   */
   touch(
     key: Key,
     ttl: Duration,
@@ -181,7 +212,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return putEach<T | In>(this.#paced(), [...entries], copyOfOptions("documents.put", options), true);
   }
 
-  /** Reads, writes and deletes many keys, each on its own. Operations on one key run in their order, all others at the same time. */
+  /**
+   * Reads, writes and deletes many keys. Each operation succeeds or fails on its own. Operations on the same key run in
+   * order, and all others concurrently.
+   */
   async batch<const O extends readonly BatchOperation<T | In>[]>(
     operations: O,
     options: BatchOptions = {},
@@ -194,7 +228,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return this.bucket.keys(options);
   }
 
-  /** Lists all documents, in no particular order. Values that are not JSON, or that the schema refuses, are reported at the end: see `onUnreadable`. */
+  /**
+   * Lists all documents, in no particular order. Values that are not JSON, or that the schema rejects, are reported at
+   * the end: see `onUnreadable`.
+   */
   entries(options: KeysOptions & CursorOptions & UnreadableOptions = {}): Listing<Listed<Document<T>> & WithCursor> {
     return listing(this.#entries(options));
   }
@@ -207,15 +244,19 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
   }
 
   /**
-   * Lists the documents whose merged value matches in one of the bucket's indexes: `kv.documents(name, { indexes })`. They come in the
-   * index's order, and then by key and sort key. It is no snapshot. While the index is being built, each page is retried until its timeout.
-   * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if the options don't suit the index.
+   * Lists the documents whose merged value matches in a secondary index, which you declare with `kv.documents(name, {
+   * indexes })`. They come in the order of the index, and then by key and sort key. The list is not a snapshot. While
+   * the index is being built, each page is retried until its timeout.
+   * @throws KvorumError `not-found` for an unknown index, OverloadedError if the build takes longer, ValidationError if
+   * the options don't suit the index.
    */
   find(index: Index, options: FindOptions<bigint> = {}): Listing<Listed<Document<T>> & WithCursor> {
     return listing(this.#find(index, undefined, options));
   }
 
-  /** Lists the documents that have questions, in no particular order. It reads each key that has several versions. */
+  /**
+   * Lists the documents that have conflicts, in no particular order. It reads each key that has concurrent versions.
+   */
   async *conflicts(options: ListOptions & UnreadableOptions = {}): AsyncGenerator<Listed<Document<T>>, void> {
     checkOptions(taken("conflicts", options));
     const each = { signal: options.signal, timeout: options.timeout ?? this.#steps.options.timeout };
@@ -242,7 +283,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return this.bucket.live(read, options);
   }
 
-  /** Opens a document for a person: the editor saves as they type, and merges in the changes of others (docs/guide/browsers.md). */
+  /**
+   * Opens an editor for a document. It saves the user's changes as they type, and merges in the changes of others
+   * (docs/guide/browsers.md).
+   */
   edit(key: Key, options: EditorOptions = {}): Editor<T> {
     checkOptions(taken("documents.edit", options));
     return new Editor<T>(this.#steps, copyOfKey(key), options);
@@ -296,7 +340,10 @@ export class Documents<T, out Missing extends undefined = undefined, In = never,
     return new Documents(this.bucket, steps, this.#lines);
   }
 
-  /** Copies the key, checks the options, starts the call's time, and names the key in errors. */
+  /**
+   * Runs `work` with what all calls on one key share: it copies the key, validates the options, starts the timeout, and
+   * adds the key to any error.
+   */
   async #call<O extends CallOptions, R extends { readonly context: string } | undefined>(
     call: "get" | "update" | "put" | "patch" | "decide" | "delete" | "touch",
     key: Key,

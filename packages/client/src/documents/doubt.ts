@@ -1,6 +1,7 @@
 /**
- * Settles a save that got no response for so long that the cluster may have forgotten its idempotency key (SPEC, I1252). The
- * document itself is the evidence. Only if that proves nothing, and a second save would count twice, the user must choose.
+ * The checks that decide whether an editor may retry a save that has had no response for so long that the cluster may
+ * have forgotten its idempotency key. They look at the stored document. Only if that proves nothing, and a second save
+ * could be applied twice, must the user choose (I1252).
  */
 import {
   canonicalJson,
@@ -26,7 +27,10 @@ import type { ReadResult } from "../results/read-result.js";
 import { jsonOf, type Branch, type Save } from "./editor-bases.js";
 import type { DocumentSteps } from "./steps.js";
 
-/** Whether the document still has the version of this save, or its counters still name the save. The cluster then recognizes a repetition. */
+/**
+ * Whether the stored document still has the version that this save wrote, or the save's deduplication record in one of
+ * its counters. In both cases the cluster recognizes a retry.
+ */
 export function namesSave(
   read: ReadResult,
   { save: { edit, from }, idempotencyKey }: { readonly save: Save; readonly idempotencyKey: string },
@@ -57,8 +61,9 @@ export function isUnchanged({ vector }: ReadResult, from: Branch): boolean {
 }
 
 /**
- * Whether the changes from `before` to `after` may be stored a second time. At worst that makes a conflict, or brings back an element
- * that they add. `now`: the document's present value, if it is known.
+ * Whether it is harmless to apply the changes from `before` to `after` a second time. Harmless means that at worst it
+ * creates a conflict, or brings back an element that the changes add. `now` is the document's current value, if that is
+ * known.
  */
 export function isRepeatable(
   read: ReadResult,
@@ -72,7 +77,10 @@ export function isRepeatable(
 
 type Value = Json | undefined;
 
-/** Whether a change adds to a sum, or inserts something without an id into a list or a text that has changed since. */
+/**
+ * Whether applying the change twice would double its effect. That is so if it changes a counter (the rule `sum`), or
+ * inserts an element without an ID or a line into a list or text that may have changed since.
+ */
 function addsUp(before: Value, after: Value, now: { readonly value: Value } | undefined, rules: RulesAt): boolean {
   if (after === undefined || sameJson(before, after)) return false;
   const { rule } = rules;
@@ -87,7 +95,7 @@ function addsUp(before: Value, after: Value, now: { readonly value: Value } | un
       addsUp(olds?.get(key), part, nows && { value: nows.get(key) }, rules.below(stepTo(apart.shape, key, part))),
     );
   }
-  // A value of another type replaces the old one, but its counters may still count.
+  // This object replaces a value of another type. It may still contain counters, which would be added twice.
   if (isJsonObject(after)) return rules.maySum;
   const isSequence = isJsonList(after)
     ? rule === undefined || rule === "ask" || typeof rule === "object"

@@ -1,7 +1,11 @@
 /**
- * The contexts of values that were never stored, because later updates shared their write (SPEC, I635). The context of that write
- * would let a put undo the later updates, and that of the read would count the earlier ones twice. So this process remembers such a
- * draft, and moves an edit of it onto what was written.
+ * When several updates of a key share one write, only the last one's value is stored. The value that each earlier
+ * update returns is a *draft*, and needs a causal context of its own (I635).
+ *
+ * No context of the cluster would do. With that of the write, a put of the draft would undo the later updates. With
+ * that of the read, it would apply the earlier updates twice. So a draft gets the write's context plus a random suffix,
+ * under which this process remembers it. A put with that context applies its changes to the value that was really
+ * written.
  */
 import { mergeVersions, recordOfWrite, stampAt, VersionVector } from "@kvorum/core/client";
 import type { MergeOptions, MergeVersion } from "@kvorum/core/client";
@@ -13,10 +17,10 @@ import { ofEdits, recall, type Facts } from "../merging/memory.js";
 
 type Draft = Facts["draft"];
 
-/** No context of the cluster has this character. */
+/** Separates a draft's suffix from the cluster's context, which never contains this character. */
 const MARK = ".";
 
-/** `context`: that of the write. */
+/** Remembers a draft, and returns a new context for it. `context` is that of the shared write. */
 export function draftContext(context: string, draft: Draft): string {
   const name = context + MARK + randomUUID();
   ofEdits.remember(name, "draft", draft, Math.max(draft.seen.length, draft.written.length));
@@ -27,12 +31,17 @@ export function isOfDraft(context: unknown): context is string {
   return typeof context === "string" && /\.[\da-f-]{36}$/.test(context);
 }
 
-/** The context that the cluster knows. */
+/**
+ * Removes a draft's suffix, which leaves the context that the cluster knows. Any other context is returned as it is.
+ */
 export function writtenContext<C>(context: C): C | string {
   return isOfDraft(context) ? context.slice(0, context.lastIndexOf(MARK)) : context;
 }
 
-/** Undefined for other contexts. @throws ConditionFailedError if this process does not remember the draft. */
+/**
+ * The draft that a context stands for, or undefined for an ordinary context.
+ * @throws ConditionFailedError if this process does not remember the draft.
+ */
 export function draftOf(context: unknown): Draft | undefined {
   return isOfDraft(context) ? (recall(context, "draft") ?? refuseDraft()) : undefined;
 }
@@ -44,7 +53,11 @@ export function refuseDraft(changed = "the document"): never {
   );
 }
 
-/** The written value with the changes from the draft to `edited`. @throws ConditionFailedError if they conflict, unless `decide` gives a value. */
+/**
+ * A three-way merge: applies the changes from `seen` to `edited` to the value `written`.
+ * @throws ConditionFailedError if they conflict with the changes from `seen` to `written`, unless `decide` resolves
+ * that.
+ */
 export function rebased(
   { seen, written, rules }: Draft,
   edited: Uint8Array,

@@ -1,4 +1,7 @@
-/** What an editor's unsaved changes start from, how they move on to a newer state, and which write saves them (decision 92). */
+/**
+ * An editor's *base* is the stored state that its user's unsaved changes start from. This file builds bases, moves
+ * unsaved changes onto a newer one, and computes the write that saves them (decision 92).
+ */
 import { applyAnswers, equalBytes, parseJson, printJson, sameJson, valueAt, type Json } from "@kvorum/core/client";
 import type { MergeOptions } from "@kvorum/core/client";
 import { utf8 } from "#platform";
@@ -19,44 +22,65 @@ import { editedAlone } from "./refused-merge.js";
 import type { DocumentSteps, Edit } from "./steps.js";
 import { shownBy, type View } from "./view.js";
 
-/** A stored value that a write can edit: that of a read, or of an earlier write. */
+/**
+ * A stored value with its causal context, which a write can edit. It comes from a read, or from the response to an
+ * earlier write.
+ */
 export interface Branch {
   /** Undefined if the document is missing. */
   readonly bytes: Uint8Array | undefined;
   readonly context: string;
-  /** A state that has the versions of the context. */
+  /** A state of the key that includes the versions which `context` covers. */
   readonly read: ReadResult;
-  /** If the schema refuses the merge of `read`: the version that is shown instead. */
+  /** Set if the schema rejects the merged value of `read`. It is the single version that is shown instead. */
   readonly alone?: View | undefined;
   /**
-   * Set if others had replaced the write before its retry was answered, so that `read` lacks it. The cluster could not tell what an edit of
-   * it changes, and would make conflicts of all differences, also of sums. This is the last branch whose versions are known.
+   * Set if this branch comes from a retried write that other writers had already replaced, so that `read` no longer has
+   * its version. The cluster could not tell what an edit of that version changes, and would report every difference as
+   * a conflict, even in counters. `earlier` is the last branch before it whose versions are known.
    */
   readonly earlier?: Branch | undefined;
 }
 
-/** A conflict in which the person has a value. Its branch has not seen the other values, so an edit of it discards none. */
+/**
+ * The user's side of a conflict: a path at which the editor shows the user's own conflicting value. Further changes at
+ * that path are saved as edits of `branch`, which has not seen the other conflicting values, so they leave the conflict
+ * open.
+ */
 interface Side extends Pick<Conflict, "path" | "steps"> {
   readonly branch: Branch;
 }
 
+/** The stored state that a user's unsaved changes start from. */
 export interface Base {
   readonly branch: Branch;
-  /** The branch's value with the person's sides. For a missing document it is `initial`, or undefined. */
+  /**
+   * The value that the user was shown: the branch's value, with the user's own value at each of `sides`. For a missing
+   * document it is `initial`, or undefined.
+   */
   readonly shown: Uint8Array | undefined;
   readonly sides: readonly Side[];
-  /** The conflicts that the person has been shown, as the times of their values by their paths. */
+  /**
+   * The conflicts that the document had in this state. Each path maps to the timestamps of its conflicting values, by
+   * which a new conflict at the same path is recognized.
+   */
   readonly conflicts: ReadonlyMap<string, string>;
 }
 
-/** A state of the key, as the editor would go on from it. */
+/**
+ * A decoded state of the key: the base and the value that the editor would have if it moved there, and what `get` would
+ * return.
+ */
 export interface Latest<T> {
   readonly base: Base;
   readonly value: T | undefined;
   readonly stored: Document<T> | undefined;
 }
 
-/** An unsaved value: in its stored form, or as the program's JSON if the schema refuses it. */
+/**
+ * An unsaved value, as it is written to the device. `edited` is its encoded form. If the schema rejects the value,
+ * `input` has it as plain JSON instead.
+ */
 export interface KeptValue {
   readonly edited?: Uint8Array | undefined;
   readonly input?: Uint8Array | undefined;
@@ -64,27 +88,37 @@ export interface KeptValue {
 
 const ANY_JSON = /* @__PURE__ */ jsonCodec(true, true);
 
-/** One write. */
+/** One write of an editor. */
 export interface Save {
   readonly edit: Edit;
   readonly from: Branch;
-  /** Set if it saves only the changes in this conflict. */
+  /**
+   * Set if the write saves only the user's changes at the path of this conflict. Other changes need a further write.
+   */
   readonly side: Side | undefined;
-  /** What the person has, as far as this write saves it. */
+  /** The base's `shown` value with the changes that this write saves. */
   readonly shown: Uint8Array;
 }
 
 export class EditorBases<T> {
   readonly #entered = new EnteredFields();
   readonly #values: EditorValues<T>;
-  /** Restored changes that the value does not show, because another model has made them: those from `seen` to `written`. */
+  /**
+   * Changes restored from the device that the editor's value cannot show, because they were made with another schema,
+   * such as that of another version of the application. They are the difference from `seen` to `written`, and are added
+   * to what is saved.
+   */
   hidden: { readonly seen: Uint8Array; readonly written: Uint8Array } | undefined;
 
   constructor(readonly steps: DocumentSteps<T>) {
     this.#values = new EditorValues(steps);
   }
 
-  /** `before`: the editor's base, if it has one. @throws ValidationError if the value cannot be read. */
+  /**
+   * Decodes a state of the key. `before` is the editor's current base, if it has one, and tells in which conflicts the
+   * user has a value.
+   * @throws ValidationError if the value cannot be read.
+   */
   async latest(read: ReadResult, before: Base | undefined): Promise<Latest<T>> {
     const { steps } = this;
     const deadline = steps.deadline({});
@@ -98,13 +132,16 @@ export class EditorBases<T> {
     const isNew = (path: string): boolean => before?.conflicts.get(path) !== conflicts.get(path);
     const own = before && view?.questions.length ? this.#sidesIn(conflictsOf(read, view), before, isNew) : [];
     const bytes = own.length > 0 ? changed(view?.bytes as Uint8Array, own) : (view ?? (await steps.initial?.()))?.bytes;
-    // The same array gives the same value.
+    // Decoded values are cached by the identity of their bytes. Reusing the array keeps the value the same, including
+    // its random defaults.
     const shown = bytes && before?.shown && equalBytes(bytes, before.shown) ? before.shown : bytes;
     const base = { branch, shown, sides: own, conflicts };
     return { base, value: shown && (await this.#values.decoded(shown, branch)), stored };
   }
 
-  /** The same for the state from which a list has shown `value`. */
+  /**
+   * Like {@link latest}, for a state that a list editor has already decoded and shown as `value`. That value is reused.
+   */
   async seen(read: ReadResult, value: T | undefined): Promise<Latest<T>> {
     const latest = await this.latest(read, undefined);
     if (value === undefined || latest.base.shown === undefined) return latest;
@@ -112,18 +149,21 @@ export class EditorBases<T> {
     return { ...latest, value };
   }
 
-  /** Unsaved changes, in the form that the local store keeps. */
+  /** Encodes the unsaved `value` for the store on the device. */
   async kept({ shown, branch }: Base, value: T): Promise<KeptValue> {
     try {
       return { edited: this.#withHidden(await this.#values.edited(shown, branch, value), branch) };
     } catch (error) {
       if (schemaOf(this.steps.codec) === undefined) throw error;
-      // The user may still be typing.
+      // An invalid value is stored too, because the user may not have finished typing.
       return { input: await encoded(ANY_JSON, value, undefined) };
     }
   }
 
-  /** The value for changes that were kept, perhaps under another model. If the schema refuses it, its save tells. */
+  /**
+   * Decodes an unsaved value from the device, which may have been written with another schema. If the current schema
+   * rejects it, this returns its plain JSON, and the error is reported when the editor tries to save it.
+   */
   async restored({ shown, branch }: Base, { edited, input }: KeptValue, pending: Save | undefined): Promise<T> {
     const asJson = (): T => ANY_JSON.decode((edited ?? input) as Uint8Array, ANY_JSON) as T;
     if (edited === undefined) return asJson();
@@ -141,11 +181,15 @@ export class EditorBases<T> {
     return rebased({ ...this.hidden, rules: read.merging.merge ?? NO_RULES }, edited, keepOwn);
   }
 
-  /** What to show of `latest` to a user whose `input` is saved in `base`. */
+  /**
+   * The value to show when the editor moves to `latest`, after the user's `input` was saved as the given base. Where
+   * the schema has only normalized the input, for example by trimming it, the input stays as the user typed it.
+   */
   afterSave({ shown, branch }: Base, input: T | undefined, latest: T | undefined): Promise<T | undefined> {
     return this.#values.withInput(input, shown && { bytes: shown, branch }, latest);
   }
 
+  /** The conflicts among `all` in which one of the values is the user's own, each with that value. */
   #sidesIn(all: readonly Conflict[], before: Base, isNew: (path: string) => boolean): (Side & Answered)[] {
     const shown = jsonOf(before.shown);
     return all.flatMap((conflict) => {
@@ -157,15 +201,21 @@ export class EditorBases<T> {
     });
   }
 
-  /** Call it when the editor goes on from `next`. */
+  /**
+   * Call it when the editor's base moves from `before` to the second argument. Fields that others have overwritten then
+   * no longer count as entered by this user.
+   */
   moved(before: Base | undefined, { shown }: Base): void {
     if (before?.shown && shown && !equalBytes(before.shown, shown))
       this.#entered.replace(jsonOf(before.shown), jsonOf(shown) as Json);
   }
 
   /**
-   * `onto` with the changes from `base` to `value`. One that conflicts becomes a side, whose save makes the conflict.
-   * It rejects if a conflict cannot be a side, or the schema refuses a value.
+   * Applies the user's changes (from `base` to `value`) to the newer base `onto`. Where a change conflicts with `onto`,
+   * the user's value stays and the path becomes a {@link Side}, so that saving it creates the conflict in the cluster.
+   *
+   * It rejects if the schema rejects a value, or if a conflict cannot be a `Side`, such as one about the order of a
+   * list.
    */
   async merged(base: Base, value: T, onto: Base): Promise<{ readonly base: Base; readonly value: T }> {
     const edited = await this.#values.completed(base.shown, base.branch, value);
@@ -178,7 +228,8 @@ export class EditorBases<T> {
     const latest = await this.#values.decoded(bytes, onto.branch);
     const merged = (await this.#values.withInput(value, { bytes: edited, branch: base.branch }, latest)) as T;
     if (sides.length === 0) return { base: onto, value: merged };
-    // The paths are those of the completed value.
+    // The paths of the conflicts refer to values with migrations and defaults applied. They are valid for the stored
+    // values only if those are the same.
     for (const { shown, branch } of [base, onto])
       if (!sameJson(jsonOf(shown), jsonOf(await this.#values.completed(shown as Uint8Array, branch)))) refuseDraft();
     const old = jsonOf(base.shown);
@@ -187,7 +238,10 @@ export class EditorBases<T> {
     return { base: { ...onto, shown, sides: [...others, ...sides] }, value: merged };
   }
 
-  /** Whether `onto` has all changes of `save`, so that it does not matter whether that was stored. A sum never passes. */
+  /**
+   * Whether `onto` already has all changes of `save`, so that it does not matter whether the save was stored. This is
+   * never true of a change to a counter, since applying that again changes the value.
+   */
   async contains(onto: Base, base: Base, { shown }: Save): Promise<boolean> {
     if (onto.branch.bytes === undefined) return false;
     try {
@@ -199,7 +253,11 @@ export class EditorBases<T> {
     }
   }
 
-  /** The next write on the way from `base` to `value`. @throws ValidationError if the schema refuses the value. */
+  /**
+   * Builds the next write that saves the changes from the base to `value`. Changes at a {@link Side} are saved first,
+   * each side by a write of its own.
+   * @throws ValidationError if the schema rejects the value.
+   */
   async saveOf({ branch, shown: before, sides }: Base, value: T): Promise<Save> {
     const source = before && (await this.#values.sourceOf(before, branch));
     const own = await this.steps.encoded(value, branch.context, this.steps.deadline({}), source);
@@ -222,7 +280,8 @@ export class EditorBases<T> {
         bytes = side ? changed(written, [partOf(json, side)]) : changed(edited, sides.map(partOf.bind(null, stored)));
       }
     }
-    // As an update from `initial`, the beginnings of two people merge as edits of that value.
+    // A new document is written as an update of `initial`. If two users create it concurrently, their values then merge
+    // as edits of `initial`.
     const initial = from.bytes === undefined ? before : undefined;
     const only = from.alone && editedAlone(from.read, from.alone, bytes);
     const action = initial ? "update" : "put";
@@ -231,7 +290,10 @@ export class EditorBases<T> {
     return { edit, from, side, shown };
   }
 
-  /** All three values are completed, or a default or a migration would pass for a change. */
+  /**
+   * Applies the changes from `base` to `edited` to the value of `onto`. All three values must have the schema's
+   * migrations and defaults applied, or those would look like changes by the user.
+   */
   async #rebased(base: Base, edited: Uint8Array, onto: Base, decide?: MergeOptions["decide"]): Promise<Uint8Array> {
     const seen = base.shown === undefined ? utf8("{}") : await this.#values.completed(base.shown, base.branch);
     const written = await this.#values.completed(onto.shown as Uint8Array, onto.branch);
@@ -239,7 +301,10 @@ export class EditorBases<T> {
   }
 }
 
-/** The base after `save` was stored. `context`: that of the write. */
+/**
+ * The editor's base after the save was stored. `context` and `read` are the causal context and the key's state from the
+ * write's response.
+ */
 export function baseAfter(base: Base, { edit, from, side, shown }: Save, context: string, read: ReadResult): Base {
   const isKnown = from.bytes === undefined || read.versions.some(({ value }) => equalBytes(value, edit.bytes));
   const branch = { bytes: edit.bytes, context, read, earlier: isKnown ? undefined : (from.earlier ?? from) };
@@ -248,12 +313,18 @@ export function baseAfter(base: Base, { edit, from, side, shown }: Save, context
   return { ...base, shown, sides };
 }
 
-/** The branch on which the person's side of a conflict at `path` goes on. */
+/**
+ * The branch that the user's changes must edit if `path` is in conflict: that of an existing side at this path, or else
+ * the base's own.
+ */
 function branchAt({ sides, branch }: Base, path: string): Branch {
   return sides.find((each) => each.path === path)?.branch ?? branch.earlier ?? branch;
 }
 
-/** Writes leave a delete that has raced them standing, and an order that they do not change. So neither needs a side. */
+/**
+ * The conflicts in which the user may need a {@link Side}. Two kinds are left out, because an ordinary write does not
+ * resolve them by accident: a conflict with a delete of the whole document, and one about the order of a list.
+ */
 function conflictsOf(read: ReadResult, view: View): Conflict[] {
   if (view.only !== undefined)
     return [{ path: "", steps: [], values: read.versions.map(({ value }) => jsonOf(value)) }];

@@ -8,21 +8,27 @@ import { schemaOf } from "../codecs/merge-aids.js";
 import { readWith } from "../codecs/rounded.js";
 import type { DocumentSteps } from "./steps.js";
 
-/** The read or write that some bytes stem from. */
+/** The read or write that a stored value comes from. Only its causal context is needed here. */
 interface Branch {
   readonly context: string;
 }
 
-/** An edit stores the defaults of the paths that rules name. This names them all. */
+/**
+ * An edit stores the schema's defaults only for the paths that it is given, normally those of merge rules and indexes.
+ * This gives it every path.
+ */
 const everyPath: Source["pointers"] = async () => [ALL_BELOW];
 
 export class EditorValues<T> {
-  /** A second decoding would draw the schema's random defaults again, and those would pass for changes. */
+  /**
+   * Caches decoded values by the identity of their bytes. Decoding again would generate new random defaults, which
+   * would look like changes by the user.
+   */
   readonly #decoded = new WeakMap<Uint8Array, T>();
 
   constructor(private readonly steps: DocumentSteps<T>) {}
 
-  /** The program must get a copy of it. */
+  /** Decodes a stored value. The result is cached, so copy it before you pass it to the program. */
   async decoded(bytes: Uint8Array, { context }: Branch): Promise<T> {
     if (this.#decoded.has(bytes)) return this.#decoded.get(bytes) as T;
     const value = await this.steps.decoded(
@@ -33,24 +39,27 @@ export class EditorValues<T> {
     return value;
   }
 
-  /** Notes a value that was decoded elsewhere, and that the program has seen. */
+  /** Caches a value that was decoded from `bytes` elsewhere, and that the program has already seen. */
   noteDecoded(bytes: Uint8Array, value: T): void {
     this.#decoded.set(bytes, value);
   }
 
-  /** For an edit of these bytes. */
+  /** Describes `bytes` as the starting point of an edit, for the codec. */
   async sourceOf(bytes: Uint8Array, branch: Branch): Promise<Source> {
     return schemaOf(this.steps.codec) === undefined ? { bytes } : { bytes, value: await this.decoded(bytes, branch) };
   }
 
-  /** The stored form of `edited`, or else of `bytes`: migrated, and with all its defaults. */
+  /**
+   * Encodes a value with its migrations applied and all its defaults filled in. The value is `edited`, an edit of
+   * `bytes`, if that is given, and otherwise `bytes` itself.
+   */
   async completed(bytes: Uint8Array | undefined, branch: Branch, ...edited: [] | [T]): Promise<Uint8Array> {
     if (edited.length === 1) return this.edited(bytes, branch, edited[0], everyPath);
     if (schemaOf(this.steps.codec) === undefined) return bytes as Uint8Array;
     return this.edited(bytes, branch, await this.decoded(bytes as Uint8Array, branch), everyPath);
   }
 
-  /** The stored form of a value that was made from `bytes`. It needs no request. */
+  /** Encodes `value`, which is an edit of the stored value `bytes`, without any request to the cluster. */
   async edited(
     bytes: Uint8Array | undefined,
     branch: Branch,
@@ -60,12 +69,15 @@ export class EditorValues<T> {
     const schema = schemaOf(this.steps.codec);
     if (schema === undefined || bytes === undefined)
       return this.steps.encoded(value, branch.context, this.steps.deadline({}));
-    // The program may go on modifying its value.
+    // Encoding may be asynchronous, and the program may modify its value meanwhile.
     const next = copyWithOrigins(value);
     return schema.edit(next, { bytes, value: await this.decoded(bytes, branch), pointers }, readWith(branch.context));
   }
 
-  /** A copy of `latest`. It has the user's `input` wherever the schema has only tidied that into `saved`. */
+  /**
+   * Returns a copy of `latest` that keeps the user's `input` wherever the schema has only normalized it, for example by
+   * trimming a text. `saved` is what was stored for that input.
+   */
   async withInput(
     input: T | undefined,
     saved: { readonly bytes: Uint8Array; readonly branch: Branch } | undefined,

@@ -1,7 +1,14 @@
 /**
- * A document that a person is editing (docs/guide/browsers.md, decision 92). It is one record, `{ base, pending, value }`, and one loop, which
- * merges in the changes of others and saves those of the person. An error is a state of that loop, and only `close` ends it. With the option
- * `offline`, the record is also written to the device (offline/keeper.ts). A list editor has one such editor for each item that it changes.
+ * The editor of one document, which saves a user's changes in the background (docs/guide/browsers.md, decision 92).
+ *
+ * Its state has three main parts:
+ * - `value` is what the user sees now.
+ * - `base` is the stored state that the user started from. The unsaved changes are the difference between the two.
+ * - `pending` is a save that may have been sent, and has no response yet.
+ *
+ * One loop, `#run`, merges in the changes of others and saves those of the user. An error does not end that loop: it is
+ * reported in `error`, and the loop goes on until the editor is closed. With the option `offline`, the three parts are
+ * also written to the device (offline/keeper.ts). A list editor has an `Editor` for each item that the user changes.
  */
 import { equalBytes } from "@kvorum/core/client";
 import { randomUUID } from "#platform";
@@ -38,31 +45,44 @@ export interface EditorOptions {
   readonly delay?: Duration | undefined;
 }
 
-/** @internal For an editor that does not follow its document itself: that of a list's item, or one in the background. */
+/**
+ * @internal What an editor gets if it has no watch of its own. That is the case for the editor of a list's item, and
+ * for a background editor, which only sends changes that were left on the device.
+ */
 export interface Attachment<T> {
   readonly following: Following;
   readonly copies?: Copies | undefined;
-  /** What it starts from: a record of unsent changes, or the state from which the list has shown a value. */
+  /**
+   * What the editor starts from: either a record of unsent changes from the device, or the read and the value that the
+   * list has shown for the item.
+   */
   readonly from: Owned | { readonly read: ReadResult; readonly value: T | undefined };
 }
 
-/** A save that may have been stored. Each attempt sends the same bytes under the same idempotency key. */
+/**
+ * A save that the cluster may or may not have stored. Each attempt sends the same bytes with the same idempotency key.
+ */
 interface Pending {
   readonly save: Save;
   readonly idempotencyKey: string;
-  /** How many calls of `set` are saved with it. */
+  /** The editor's count of changes (calls of `set` or `remove`) that are saved once this save has succeeded. */
   readonly changes: number;
-  /** Since the first attempt began, or since evidence has allowed another. */
+  /**
+   * The time since the first attempt began. It restarts when a read of the document shows that a retry is still safe.
+   */
   age: Age;
-  /** The idempotency key of the save whose value this one edits, if it was sent before the response to that. */
+  /**
+   * Set if this save was sent before the previous save had its response, because the page was about to unload. It is
+   * the idempotency key of that previous save, whose value this one edits.
+   */
   readonly follows?: string;
-  /** The first attempt of such a save, until the loop takes it over. */
+  /** The request of a save that was sent early (see `follows`), until the editor's loop begins to wait for it. */
   sent?: Promise<Edited> | undefined;
-  /** The save that follows this one. */
+  /** A later save that was sent early, as an edit of this one. */
   next?: Pending;
 }
 
-/** A call of `flush` or `close`, which waits until so many calls of `set` are saved. */
+/** A call of `flush` or `close`. It waits until the editor's count of saved changes has reached `changes`. */
 interface Waiter {
   readonly changes: number;
   readonly resolve: () => void;
@@ -70,17 +90,26 @@ interface Waiter {
 }
 
 const DELAY_MS = 300;
-/** After a longer silence of the watch, a save reads first: the document may have been deleted, and the cluster may forget that. */
+/**
+ * If the cluster has not confirmed the editor's state for this long, a save reads the document first. The document may
+ * have been deleted meanwhile, and its tombstone garbage collected, so that the save would silently bring it back.
+ */
 const SILENCE_MAX_MS = 60_000;
 
-/** A restored editor counts what may have been sent as its first change, and the rest as its second. */
+/**
+ * A record on the device does not say how many calls of `set` it covers. So an editor that is restored from one counts
+ * two changes: change 1 is whatever may have been sent already, and change 2 is all the rest.
+ */
 const RESTORED = { sent: 1, all: 2 };
 
 const SAVE_FORGOTTEN = "a save got no response, and it is too late to find out whether it was stored";
 const DELETE_FORGOTTEN = "the document was deleted or has expired, and saving the changes would bring it back";
 const CLUSTER_CHANGED = "the changes were made for another cluster, or before this one was restored";
 
-/** Create it with `documents.edit(key)`, and close it when the person leaves. */
+/**
+ * Saves a user's changes to a document in the background, and merges in the changes of others. Create it with
+ * `documents.edit(key)`, and close it when the user leaves.
+ */
 export class Editor<T> {
   static {
     markRaw(this);
@@ -94,52 +123,80 @@ export class Editor<T> {
   readonly #following: Following;
   readonly #closing = new AbortController();
   readonly #isAttached: boolean;
-  /** These three are set with the option `offline`. */
+  /**
+   * `#keeper`, `#copies` and `#unreadable` exist only with the option `offline`. The last two are not set for an editor
+   * with an `Attachment`.
+   */
   readonly #keeper: Keeper | undefined;
   readonly #copies: Copies | undefined;
   readonly #unreadable: UnreadableRecords | undefined;
-  /** @internal Resolves when the editor has what the device has. */
+  /**
+   * @internal Resolves when the editor has loaded its starting state, from the device or from its list. It does not
+   * wait for the cluster.
+   */
   readonly opened: Promise<void>;
 
+  /** The stored state that `#value` is an edit of. Undefined while the editor is loading. */
   #base: Base | undefined;
   #pending: Pending | undefined;
   #value: T | undefined;
-  /** Whether the last change is a delete, and for how many changes a delete may have been sent. */
+  /** Whether the user's last unsaved change is a delete of the document. */
   #isRemoved = false;
+  /** Set while a delete may have been sent and is not confirmed. It is the count of changes that the delete covers. */
   #removal: number | undefined;
-  /** Set while a list's editor makes its base. It takes changes meanwhile, because it knows what they start from. */
+  /**
+   * True while the editor of a list's item is still computing `#base`. It already accepts changes then, because the
+   * list has told it which state they start from.
+   */
   #isStarting = false;
-  /** Set for restored changes of which any may have been sent. */
+  /**
+   * True for changes that were restored from a record which may be out of date, because a write to the device had
+   * failed. Any of these changes may have been sent already, with an idempotency key that is lost.
+   */
   #isInDoubt = false;
-  /** The calls of `set` so far, and how many of them are saved. */
+  /** `#changes` counts the calls of `set` and `remove` so far, and `#saved` how many of them the cluster has stored. */
   #changes = 0;
   #saved = 0;
-  /** The newest state that could be read, and what the loop has made that from. */
+  /**
+   * The newest state of the document that could be decoded. `#base` is older if unsaved changes could not be moved onto
+   * this state.
+   */
   #latest: Latest<T> | undefined;
+  /** The inputs of the last run of `#look`. The loop calls `#look` again only if they have changed. */
   #looked: { readonly read: ReadResult; readonly base: Base | undefined; readonly changes: number } | undefined;
 
   #valueError: Error | undefined;
   #saveError: Error | undefined;
-  /** Set while the program must choose between `saveAgain` and `discard`. */
+  /** The `outcome-unknown` error. It is set, and nothing is saved, until the program calls `saveAgain` or `discard`. */
   #question: KvorumError | undefined;
-  /** Set by `saveAgain`, until the next write is made. */
+  /**
+   * Lets the unsaved changes move onto a document that was deleted, or onto a state of another cluster. `saveAgain`
+   * sets it, and the next write clears it.
+   */
   #mayRevive = false;
   #failures = 0;
   #isDue = false;
   #cancelTimer: (() => void) | undefined;
   #waiters: Waiter[] = [];
-  /** Set when the client is closing: an outage is not waited for. */
+  /**
+   * True once the client is closing. The editor then makes one more attempt to save, and does not wait for an outage to
+   * end.
+   */
   #isLastTry = false;
   #closed: Promise<void> | undefined;
   #hasEnded = false;
-  /** End the waits of `close`, once the changes are kept and the cluster cannot be reached. */
+  /**
+   * With the option `offline`, these functions resolve the waiting calls of `close`. They are called when the changes
+   * are safe on the device and the cluster cannot be reached.
+   */
   readonly #leaving: (() => void)[] = [];
   #wake: (() => void) | undefined;
-  /** The latest attempt to save, and whether it waits for a response. */
+  /** The latest run of `#save`, which may have finished. */
   #attempt: Promise<void> | undefined;
+  /** Whether a save has been sent, and is waiting for its response. */
   #isSending = false;
   #lastStored: StoredSave | undefined;
-  /** How many deletes of the document this client is running. */
+  /** How many deletes of this document are in progress in the same client. No save starts meanwhile. */
   #deletes = 0;
 
   /** @internal */
@@ -186,7 +243,10 @@ export class Editor<T> {
     void this.#run();
   }
 
-  /** @internal Delivers a record of unsent changes that no open editor shows. */
+  /**
+   * @internal Sends unsent changes from the device that no open editor shows. It creates a background editor for them,
+   * and closes it at once, so that it ends when they are saved.
+   */
   static deliver<T>(steps: DocumentSteps<T>, owned: Owned): void {
     const { key } = owned.waiting as Adopted;
     const { device } = LocalData.of(steps.transport) as LocalData;
@@ -201,7 +261,7 @@ export class Editor<T> {
     return this.#value;
   }
 
-  /** The document as it was last read. Pass its `context` to `decide` to resolve its `questions`. */
+  /** The document as it was last read. To resolve its conflicts (`questions`), pass its `context` to `decide`. */
   get stored(): Document<T> | undefined {
     return this.#latest?.stored;
   }
@@ -215,14 +275,15 @@ export class Editor<T> {
     return this.#changes <= Math.max(this.#saved, this.#keeper?.kept ?? 0);
   }
 
-  /** @internal Whether the document is missing for this user. */
+  /** @internal Whether the document is missing as this user sees it, that is, with their unsaved changes applied. */
   get isMissing(): boolean {
     return this.#isUnsaved ? this.#isRemoved : this.#base?.branch.bytes === undefined;
   }
 
   /**
-   * Why saving or reading fails. The editor tries again by itself, and an invalid value waits for the next `set`. Only the code
-   * `outcome-unknown` needs the program: it stays until `saveAgain` or `discard` is called.
+   * Why saving or reading fails. The editor retries by itself, except that an invalid value is retried only after the
+   * next `set`. Your program must act only on the code `outcome-unknown`, which stays until you call `saveAgain` or
+   * `discard`.
    */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     const ofDevice = this.#keeper?.error ?? this.#unreadable?.error ?? this.#copies?.error;
@@ -234,7 +295,9 @@ export class Editor<T> {
     this.#change(value, false);
   }
 
-  /** @internal Deletes the document as the user has seen it. */
+  /**
+   * @internal Deletes the versions of the document that the user has seen. A concurrent change by someone else stays.
+   */
   remove(): void {
     this.#change(undefined, true);
   }
@@ -252,7 +315,10 @@ export class Editor<T> {
     this.#tell();
   }
 
-  /** Saves at once, and resolves when the changes so far are stored. During an outage it waits. It rejects with any other error of a save. */
+  /**
+   * Saves at once, and resolves when all changes so far are stored in the cluster. During an outage it keeps waiting.
+   * If a save fails for any other reason, it rejects with that error.
+   */
   flush(): Promise<void> {
     if (!this.#isUnsaved) return Promise.resolve();
     if (this.#question !== undefined || this.#hasEnded) return Promise.reject(this.error);
@@ -260,7 +326,10 @@ export class Editor<T> {
     return new Promise((resolve, reject) => this.#waiters.push({ changes: this.#changes, resolve, reject }));
   }
 
-  /** After `outcome-unknown`: saves all unsaved changes as new ones. If the earlier save was stored after all, its changes count twice. */
+  /**
+   * Call it after the error `outcome-unknown`, to save all unsaved changes as a new write. If the earlier save was
+   * stored after all, its changes are applied twice.
+   */
   saveAgain(): void {
     if (this.#question === undefined || this.#hasEnded) return;
     this.#question = this.#pending = this.#removal = this.#looked = undefined;
@@ -270,13 +339,16 @@ export class Editor<T> {
     this.#tell();
   }
 
-  /** Drops all unsaved changes, and goes on from the stored document. A save that was sent already may still appear there. */
+  /**
+   * Drops all unsaved changes, and continues from the stored document. A save that was already sent may still take
+   * effect.
+   */
   discard(): void {
     this.#unreadable?.discard();
     if (!this.#isUnsaved) return;
     this.#question = this.#saveError = this.#pending = this.#removal = this.#looked = undefined;
     this.#isInDoubt = false;
-    // The stored document may be unreadable.
+    // The newest stored state may be unreadable, so continue from the last state that could be read.
     this.#goOnFrom(this.#latest?.base, copyWithOrigins(this.#latest?.value));
     this.#noteSaved(this.#changes);
     this.#wake?.();
@@ -284,8 +356,9 @@ export class Editor<T> {
   }
 
   /**
-   * Stops reading, and saves what is left as `flush` does. The editor has ended afterwards, also if this rejects. With the option
-   * `offline` it does not wait through an outage once the changes are kept: the client delivers them later.
+   * Stops reading, and saves the remaining changes as `flush` does. You cannot use the editor afterwards, even if this
+   * rejects. With the option `offline`, it does not wait for an outage to end once the changes are stored on the
+   * device: the client sends them later.
    */
   close(): Promise<void> {
     this.#closing.abort();
@@ -337,7 +410,7 @@ export class Editor<T> {
     await restoring;
   }
 
-  /** Goes on from a record of the device. */
+  /** Continues from a record of unsent changes that an earlier editor has left on the device. */
   async #restore(owned: Owned): Promise<void> {
     const keeper = this.#keeper as Keeper;
     const adopted = keeper.adopt(owned, (this.#changes = RESTORED.all));
@@ -350,7 +423,7 @@ export class Editor<T> {
     this.#isInDoubt = adopted.isInDoubt;
     if (pending !== undefined) {
       const { save, idempotencyKey, sentAtMs, isAll } = pending;
-      // If the date was set back, the age is not known.
+      // If the device's clock was set back, the age of the save is unknown, so it counts as too old for a plain retry.
       const age = new Age(sentAtMs <= Date.now() ? Date.now() - sentAtMs : Infinity);
       this.#pending = { save, idempotencyKey, age, changes: isAll ? RESTORED.all : save.side ? 0 : RESTORED.sent };
     }
@@ -384,11 +457,14 @@ export class Editor<T> {
     return { changes, record: recordOf() };
   }
 
-  /** Another editor takes over, as after a reload. */
+  /**
+   * Ends this editor, so that a new one can take over its unsaved changes, as after a reload of the page. The returned
+   * function takes the new editor's `flush`, and settles this editor's waiting calls with its result.
+   */
   #stop(): Adopted["onFlush"] {
     this.#hasEnded = true;
     this.#wake?.();
-    // If the store has refused the changes, `close` waits until the next editor has saved them.
+    // If the changes could not be written to the device, `close` keeps waiting until the new editor has saved them.
     const keeper = this.#keeper as Keeper;
     void keeper.keep().then(() => (this.isKept || !keeper.isActive) && this.#leave());
     const waiters = this.#takeWaiters(Infinity);
@@ -408,7 +484,8 @@ export class Editor<T> {
       end: () => this.#end(),
     });
     const forgetClient = client.aborted ? undefined : onAbort(client, () => this.#wake?.());
-    // An editor that is closed at once, as under React's StrictMode, sends nothing.
+    // The loop awaits before its first request, so an editor that is closed at once, as under React's StrictMode, sends
+    // nothing.
     await this.opened;
     if (this.#base !== undefined || this.#keeper !== undefined) this.#tell();
     if (!this.#isAttached) void this.#following.run(this.#closing.signal);
@@ -424,13 +501,19 @@ export class Editor<T> {
     forget();
   }
 
-  /** A closed editor goes on for those who wait, and for changes that are on the device. */
+  /**
+   * Whether the loop should end. After `close` it still runs while a call waits for a save, or while the device has
+   * unsent changes of this editor.
+   */
   get #isOver(): boolean {
     const isDelivering = this.#isUnsaved && this.#keeper?.isActive === true;
     return this.#hasEnded || (this.#closing.signal.aborted && this.#waiters.length === 0 && !isDelivering);
   }
 
-  /** The client is closing. */
+  /**
+   * Closes the editor because its client is closing. It makes one last attempt to save, and rejects if changes are left
+   * that are neither in the cluster nor on the device.
+   */
   #end(): Promise<void> {
     this.#isLastTry = true;
     this.#saveIn(0);
@@ -442,6 +525,10 @@ export class Editor<T> {
     });
   }
 
+  /**
+   * Whether `#look` has work: a newer state has arrived, the base has changed, or the user has changed the value while
+   * the base is older than the newest state.
+   */
   get #hasNews(): boolean {
     const { newest } = this.#following;
     const looked = this.#looked;
@@ -450,7 +537,10 @@ export class Editor<T> {
     return looked?.read !== newest || looked.base !== this.#base || (isBehind && looked.changes !== this.#changes);
   }
 
-  /** Goes on from the newest state, unless that would take away or repeat something that the person has entered. */
+  /**
+   * Decodes the newest known state, and makes it the base, with the user's unsaved changes merged in. The base stays as
+   * it is if moving it could lose one of the user's changes, or apply one twice.
+   */
   async #look(): Promise<void> {
     const read = this.#following.newest as ReadResult;
     const base = this.#base;
@@ -460,7 +550,8 @@ export class Editor<T> {
       this.#latest = latest;
       this.#valueError = undefined;
       const changes = this.#changes;
-      // A pending save may be part of that state or not.
+      // A write without a response may or may not be part of the newest state, so the base cannot move until that is
+      // known.
       const isSent = (this.#pending ?? this.#removal) !== undefined || this.#isInDoubt;
       const next = isSent ? undefined : await this.#valueAt(latest);
       if (next !== undefined && changes === this.#changes && this.#looked === looked) {
@@ -473,30 +564,41 @@ export class Editor<T> {
     this.#tell();
   }
 
-  /** Undefined if the unsaved changes must keep their base. Their save then makes the conflict, or reports the invalid value. */
+  /**
+   * The base and the value that the editor would have after moving to the given state. Undefined if the unsaved changes
+   * must stay on their old base. Saving them from there then creates the conflict, or reports the invalid value.
+   */
   async #valueAt({ base: next, value }: Latest<T>): Promise<Omit<Latest<T>, "stored"> | undefined> {
     const base = this.#base;
     if (base === undefined) return { base: next, value: copyWithOrigins(value) };
     if (!this.#isUnsaved) return { base: next, value: await this.#bases.afterSave(base, this.#value, value) };
     const own = { base: next, value: this.#value };
     if (this.#isForeign(base)) return this.#mayRevive ? this.#transplanted(base, next) : undefined;
-    // A delete must not cover changes that its user has not seen.
+    // An unsaved delete keeps its old base if the value has changed, or it would also delete changes that its user has
+    // not seen.
     if (this.#isRemoved) return next.branch.bytes === undefined || isSame(base, next) ? own : undefined;
     if (next.branch.bytes === undefined)
       return this.#mayRevive || (base.branch.bytes === undefined && isSame(base, next)) ? own : undefined;
     if (isSame(base, next)) return own;
-    // Without `initial`, a first value is no change of anything.
+    // The changes cannot be merged here if the user has created the value without `initial`, so that it has no common
+    // ancestor, or if there are restored changes that the value does not show.
     if (base.shown === undefined || this.#bases.hidden !== undefined) return undefined;
     return this.#bases.merged(base, this.#value as T, next).catch(() => undefined);
   }
 
-  /** Whether the cluster that the client has reached is another than that of this base, and so knows none of its versions. */
+  /**
+   * Whether this base was read from another cluster than the one that the client has now reached. That cluster knows
+   * none of the base's versions.
+   */
   #isForeign({ branch }: Base): boolean {
     const cluster = this.#following.isConfirmed ? this.#keeper?.local.device.clusterOf(branch.read) : undefined;
     return cluster !== undefined && cluster !== this.#steps.transport.cluster;
   }
 
-  /** The changes on a state of another cluster. That cannot keep a conflict with them, so the user's values stay. */
+  /**
+   * Moves the unsaved changes from `base` onto `next`, which is a state of another cluster. That cluster cannot record
+   * a conflict with versions that it never had, so the user's values win wherever the two conflict.
+   */
   async #transplanted(base: Base, next: Base): Promise<Omit<Latest<T>, "stored">> {
     const mayMerge = !this.#isRemoved && next.branch.bytes !== undefined;
     const merged = mayMerge ? await this.#bases.merged(base, this.#value as T, next).catch(() => undefined) : undefined;
@@ -509,7 +611,7 @@ export class Editor<T> {
     this.#value = value;
   }
 
-  /** One attempt. */
+  /** Makes one attempt to save. If changes remain, or the attempt fails, it schedules the next one. */
   async #save(): Promise<void> {
     this.#isDue = false;
     if (!this.#isUnsaved || this.#question !== undefined || this.#deletes > 0 || this.#hasEnded) return;
@@ -523,7 +625,8 @@ export class Editor<T> {
       if (this.#isUnsaved && isAwaited) this.#saveIn(0);
     } catch (error) {
       if (!this.#isUnsaved || this.#hasEnded) return;
-      // The same value would be refused again. One that was set meanwhile has its turn.
+      // An invalid value is not retried, because it would be rejected again. If the user has set a newer value
+      // meanwhile, that one is saved at once.
       const isOfValue = error instanceof ValidationError && this.#pending === undefined;
       if (isTemporary(error) && !isLastTry) this.#saveError = this.#located(error);
       else this.#fail(error, isOfValue ? changes : Infinity);
@@ -544,15 +647,22 @@ export class Editor<T> {
     return this.#isRemoved || this.#removal !== undefined ? this.#sendRemoval() : this.#saveChanges();
   }
 
-  /** A document that was created and deleted before any save needs no write. Another user may have created it meanwhile. */
+  /**
+   * Counts the changes as saved without a write, because the user has created and deleted the document before anything
+   * was sent. The loop then looks at the newest state again, since another user may have created the document
+   * meanwhile.
+   */
   #dropCreation(): void {
     this.#looked = undefined;
     this.#noteSaved(this.#changes);
   }
 
   /**
-   * With `offline`, nothing is sent unless the cluster has just responded. An attempt in an outage would be on the device as a
-   * save in doubt, if the page were reloaded during it.
+   * With the option `offline`, makes sure that the cluster is reachable before a save is sent, if necessary by a read.
+   * A save is recorded on the device as "may have been sent" before it leaves. If the editor tried that during an
+   * outage and the page were reloaded, the next editor could not tell that the save never arrived.
+   *
+   * It also throws if the changes were made by another user, or for another cluster.
    */
   async #reach(keeper: Keeper): Promise<void> {
     const following = this.#following;
@@ -566,12 +676,13 @@ export class Editor<T> {
     const following = this.#following;
     const isGone = (): boolean => this.#base?.branch.bytes !== undefined && following.newest?.siblings.length === 0;
     const isSilent = following.ageMs > SILENCE_MAX_MS;
-    // A list has not read an item that it lacks. The cluster may still have a delete of it.
+    // Read before saving if the document seems deleted, if the known state is old, or if it has never come from the
+    // cluster. The last is the case for a new item of a list, for which the cluster may still have a tombstone.
     if (isGone() || isSilent || !following.isConfirmed) {
       const ask = (): Promise<ReadResult> => following.read();
       const read = (await (isSilent ? ask() : unlessPageEnds(ask))) ?? following.newest;
       if (this.#hasNews) await this.#look();
-      // While the cluster has the delete, the save makes a conflict with it.
+      // While the cluster still has the tombstone, the save is safe, because it creates a conflict with the delete.
       const isRemembered = read?.hasTombstone && read.vector.dominates((this.#base as Base).branch.read.vector);
       if (isGone() && !isRemembered && this.#isUnsaved && !this.#isRemoved) throw this.#ask(DELETE_FORGOTTEN);
     }
@@ -590,7 +701,11 @@ export class Editor<T> {
       await this.#sendFirst(pending, save.from.read === following.newest);
   }
 
-  /** Writes the pending save to the device before it is sent. Otherwise the next run would take its changes for new ones. */
+  /**
+   * Writes the pending save to the device before it is sent. Otherwise, after a reload, the next editor would take its
+   * changes for unsent ones, and apply them again. If the device still has an outdated record that would be trusted,
+   * this cancels the save and throws, unless applying the save twice is harmless.
+   */
   async #announce(keeper: Keeper, isHarmlessTwice: boolean): Promise<void> {
     await (isHarmlessTwice ? unlessPageEnds(() => keeper.keep()) : keeper.keep());
     if (!keeper.isBehind || isHarmlessTwice || this.#hasEnded) return;
@@ -598,7 +713,10 @@ export class Editor<T> {
     throw keeper.error;
   }
 
-  /** A delete needs no idempotency key. Once it may have been sent, it must end before later changes create the document again. */
+  /**
+   * Sends the user's delete, which can be repeated safely and so needs no idempotency key. Once it may have been sent,
+   * it must complete before any later change creates the document again.
+   */
   async #sendRemoval(): Promise<void> {
     const base = this.#base as Base;
     const changes = (this.#removal ??= this.#changes);
@@ -607,7 +725,8 @@ export class Editor<T> {
     if (this.#removal === undefined || this.#hasEnded) return;
     if (base.branch.bytes !== undefined) await this.#steps.delete(this.#key, base.branch.context);
     const read = await this.#following.read();
-    // A change that has raced the delete remains, and later changes are concurrent with that.
+    // A concurrent change by someone else survives the delete. The new base is then an empty state, so that the user's
+    // later changes are concurrent with that change, and do not overwrite it.
     const gone = read.siblings.length === 0 ? read : missingState(this.#steps, read.settings);
     const next = await this.#bases.latest(gone, undefined);
     if (this.#removal === undefined || this.#hasEnded) return;
@@ -620,13 +739,15 @@ export class Editor<T> {
     try {
       await this.#send(pending, isRecent);
     } catch (error) {
-      // A save that was never sent is not in doubt. The next one starts from the state of that time.
+      // If the request has certainly had no effect, the pending save is dropped. The next attempt builds a new one from
+      // the state at that time.
       const isUnsent = error instanceof KvorumError && error.effect === "none" && error.code !== "protocol";
       if (isUnsent && !this.#hasEnded) {
         this.#pending = this.#looked = undefined;
         void this.#keeper?.keep();
       }
-      // An ordinary save takes the place of one that was sent ahead, and tells if something is wrong.
+      // The failure of a save that was sent early (`#sendAhead`) is not reported. An ordinary save replaces it, and
+      // reports any error.
       if (!isUnsent || pending.follows === undefined) throw error;
     }
   }
@@ -637,12 +758,17 @@ export class Editor<T> {
     if (this.#isSending) void this.#sendAhead();
   }
 
-  /** The page may end before the pending save has its response. So the later changes are sent now, as an edit of that save (SPEC, I1491). */
+  /**
+   * Sends the user's latest changes while the previous save is still waiting for its response, because the page may
+   * unload before that arrives. The new save names the previous one, and the owner applies it as an edit of that save's
+   * value (I1491).
+   */
   async #sendAhead(): Promise<void> {
     const last = lastOf(this.#pending);
     const changes = this.#changes;
     if (last === undefined || last.changes === changes || last.save.side || this.#deletes > 0) return;
-    // The device has the later changes, and would not know of this save.
+    // With the option `offline`, the latest changes are safe on the device, and its record would not know of an early
+    // save.
     if (this.#keeper !== undefined || this.#isRemoved) return;
     const { from } = last.save;
     let save: Save;
@@ -650,7 +776,7 @@ export class Editor<T> {
       const base = baseAfter(this.#base as Base, last.save, from.context, from.read);
       save = { ...(await this.#bases.saveOf(base, copyWithOrigins(this.#value as T))), from };
     } catch {
-      // The loop reports the invalid value.
+      // The value is invalid. The editor's loop reports that when it tries to save the value.
       return;
     }
     if (last !== lastOf(this.#pending)) return this.#sendAhead();
@@ -661,7 +787,14 @@ export class Editor<T> {
     next.sent.catch(() => {});
   }
 
-  /** Repeats a save that is in doubt while the cluster remembers it, or if the document shows that this does no harm (SPEC, I1252). */
+  /**
+   * Retries a save whose outcome is unknown. For `REPEAT_MAX_MS`, the cluster recognizes its idempotency key, so it is
+   * simply sent again. After that, the editor reads the document to decide (I1252):
+   * - If the document already has all changes of the save, the save counts as stored.
+   * - If the cluster would still recognize the retry, or applying the save twice is harmless, it is sent again.
+   * - If the document is gone, or the user has deleted it since, the save is dropped.
+   * - Otherwise the editor reports `outcome-unknown`, and the program must choose.
+   */
   async #settle(pending: Pending): Promise<void> {
     if (pending.sent !== undefined) return this.#sendFirst(pending);
     if (pending.age.ms < REPEAT_MAX_MS) return this.#send(pending);
@@ -688,13 +821,18 @@ export class Editor<T> {
     else throw this.#ask(SAVE_FORGOTTEN);
   }
 
-  /** The same for all restored changes, if the store had failed before their saves could be written to it. */
+  /**
+   * Decides whether restored changes may be saved if any of them may have been sent already (`#isInDoubt`). They may if
+   * applying them twice is harmless, or if the document has had no write since their base. Otherwise this throws
+   * `outcome-unknown`.
+   */
   async #settleAll(): Promise<void> {
     const base = this.#base as Base;
     const read = await this.#following.read({ sloppy: false });
     const { edited, input } = this.#isRemoved ? {} : await this.#bases.kept(base, this.#value as T);
     const now = (await this.#bases.latest(read, base)).base.branch.bytes;
-    // The cluster would not recognize a save whose idempotency key is lost, so no owner may have it.
+    // The idempotency key of an earlier save is lost, so the cluster would not recognize a retry. "No write since the
+    // base" must therefore hold on all replicas, and not only on a quorum.
     const isHarmless =
       isRepeatable(read, base.shown, edited ?? input, now) ||
       (isUnchanged(read, base.branch) &&
@@ -723,7 +861,10 @@ export class Editor<T> {
     return this.#steps.save(this.#key, edit, { from, idempotencyKey, follows }, isRecent);
   }
 
-  /** This client begins to delete the document. No further save starts until that has ended (SPEC, I1492). */
+  /**
+   * Pauses saving because the same client is about to delete the document. A save that came after the delete would
+   * bring the document back. Saving resumes when the delete calls `release` (I1492).
+   */
   #hold(): HeldSaves {
     const changes = this.#changes;
     const before = this.#lastStored;
@@ -739,6 +880,7 @@ export class Editor<T> {
     };
   }
 
+  /** Stops saving until the program calls `saveAgain` or `discard`, and returns the error that says so. */
   #ask(why: string): KvorumError {
     const advice = "call saveAgain() or discard()";
     return (this.#question = new KvorumError("outcome-unknown", `${why}: ${advice}`, { effect: "unknown" }));
@@ -752,7 +894,10 @@ export class Editor<T> {
     for (const { resolve } of this.#takeWaiters(changes)) resolve();
   }
 
-  /** Rejects those who wait for at most so many changes. */
+  /**
+   * Reports the error of a save, and rejects the calls of `flush` and `close` that wait for no more than `changes`
+   * changes.
+   */
   #fail(error: unknown, changes = Infinity): void {
     const located = this.#located(error);
     this.#saveError = error === this.#question ? undefined : located;
@@ -771,7 +916,7 @@ export class Editor<T> {
     return errorAt(shownKey(this.#steps.name, this.#key), error) as Error;
   }
 
-  /** Replaces the time of the next save. */
+  /** Schedules the next save in `ms` milliseconds, and cancels any earlier schedule. */
   #saveIn(ms: number): void {
     const due = (): void => {
       this.#isDue = true;
@@ -794,7 +939,7 @@ export function tell(onChange: EditorOptions["onChange"]): void {
   try {
     onChange?.();
   } catch (error) {
-    // The program's mistake must surface, but not stop the saving.
+    // Throw the callback's error outside the editor's loop, so that the program sees it and saving continues.
     queueMicrotask(() => {
       throw error;
     });

@@ -1,4 +1,8 @@
-/** The writes of a document that need no turn, because its owner merges them. */
+/**
+ * The writes of a document other than `update` and `delete`: `put`, `patch`, `touch` and `decide`. The owner merges
+ * them with concurrent writes, so they need not wait in the client's queue of updates. Only a patch may run as an
+ * update.
+ */
 import { parsePatch, patchRulesProblem } from "@kvorum/core/client";
 import { writingOf } from "../buckets/asked.js";
 import { fitsUpdate, patchAsUpdate, patchStart, preparePatch, startOr, type Typed } from "../buckets/checked-patch.js";
@@ -32,7 +36,7 @@ import { DocumentRequests } from "./update-requests.js";
 
 const LIST_START = /* @__PURE__ */ "[".charCodeAt(0);
 
-/** One call on one key. */
+/** Carries out one call of `put`, `patch`, `touch` or `decide` on one key. */
 export class Editing<T> {
   #lastRead: ReadResult | undefined;
 
@@ -70,7 +74,8 @@ export class Editing<T> {
       try {
         return standing(await this.#write(edit, options));
       } catch (error) {
-        // An update needs no help from the owner to start from the initial value.
+        // A node of release 0.3 rejects a patch that has an initial value. The patch then runs below as an update, in
+        // which the client applies `initial` itself.
         if (!isRefusalOfInitial(error) || !fitsUpdate(options)) refusePatch(error);
       }
     }
@@ -83,7 +88,9 @@ export class Editing<T> {
     // A missing document starts from `initial` and the schema's defaults.
     const firstValue = async (): Promise<Typed | undefined> =>
       old === undefined ? startOr(await patchStart(steps, patch, initial, deadline), initial) : initial;
-    // Only the patch itself tells the owner whether it assigns a value that is in question.
+    // Run the patch in the client, as an update, unless the document has conflicts. An update sends only the resulting
+    // value, from which the owner could not tell that the patch assigns a conflicting path, and so resolves its
+    // conflict.
     if (problem === undefined && !old?.questions.length && fitsUpdate(options)) {
       const defaults = initial === undefined ? await firstValue() : undefined;
       const requests = new DocumentRequests(steps, options, defaults && (() => ({ ...defaults, version: "" })));
@@ -106,7 +113,8 @@ export class Editing<T> {
 
   async touch(options: PatchOptions): Promise<Document<T> | undefined> {
     const view = this.#hasSchema ? await this.steps.viewOf(await this.#read(options), this.deadline) : undefined;
-    // The result is decoded, and a call that the schema refuses must write nothing.
+    // Decode before the write. The result is decoded too, and a call that fails on the schema must not have written
+    // anything.
     if (view !== undefined) await this.steps.decoded(view, this.deadline);
     return this.#write({ action: "touch", bytes: new Uint8Array(), contentType: JSON_TYPE, only: view?.only }, options);
   }
@@ -147,7 +155,8 @@ export class Editing<T> {
       for (const read of new Set([seen, current])) await checkDecision(steps.codec, read, bytes, deadline);
       return send(bytes);
     }
-    // The cluster knows no schema, and so not this question. Its answer is an edit that replaces all versions.
+    // The schema rejects the merged value. The cluster has no schema, and so does not know of this conflict. It is
+    // resolved by a put that replaces all versions.
     if (entries.some(([path, value]) => path !== "" || value === undefined))
       throw new ValidationError(
         "bad-parameter",
@@ -155,16 +164,20 @@ export class Editing<T> {
       );
     const whole = { ...view, only: undefined, bytes: bytesOf(stored[0]?.[1]) };
     await accepted(steps.codec, whole, deadline);
-    // A put would leave the delete standing.
+    // One of the versions is a delete, and a put would leave the conflict with it open.
     if (seen.deletes.length > 0) return send(bytesOf(listOf(stored)));
     const writing = { ...options, ...keeping(view.expires), context: context ?? view.version };
     return standing(await this.#write({ ...whole, action: "put" }, writing));
   }
 
-  /** This writer has found nothing, so it replaces nothing. The record needs the bucket's rules, which any replica tells. */
+  /**
+   * Writes a document that the caller has found missing, so the write replaces no version. It first reads from any one
+   * replica, only to learn the bucket's merge rules, which the change record needs.
+   */
   async #create(value: Uint8Array, options: PutOptions): Promise<Written> {
     const { steps, key, deadline } = this;
-    // A write may succeed where a read fails. Without a record, fewer of its parts merge, but none is lost.
+    // A write may succeed where a read fails, so go on without a change record then. Fewer parts of the value merge
+    // automatically, but none is lost.
     const readAny = (): Promise<ReadResult | undefined> =>
       this.#read({ r: 1, sloppy: options.sloppy }).catch(() => undefined);
     const read = await readAny();
@@ -172,7 +185,8 @@ export class Editing<T> {
     writing.changes = read && recordOfCreation(read, { value, contentType: JSON_TYPE }, options.idempotencyKey);
     writing.timeoutMs = deadline.left("write");
     const written = writtenOf(options, await steps.transport.put(steps.name, key, value, writing));
-    // The next save sends this version along, in case its owner lacks it. Otherwise an edit of a list would conflict with all others.
+    // If the value may contain a list, read the new version and remember it. The next save sends it along, in case the
+    // owner lacks it. Otherwise an edit of the list would conflict with every concurrent edit of it.
     const after = value.includes(LIST_START) ? await readAny() : undefined;
     if (after?.contextText === written.context) rememberState(written.context, after);
     return written;
@@ -203,7 +217,10 @@ export class Editing<T> {
     return encodedAfter(steps, value, { context, key: clusterKeyOf(steps, key), read, shown }, deadline);
   }
 
-  /** Returns the whole document, so the caller has seen all that the context covers. */
+  /**
+   * Sends a write, and returns the whole document as it is afterwards. The caller has then seen every version that the
+   * returned context covers.
+   */
   async #write(edit: Edit, options: PutOptions): Promise<Document<T> | undefined> {
     const { steps, key, deadline } = this;
     const { after, trace } = await steps.write(key, edit, options, deadline);

@@ -1,4 +1,7 @@
-/** The newest known state of an editor's document. It comes with the pages of a watch, so that a change costs no read (SPEC, I1253). */
+/**
+ * Tracks the newest known state of an editor's document. The responses of a watch include the state, so a change by
+ * someone else costs no extra read (I1253).
+ */
 import { equalBytes } from "@kvorum/core/client";
 import { itemKeyOf, type Key } from "../base/key.js";
 import type { ReadOptions } from "../buckets/options.js";
@@ -10,9 +13,9 @@ import { Watching } from "./watching.js";
 
 export class Following {
   newest: ReadResult | undefined;
-  /** Whether `newest` has come from the cluster, and not from the local copy. */
+  /** Whether `newest` has come from the cluster, and not from the copy on the device. */
   isConfirmed = false;
-  /** Whether the cluster may have a state that no page will bring. */
+  /** Whether the cluster may have a newer state that the watch will not report, so that the document must be read. */
   isStale = true;
   /** Called when `newest` or `error` may have changed. */
   changed: () => void = () => {};
@@ -20,7 +23,10 @@ export class Following {
   #hasOwnWatch = false;
   #readAge: Age | undefined;
 
-  /** `keep` gets each new state. `shared`: the watch of a list, which offers its pages. */
+  /**
+   * `keep` is called with each new state, to copy it to the device. `shared` is the watch of a list editor, which
+   * passes this document's changes to {@link offer}.
+   */
   constructor(
     readonly steps: DocumentSteps<unknown>,
     readonly key: Key,
@@ -30,12 +36,15 @@ export class Following {
     this.#watching = shared;
   }
 
-  /** Why changes do not arrive. A read or a save that succeeds removes it, until the watch fails again. */
+  /**
+   * The error of the document's own watch, while changes do not arrive. A successful read or save clears it, until the
+   * watch fails again.
+   */
   get error(): Error | undefined {
     return this.#hasOwnWatch ? this.#watching?.error : undefined;
   }
 
-  /** Since the cluster last confirmed `newest`. */
+  /** The time since a read or the watch last confirmed that `newest` is current. */
   get ageMs(): number {
     return Math.min(this.#readAge?.ms ?? Infinity, this.#watching?.age?.ms ?? Infinity);
   }
@@ -62,7 +71,8 @@ export class Following {
     const age = new Age();
     const read = await this.steps.read(this.key, options, this.steps.deadline(options));
     LocalData.of(this.steps.transport)?.device.noteReached();
-    // An owner that lacks a write will get it, and the watch then tells. Fallbacks alone prove nothing.
+    // If a primary replica has responded, the watch will report any write that it still lacks. A response from
+    // fallbacks alone may be out of date, so the read must be repeated.
     this.isStale = read.quorum.fallbacks >= read.quorum.received;
     this.#readAge = age;
     this.#noteResponse();
@@ -70,13 +80,13 @@ export class Following {
     return this.newest as ReadResult;
   }
 
-  /** `after`: the key after a save. */
+  /** Takes `after`, the key's state from the response to a save. */
   wrote(after: ReadResult): void {
     this.#noteResponse();
     this.offer(after, true);
   }
 
-  /** Starts from a state of the local store, unless a later one is known. */
+  /** Takes a state from the device, unless a state from the cluster or a newer one is already known. */
   restore(read: ReadResult): void {
     if (this.isConfirmed || (this.newest !== undefined && !read.vector.dominates(this.newest.vector))) return;
     this.newest = read;
@@ -84,9 +94,14 @@ export class Following {
   }
 
   /**
-   * Pages, reads and the responses to saves overtake each other, so a state that is known already is skipped. One that lacks a known
-   * write comes from a replica that is behind, or the key was forgotten and begun anew. It counts only if `isLatest`: it was asked for after the known one.
-   * A state of the local store gives way to any, because the cluster may have been restored since.
+   * Takes a state from the cluster as `newest`, unless it is older. The responses of the watch, of reads and of saves
+   * can arrive in any order, so vector clocks decide:
+   * - A state that is already known, or older than the known one, is ignored.
+   * - A state that is concurrent with the known one, or empty, is ambiguous. Either its replica is behind, or the key
+   *   was deleted and garbage collected, and perhaps created again. It is taken only if `isLatest`, which says that it
+   *   was requested after the known state had arrived. Otherwise the document must be read again.
+   * - A state from the device is replaced by any state from the cluster, which may have been restored from a backup
+   *   since.
    */
   offer(read: ReadResult, isLatest: boolean): void {
     const known = this.newest;
@@ -95,7 +110,7 @@ export class Following {
     if (known !== undefined && wasConfirmed) {
       const isLater = read.vector.dominates(known.vector);
       const isEarlier = known.vector.dominates(read.vector);
-      // Values expire without a write.
+      // Equal clocks mean the same state, unless a version has expired, which removes it without a write.
       if (isLater && isEarlier && read.siblings.length >= known.siblings.length) return;
       if (!isLater && isEarlier && !read.vector.isEmpty) return;
       if (!isLater && !isLatest) return void (this.isStale = true);
@@ -110,7 +125,10 @@ export class Following {
   }
 }
 
-/** The state of a key that was never written, as far as the client knows. Without `settings`, it has the declared rules. */
+/**
+ * Makes up the state of a key that was never written. Without `settings`, the bucket's merge rules are taken to be
+ * those that the program has declared.
+ */
 export function missingState(
   { transport, options }: Pick<DocumentSteps<unknown>, "transport" | "options">,
   settings: string = JSON.stringify({ merge: options.merge }),
@@ -120,7 +138,10 @@ export function missingState(
   return device?.restored(read, device.owner.cluster) ?? read;
 }
 
-/** A context is sealed by its cluster, so equal ones are of the same. An empty one tells nothing. */
+/**
+ * Whether two states are the same, and from the same cluster. Each cluster seals contexts with its own secret, so equal
+ * contexts come from one cluster. An empty context proves nothing.
+ */
 function isSameState(a: ReadResult, b: ReadResult): boolean {
   return (
     a.contextText !== "" && a.contextText === b.contextText && a.settings === b.settings && equalBytes(a.body, b.body)

@@ -1,4 +1,4 @@
-/** The value from which the edits of a missing document start (SPEC, I926). */
+/** The option `initial`: the value from which the edits of a missing document start (I926). */
 import { encoded } from "../buckets/values.js";
 import type { Codec } from "../codecs/codec.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
@@ -9,8 +9,11 @@ import type { Held, Initial } from "../updating/target.js";
 import { after } from "../waits/after.js";
 
 /**
- * Undefined without a value. It lacks the defaults that vary, so that each document draws its own, and concurrent creations agree on it.
- * @throws ValidationError if the codec refuses it at once: otherwise the mistake would stay hidden until a key is missing.
+ * Returns a function that encodes `value` as the initial value, or undefined if there is no `value`. The encoding
+ * leaves out defaults that differ each time, such as random IDs. So each document generates its own, and clients that
+ * create one concurrently start from the same bytes.
+ * @throws ValidationError if a synchronous codec rejects the value. Otherwise the mistake would stay hidden until a key
+ * is missing.
  */
 export function initialOf<T>(codec: Codec<T>, value: T | undefined): Initial | undefined {
   if (value === undefined) return undefined;
@@ -31,12 +34,18 @@ export function initialOf<T>(codec: Codec<T>, value: T | undefined): Initial | u
   return initial;
 }
 
-/** Release 0.3 takes a patch with an initial value for a remembered one, and refuses it (docs/formats/frame.md). */
+/**
+ * Whether the error comes from a node of release 0.3 that was sent a patch with an initial value. Such a node misreads
+ * the request as one with the flag `isRemembered`, which only updates may have, and rejects it (docs/formats/frame.md).
+ */
 export function isRefusalOfInitial(error: unknown): boolean {
   return error instanceof ValidationError && error.effect === "none" && failureReasonOf(error) === "not-an-update";
 }
 
-/** Throws the error of a patch, and names the cause of such a refusal. */
+/**
+ * Rethrows the error of a patch. If a node was too old for the option `initial`, it throws an error that says so
+ * instead.
+ */
 export function refusePatch(error: unknown): never {
   if (!isRefusalOfInitial(error)) throw error;
   throw new ValidationError("bad-parameter", "with initial, this patch needs every member to run release 0.4 or later");

@@ -1,6 +1,7 @@
 /**
- * The editor of a whole collection (docs/guide/browsers.md, decision 108). It has no rules of its own: one watch and one range read
- * feed its rows, and each row that the user changes has an {@link Editor}.
+ * The editor of a whole collection (docs/guide/browsers.md, decision 108). It has no logic of its own for saving or
+ * merging. One watch and one range query keep its rows up to date, and each row that the user changes gets an
+ * {@link Editor}.
  */
 import { keyProblem, sharedLimits, sortProblem } from "@kvorum/core/client";
 import { markRaw } from "../base/reactivity.js";
@@ -23,7 +24,10 @@ import { Watching } from "./watching.js";
 
 export type { ListItem };
 
-/** Create it with `collection.editAll()`, and close it when the person leaves. */
+/**
+ * Saves a user's changes to a collection in the background, and merges in the changes of others. Create it with
+ * `collection.editAll()`, and close it when the user leaves.
+ */
 export class ListEditor<T> {
   static {
     markRaw(this);
@@ -35,12 +39,12 @@ export class ListEditor<T> {
   readonly #rows = new Map<string, Row<T>>();
   /** Ends the watch. */
   readonly #stopping = new AbortController();
-  /** Both are undefined when they must be made again. */
+  /** `#sorted` and `#items` are caches. Each is undefined when it must be computed again. */
   #sorted: readonly Row<T>[] | undefined;
   #items: readonly ListItem<T>[] | undefined;
   #lastItems: readonly ListItem<T>[] = [];
   #isLoaded = false;
-  /** Whether the cluster may have items that no page will bring. */
+  /** Whether the cluster may have items that the watch will not report, so that the whole collection must be read. */
   #isStale = true;
   #tooLarge: Error | undefined;
   #isTelling = false;
@@ -66,7 +70,10 @@ export class ListEditor<T> {
     void this.#run();
   }
 
-  /** The documents in the order of their sort keys, with this user's changes. One that cannot be read is left out, and sets `error`. */
+  /**
+   * The documents in the order of their sort keys, with this user's changes. A document that cannot be read is left
+   * out, and sets `error`.
+   */
   get items(): readonly ListItem<T>[] {
     if (this.#items !== undefined) return this.#items;
     this.#sorted ??= [...this.#rows.values()].sort((a, b) => compareSorts(a.sort, b.sort));
@@ -105,7 +112,10 @@ export class ListEditor<T> {
     this.#changed(true);
   }
 
-  /** Removes an item as the list shows it. A change that another user makes meanwhile stays, with a conflict. @throws as `set` does, and while loading. */
+  /**
+   * Deletes an item as the list shows it. A concurrent change by another user survives, in conflict with the delete.
+   * @throws ValidationError in the same cases as `set`, and while the editor is loading.
+   */
   delete(sort: string): void {
     if (!this.#isLoaded && !this.#rows.has(sort))
       throw new ValidationError("bad-parameter", "the editor is still loading");
@@ -113,18 +123,27 @@ export class ListEditor<T> {
     this.#changed(true);
   }
 
-  /** Saves at once, and resolves when the changes so far are stored. During an outage it waits. It rejects with any other error of an item, after the others are saved. */
+  /**
+   * Saves at once, and resolves when all changes so far are stored in the cluster. During an outage it keeps waiting.
+   * If an item fails for any other reason, it rejects with that error after the other items are saved.
+   */
   flush(): Promise<void> {
     return allSettled(this.#editors.map((editor) => editor.flush()));
   }
 
-  /** After an item's `outcome-unknown`: saves its changes as new ones. If the earlier save was stored after all, they count twice. */
+  /**
+   * Call it after an item's error `outcome-unknown`, to save the item's changes as a new write. If the earlier save was
+   * stored after all, they are applied twice.
+   */
   saveAgain(sort: string): void {
     this.#rows.get(sort)?.editor?.saveAgain();
     this.#changed(true);
   }
 
-  /** Drops the unsaved changes of an item. Without `sort`, it drops those of all items, also records that cannot be read. */
+  /**
+   * Drops the unsaved changes of an item, or without `sort` those of all items. That includes changes on the device
+   * that cannot be read.
+   */
   discard(sort?: string): void {
     this.#unreadable?.discard(sort === undefined ? "" : this.#unsentKeysOf(sort));
     for (const row of sort === undefined ? this.#rows.values() : [this.#rows.get(sort)]) {
@@ -170,7 +189,7 @@ export class ListEditor<T> {
 
   async #run(): Promise<void> {
     const { copies, watching } = this.#list;
-    // A list that is closed at once, as under React's StrictMode, sends nothing.
+    // Wait before the first request, so that a list that is closed at once, as under React's StrictMode, sends nothing.
     await Promise.resolve();
     if (copies !== undefined && this.#closed === undefined) await this.#openLocal(copies);
     await watching.run(this.#stopping.signal, (page) => this.#take(page));
@@ -185,7 +204,8 @@ export class ListEditor<T> {
       for (const { sort, read } of local.copies) this.#rowOf(sort).following.restore(read);
       for (const owned of this.#closed === undefined ? records : []) {
         const row = this.#rowOf(itemKeyOf((owned.waiting as Adopted).key).sort ?? "");
-        // Another tab's changes of the same item are delivered in the background.
+        // A row takes only one record. If another tab has left a second one for the same item, a background editor
+        // sends that.
         if (row.editor === undefined) opening.push(row.attach(owned).opened);
       }
     });
@@ -202,7 +222,8 @@ export class ListEditor<T> {
     for (const { sort = "", read } of changes) this.#offer(sort, read, false);
     if (this.#isStale) await this.#readAll();
     else if (changes.length > 0) this.#checkSize([...this.#rows.values()].map(({ following }) => following.newest));
-    // A replica that is behind may have sent an item, and an item that the range lacks may be deleted or new.
+    // Read the items whose state is uncertain, one by one. The watch may have reported an item from a replica that is
+    // behind. And an edited item that the range query did not return may be deleted, or not saved yet.
     const unclear = [...this.#rows.values()].filter(({ following }) => following.isStale && !signal.aborted);
     await Promise.all(unclear.map(({ following }) => following.read({ signal })));
   }
@@ -252,7 +273,10 @@ export class ListEditor<T> {
     await Promise.all([...this.#rows.values()].flatMap(({ ready }) => ready ?? []));
   }
 
-  /** Stops following a collection that is too large. Unsaved changes are still delivered. */
+  /**
+   * If the collection exceeds the limits of a list editor, this stops the watch and throws. Unsaved changes are still
+   * sent.
+   */
   #checkSize(reads: readonly (ReadResult | undefined)[]): void {
     const present = reads.filter((read): read is ReadResult => read !== undefined && read.siblings.length > 0);
     const bytes = present.reduce((sum, { body }) => sum + body.length, 0);
@@ -269,7 +293,10 @@ export class ListEditor<T> {
     return new ValidationError("too-large", `${shownKey(this.#list.steps.name, this.#list.key)}: ${limit}`);
   }
 
-  /** Changes of many rows are reported once. The user's own are reported at once. */
+  /**
+   * Calls `onChange`. For a change by the user (`isOwn`) it does so at once. Otherwise it waits for a microtask, so
+   * that changes of many rows cause one call.
+   */
   #changed(isOwn = false): void {
     this.#items = undefined;
     if (this.#closed !== undefined) return;
@@ -287,7 +314,10 @@ async function allSettled(promises: readonly Promise<void>[]): Promise<void> {
   for (const end of await Promise.allSettled(promises)) if (end.status === "rejected") throw end.reason;
 }
 
-/** The order of their UTF-8 bytes, which is that of their code points. `<` would compare halves of surrogate pairs. */
+/**
+ * Compares sort keys by their UTF-8 bytes, which is the order of their code points. `<` would compare UTF-16 code
+ * units, and so misplace surrogate pairs.
+ */
 function compareSorts(a: string, b: string): number {
   let at = 0;
   while (at < a.length && a[at] === b[at]) at++;

@@ -1,4 +1,7 @@
-/** One item of a list editor. It only decodes the newest state, until the user changes the item. From then on it has an editor. */
+/**
+ * One item of a list editor. Until the user changes the item, its row only decodes the newest state. From then on, the
+ * row has an `Editor`.
+ */
 import { errorAt } from "../buckets/error-at.js";
 import { copyWithOrigins } from "../codecs/edits/origins.js";
 import { shownKey, type ItemKey } from "../base/key.js";
@@ -13,7 +16,10 @@ import type { Document } from "./options.js";
 import type { DocumentSteps } from "./steps.js";
 import type { Watching } from "./watching.js";
 
-/** An item that has not changed stays the same object. */
+/**
+ * One document of a list editor. An item that has not changed stays the same object, so you can compare items by
+ * identity.
+ */
 export interface ListItem<T> extends Pick<Editor<T>, "error" | "stored"> {
   readonly sort: string;
   /** The document with this user's changes. */
@@ -28,13 +34,13 @@ export interface RowContext<T> {
   readonly delay: EditorOptions["delay"];
   readonly watching: Watching;
   readonly copies: Copies | undefined;
-  /** A row may have changed. */
+  /** Tells the list editor that a row may have changed. */
   readonly changed: () => void;
-  /** The state from which a new item starts. */
+  /** Returns the state of a missing key, from which a new item starts. */
   readonly missing: () => ReadResult;
 }
 
-/** A state, with what the list shows of it. */
+/** A state of an item's key, with its decoded value or the error of decoding it. */
 interface Decoded<T> {
   readonly read: ReadResult;
   readonly stored?: Document<T> | undefined;
@@ -72,7 +78,8 @@ export class Row<T> {
     const { editor, error, sort } = this;
     const stored = editor?.stored ?? this.#decoded?.stored;
     const status = editor?.status === "unsaved" ? "unsaved" : "saved";
-    // An item whose delete is refused comes back, so that the user sees the error, and can discard the delete.
+    // If the delete of an item is rejected, the item is shown again, so that the user sees the error and can discard
+    // the delete.
     const isRefused =
       status === "unsaved" && error !== undefined && !(error instanceof ClosedError) && !isOutlasted(error, true);
     const value = editor?.isMissing ? (isRefused ? stored?.value : undefined) : (editor ?? this.#decoded)?.value;
@@ -82,7 +89,10 @@ export class Row<T> {
     return isSame ? last : (this.#item = { sort, value, status, error, stored });
   }
 
-  /** The editor, for a change of what the list shows. @throws the error of an item that cannot be read. */
+  /**
+   * Returns the row's editor. If it has none, it creates one that starts from the value which the list shows.
+   * @throws the error of an item that cannot be read.
+   */
   edit(): Editor<T> {
     const { error, read = this.list.missing(), stored } = this.#decoded ?? {};
     if (this.editor === undefined && error !== undefined) throw error;

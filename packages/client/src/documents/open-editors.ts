@@ -1,4 +1,7 @@
-/** The editors that have not ended, so that they can save when their page is hidden or their client is closed, and do not bring back what it deletes. */
+/**
+ * The registry of all editors in this process that have not ended. Through it, they save when the page is hidden or
+ * their client is closed, and pause while their client deletes their document.
+ */
 import { nameOf, type Key } from "../base/key.js";
 import { onPageEnd } from "../platform/page-end.js";
 
@@ -7,21 +10,31 @@ export interface OpenEditor {
   readonly client: AbortSignal;
   readonly isUnsaved: () => boolean;
   readonly saveNow: () => void;
-  /** Closes the editor. It rejects when one more attempt to save has failed. */
+  /** Closes the editor after one last attempt to save, and rejects if changes are lost. */
   readonly end: () => Promise<void>;
-  /** A Yjs provider has none. `name`: as `nameOf` gives it. */
+  /**
+   * The document that the editor edits, with `name` as `nameOf` returns it. `hold` pauses the editor's saves. A Yjs
+   * provider, which also registers here, has no `document`.
+   */
   readonly document?: { readonly bucket: string; readonly name: string; readonly hold: () => HeldSaves };
 }
 
+/** An editor whose saves are paused while its client deletes the document. */
 export interface HeldSaves {
-  /** Resolves when the saves that were sent have ended, with the one that was stored meanwhile. */
+  /**
+   * Resolves when the editor's saves that were in flight have finished. The result is the save that was stored
+   * meanwhile, if any.
+   */
   readonly stored: Promise<StoredSave | undefined>;
-  /** `isGone`: the document was deleted, so the changes from before the delete are dropped. */
+  /**
+   * Lets the editor save again. If `isGone`, the document was deleted, and the editor drops its unsaved changes, unless
+   * the user has made more since the delete began.
+   */
   readonly release: (isGone: boolean) => void;
 }
 
 export interface StoredSave {
-  /** The context that it has edited, and the one of its response. */
+  /** The causal context that the save started from. `context` is the one that its response returned. */
   readonly from: string;
   readonly context: Uint8Array;
 }
@@ -29,7 +42,7 @@ export interface StoredSave {
 const open = new Set<OpenEditor>();
 let stopListening: (() => void) | undefined;
 
-/** The returned function removes the editor again. */
+/** Registers an editor, and returns a function that removes it again. */
 export function noteOpen(editor: OpenEditor): () => void {
   if (open.size === 0) stopListening = onPageEnd(() => open.forEach((each) => each.saveNow()));
   open.add(editor);
@@ -38,7 +51,7 @@ export function noteOpen(editor: OpenEditor): () => void {
   };
 }
 
-/** Holds back the saves of a client's editors of one key, or of a whole bucket. */
+/** Pauses the saves of a client's editors of one key, or without `key` of a whole bucket. */
 export function holdSaves(client: AbortSignal, bucket: string, key?: Key): HeldSaves[] {
   const held: HeldSaves[] = [];
   for (const { client: its, document } of open)
@@ -47,7 +60,10 @@ export function holdSaves(client: AbortSignal, bucket: string, key?: Key): HeldS
   return held;
 }
 
-/** Closes the editors of a client, and then calls `close`: at once if all is saved. It rejects if changes could not be saved. */
+/**
+ * Closes the editors of a client, and then calls `close`. It waits for the editors only if they have unsaved changes,
+ * and rejects if those could not be saved.
+ */
 export async function closeWithEditors(client: AbortSignal, close: () => Promise<void>): Promise<void> {
   const own = [...open].filter((each) => each.client === client);
   const mustWait = own.some((each) => each.isUnsaved());

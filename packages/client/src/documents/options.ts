@@ -5,31 +5,34 @@ import type { JsonOptions } from "../codecs/options.js";
 import type { InputOf } from "../codecs/codec.js";
 import type { Question } from "../results/question.js";
 
-/** Without a schema, `T` is only a claim. */
+/** The options of `kv.documents`. Without a schema, nothing checks that the stored values have the type `T`. */
 export interface DocumentsOptions<T, In = unknown, Index extends string = string>
   extends BucketDefaults, BucketModel<Index>, JsonOptions<T, In> {
   /**
-   * The value from which `update` and `patch` start if the key has none. Concurrent creations are merged as edits of it.
-   * `get` still gives undefined for a missing key.
+   * The value from which `update` and `patch` start if the key has none. If several clients create the document
+   * concurrently, their values are merged as edits of this one. `get` still returns undefined for a missing key.
    */
   readonly initial?: NoInfer<T | InputOf<In, T>> | undefined;
 }
 
-/** A JSON value, read through the merge. */
+/** A JSON value whose concurrent versions were merged when it was read. */
 export interface Document<T> {
-  /** It has the newest candidate at each question. */
+  /** The merged value. Where there is a conflict, it has the newest of the conflicting values. */
   readonly value: T;
-  /** The paths that the merge could not decide. */
+  /** The conflicts: the paths that concurrent writes have changed in different ways, and that no merge rule covers. */
   readonly questions: readonly Question<T>[];
-  /** A `put` with it is an edit of `value`. */
+  /**
+   * The causal context. Pass it to `put` to save an edit of `value`, which keeps the changes that others have made
+   * since.
+   */
   readonly context: string;
   /** When the value expires, in milliseconds since the epoch; absent if it does not. */
   readonly expires?: number;
-  /** Only with `explain`. */
+  /** The trace of the request. It is set only with the option `explain`. */
   readonly trace?: Trace;
 }
 
-/** The timeout covers all runs of the change, with their reads and writes. */
+/** The options of `update`. The timeout covers all runs of your function, including their reads and writes. */
 export type DocumentUpdateOptions = Omit<UpdateOptions<never>, "resolve" | "hedge">;
 
 export interface InitialOptions<T> extends DocumentUpdateOptions {
@@ -38,6 +41,9 @@ export interface InitialOptions<T> extends DocumentUpdateOptions {
 }
 
 export interface DecideOptions extends WriteOptions, Pick<ReadOptions, "r"> {
-  /** That of the read which showed the questions. A candidate that came later stays open. Without it, all candidates are closed. */
+  /**
+   * The causal context of the read that showed the conflicts. A conflicting value that was written after that read
+   * stays in conflict. Without a context, the call replaces all conflicting values at its paths.
+   */
   readonly context?: string | undefined;
 }

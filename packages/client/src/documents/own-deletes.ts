@@ -1,6 +1,6 @@
 /**
- * A delete comes after the changes that the same client's editors have got before it (SPEC, I1492). A later save of those would be
- * concurrent with the delete, and would bring the document back.
+ * Orders a client's delete after the changes that its own editors have received before the delete. If an editor saved
+ * those changes later, the save would be concurrent with the delete, and would bring the document back (I1492).
  */
 import { peekContext } from "@kvorum/core/client";
 import type { Key } from "../base/key.js";
@@ -12,7 +12,10 @@ import type { Transport } from "../transports/transport.js";
 import { Deadline } from "../waits/deadline.js";
 import { holdSaves, type HeldSaves, type StoredSave } from "./open-editors.js";
 
-/** Runs a delete of a key or of a bucket. If it fails, or leaves a value, the editors keep their changes. */
+/**
+ * Runs a delete of a key or of a bucket, and then resumes the editors whose saves were paused for it (`held`). They
+ * drop their earlier changes only if the delete has succeeded and left no value.
+ */
 export async function deleting<R>(
   held: readonly HeldSaves[],
   send: () => Promise<R>,
@@ -28,13 +31,16 @@ export async function deleting<R>(
   }
 }
 
-/** Lets the saves that were sent end first, so that a delete covers them. That may take half of the delete's time. */
+/**
+ * Waits for the editors' saves that are in flight, so that the delete which follows covers them. It waits for at most
+ * half of the delete's timeout.
+ */
 export async function afterSaves(held: readonly HeldSaves[], deadline: Deadline): Promise<void> {
   const half = new Deadline(deadline.timeoutMs / 2, deadline.ends);
   await unlessPageEnds(() => half.within("write", Promise.all(held.map(({ stored }) => stored)))).catch(() => {});
 }
 
-/** As `transport.delete`. */
+/** Like `transport.delete`, but it first pauses the saves of this client's editors of the key. */
 export function deleteKey(
   transport: Transport,
   bucket: string,
@@ -47,7 +53,8 @@ export function deleteKey(
   const deadline = new Deadline(timeoutMs, { signal, closed: transport.closed });
   const saves: StoredSave[] = [];
   let isGone = false;
-  // A save has not seen more than the delete if it has edited what that covers. Then it is deleted too.
+  // Also deletes a save that was in flight during the delete, provided that the save started from versions which the
+  // delete covers. It then contains nothing from other writers that the caller has not seen.
   const deleteSave = async ({ from, context }: StoredSave): Promise<void> => {
     if (covers(options.context, from))
       isGone = (await transport.delete(bucket, key, { w, sloppy, context })).siblings === 0;
@@ -56,7 +63,7 @@ export function deleteKey(
   for (const { stored } of held)
     void stored.then((save) => {
       if (save === undefined) return;
-      // If that fails, the document is in conflict with its delete, as after any concurrent write.
+      // If this second delete fails, the save stays in conflict with the first one, like any concurrent write.
       if (isLate) deleteSave(save).catch(() => {});
       else saves.push(save);
     });
@@ -71,7 +78,10 @@ export function deleteKey(
   return deleting(held, send, () => isGone);
 }
 
-/** A delete without a context covers everything. */
+/**
+ * Whether a delete with `context` covers all versions of the context `read`. A delete without a context covers
+ * everything.
+ */
 function covers(context: Uint8Array | undefined, read: string): boolean {
   if (context === undefined) return true;
   const own = peekContext(nodeText, context);

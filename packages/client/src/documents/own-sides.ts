@@ -1,8 +1,9 @@
 /**
- * Where a person's saved change is in conflict, their editor shows that change, and everywhere else the stored value (SPEC, I1251).
+ * If a change that a user has saved is in conflict, their editor keeps showing their own value at that path, and the
+ * stored value everywhere else. This file finds out which conflicting value is the user's (I1251).
  *
  *     stored   { "day": "Friday", "room": 2 }, with a conflict at /day between Tuesday and Friday
- *     shown    { "day": "Tuesday", "room": 2 } to the person who has entered Tuesday
+ *     shown    { "day": "Tuesday", "room": 2 } to the user who has entered Tuesday
  */
 import { isJsonObject, memberOf, sameJson, valueAt, type Json, type OpenPath } from "@kvorum/core/client";
 
@@ -11,23 +12,26 @@ export type Conflict = Pick<OpenPath, "path" | "steps"> & {
   readonly values: readonly (Json | undefined)[];
 };
 
-/** The fields in which a person has saved changes. A list counts as one field. */
+/** The fields in which an editor's user has saved changes. A list counts as one field. */
 export class EnteredFields {
   readonly #paths = new Set<string>();
 
-  /** The person's save has turned `before` into `after`. */
+  /** Adds the fields that the user's save has changed from `before` to `after`. */
   add(before: Json | undefined, after: Json): void {
     forEachChange(before, after, "", (path) => this.#paths.add(path));
   }
 
-  /** Others have turned `before` into `after`. In a list or a text of several lines, the person's part may still be there. */
+  /**
+   * Removes the fields that other writers have changed from `before` to `after`. A list or a text of several lines
+   * stays, because it may still contain the user's change.
+   */
   replace(before: Json | undefined, after: Json): void {
     forEachChange(before, after, "", (path, value) => {
       if (!Array.isArray(value) && !(typeof value === "string" && value.includes("\n"))) this.#paths.delete(path);
     });
   }
 
-  /** Whether a field lies at, above or below the conflict. */
+  /** Whether one of the user's fields is at the conflict's path, contains that path, or is inside it. */
   touches({ steps }: Conflict): boolean {
     const listAt = steps.findIndex((step) => typeof step !== "string");
     const path = (steps.slice(0, listAt < 0 ? undefined : listAt) as string[]).map(stepText).join("");
@@ -51,14 +55,18 @@ function forEachChange(
     forEachChange(memberOf(before, name), memberOf(after, name), path + stepText(name), visit);
 }
 
-/** The conflicting value that continues what the person has in `shown`. Undefined if none does. */
+/**
+ * Finds the conflicting value that is the user's own, by comparing each with `shown`, the document as the user last saw
+ * it. Undefined if none matches.
+ */
 export function ownValue(
   { steps, values }: Conflict,
   shown: Json | undefined,
 ): { value: Json | undefined } | undefined {
   const value = valueAt(shown, steps);
   if (values.some((each) => sameJson(each, value))) return { value };
-  // A text has got the changes that others made in its other lines. So the lines in which the values differ decide.
+  // A text may not match exactly, because the merge has added changes that others made to its other lines. So choose
+  // the conflicting value whose lines agree best with the user's text, unless there is a tie.
   const linesOf = (text: unknown): Set<string> => new Set(typeof text === "string" ? text.split("\n") : []);
   const own = linesOf(value);
   const all = values.map(linesOf);

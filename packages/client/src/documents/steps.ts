@@ -1,4 +1,4 @@
-/** The steps of which the calls on documents consist: requests, and values through the codec. */
+/** The building blocks of all calls on documents: sending reads and writes, and encoding and decoding values. */
 import {
   followingContext,
   operationIdOf,
@@ -32,19 +32,32 @@ import { Deadline, inTime } from "../waits/deadline.js";
 import type { Document } from "./options.js";
 import { documentOf, valueIn, viewOf, type View } from "./view.js";
 
-/** What a request needs beside its value and the versions that were read. */
+/**
+ * The bytes of a frame that are reserved for everything in a write request except its value and the versions that were
+ * read.
+ */
 const FRAME_SPARE_BYTES = 256 * 1024;
-/** A page that ends can answer no request for a state, so it sends that along. A larger one would take the room of the values. */
+/**
+ * A save normally sends the state that it has read only if the owner asks for it. A page that is unloading could not
+ * respond to that, so it sends the state at once, up to this size. A larger state would crowd out the values that the
+ * page must still send.
+ */
 const LAST_STATE_BYTES_MAX = 4 * 1024;
 
 export type Edit = Pick<Held, "bytes" | "contentType"> & Omit<DocumentWrite, "r">;
 export type Edited = WriteResult & { readonly after: ReadResult };
 
 interface Saving {
-  /** The context that the save edits, and a state that has its versions. */
+  /**
+   * The causal context of the value that the save edits, and a state of the key that includes the versions which it
+   * covers.
+   */
   readonly from: { readonly context: string; readonly read: ReadResult };
   readonly idempotencyKey: string;
-  /** The idempotency key of a save without a response, whose value this one edits. `from` is then that of the earlier save. */
+  /**
+   * Set if this save edits the value of an earlier save that has no response yet. It is that save's idempotency key,
+   * and `from` is then what that save started from.
+   */
   readonly follows?: string | undefined;
 }
 
@@ -72,7 +85,10 @@ export class DocumentSteps<T> implements Target<T> {
     return deadline;
   }
 
-  /** `turn`: only for the read of an update. That waits for its turn at one member, so it is not hedged. */
+  /**
+   * Reads a key. `turn` is given only for the read of an update. Such a read may wait in the key's queue on one node,
+   * so it is not hedged.
+   */
   async read(
     key: Key,
     options: ReadOptions,
@@ -104,7 +120,7 @@ export class DocumentSteps<T> implements Target<T> {
     }
     const state = edit.read ?? recall(options.context, "state")?.read.body;
     const read = (state?.length ?? 0) <= room ? state : undefined;
-    // A decision keeps the expiry.
+    // Resolving a conflict keeps the document's expiry, so the default TTL does not apply.
     const defaults = action === "decide" ? { ...this.options, ttl: undefined } : this.options;
     const writing = writingOf(options, defaults, contentType);
     writing.signal = deadline.ends.signal;
@@ -116,7 +132,8 @@ export class DocumentSteps<T> implements Target<T> {
     let done = (await this.transport.put(this.name, key, bytes, writing)) as Edited;
     if (read === READ_ON_REQUEST) done = { ...done, after: done.after.withValue(bytes) };
     const context = contextText(done.context);
-    // A put with this write's context sends these versions along, since the owner may have forgotten them by then.
+    // Remember the key's state. A later put with this write's context sends it along, because the owner may no longer
+    // have these versions.
     rememberState(context, done.after);
     if (action === "put" || action === "update")
       rememberWritten(context, bytes, schemaOf(this.codec) ? undefined : done.after);
@@ -124,8 +141,9 @@ export class DocumentSteps<T> implements Target<T> {
   }
 
   /**
-   * The write of an editor. `isRecent`: the state of `context` was the newest a moment ago, so the owner is likely to have it, and asks
-   * for it otherwise (SPEC, I1253).
+   * Sends an editor's save. `isRecent` says that the state which the save edits was the newest a moment ago, so the
+   * owner probably still has it. The save is then sent without that state, and sent again with it only if the owner
+   * asks for it (I1253).
    */
   async save(key: Key, edit: Edit, saving: Saving, isRecent: boolean): Promise<Edited> {
     const options = { context: this.#contextOf(saving), idempotencyKey: saving.idempotencyKey };
@@ -147,7 +165,10 @@ export class DocumentSteps<T> implements Target<T> {
     return contextText(followingContext({ follows: id, token: contextBytes(context) }));
   }
 
-  /** The writer has found nothing, so it replaces nothing. That read has told the bucket's rules. */
+  /**
+   * Saves a document that the editor has found missing, with a write that replaces no version. Its change record needs
+   * the bucket's merge rules, which came with the read in `from`.
+   */
   async #create(key: Key, { bytes: value, contentType }: Edit, { from, idempotencyKey }: Saving): Promise<Edited> {
     const writing = writingOf({ context: null, idempotencyKey }, this.options, contentType);
     writing.changes = recordOfCreation(from.read, { value, contentType }, idempotencyKey);
@@ -155,12 +176,15 @@ export class DocumentSteps<T> implements Target<T> {
     return { ...done, after: await this.read(key, {}, this.deadline({})).catch(inDoubt) };
   }
 
-  /** The delete of an editor. It may be repeated at any time, because it removes only what its context covers. */
+  /**
+   * Sends an editor's delete. It is safe to repeat at any time, because it removes only the versions that its context
+   * covers.
+   */
   async delete(key: Key, context: string): Promise<void> {
     await this.transport.delete(this.name, key, writingOf({ context }, { ...this.options, ttl: undefined }, ""));
   }
 
-  /** What `get` gives for a read. */
+  /** Turns a read into the result of `get`, and remembers the read for a later write with its context. */
   foundOf(
     read: ReadResult,
     deadline: Deadline,
@@ -195,7 +219,10 @@ export class DocumentSteps<T> implements Target<T> {
   }
 }
 
-/** A later request that has had no effect says nothing about an earlier one. */
+/**
+ * Rethrows the error of a follow-up request with the effect `unknown`. That request may have had no effect, but the
+ * write before it may have been applied.
+ */
 function inDoubt(error: unknown): never {
   throw Object.defineProperty(error, "effect", { value: "unknown" });
 }

@@ -1,4 +1,7 @@
-/** The requests of a document's updates: a read, and a write that the first owner refuses if it has a further version (SPEC, I621, I634). */
+/**
+ * The two requests of a document's `update`: a read, and a write. The key's first replica rejects the write if it has a
+ * version that the read did not return, and the update then runs again (I621, I634).
+ */
 import { afterPatch } from "../buckets/patch.js";
 import { JSON_TYPE } from "../codecs/json-codec.js";
 import { contextText } from "../results/context-text.js";
@@ -17,7 +20,7 @@ export class DocumentRequests implements Requests {
   readonly merges = true;
   readonly #quorums: Pick<DocumentUpdateOptions, "r" | "w" | "sloppy">;
   readonly #ifExists: boolean;
-  /** Set from a read that holds up other writers, until its write. */
+  /** Set after a read for which the owner makes other updates of the key wait, until this update has sent its write. */
   #turn: { readonly key: Key; readonly context: string } | undefined;
 
   constructor(
@@ -29,7 +32,8 @@ export class DocumentRequests implements Requests {
     const { r = own.r, w = own.w, sloppy = own.sloppy } = options;
     this.#quorums = { r, w, sloppy };
     this.#ifExists = options.ifExists === true;
-    // A session has its own transport, which must see its requests.
+    // Updates share their requests only if they have the same transport, because a session's transport must see each of
+    // its reads and writes.
     this.sharing = [steps.transport, r, w, sloppy, this.#ifExists];
   }
 
@@ -40,7 +44,10 @@ export class DocumentRequests implements Requests {
     return this.#baseOf(key, read, await this.steps.viewOf(read, deadline), hasLost);
   }
 
-  /** Ends a turn in which every change has thrown. If that fails, the turn lapses. */
+  /**
+   * Lets the updates that wait at the owner proceed if this one writes nothing, because every `change` function has
+   * thrown. It sends an empty update for that. If the request fails, the owner stops waiting after a timeout.
+   */
   release(): void {
     if (this.#turn === undefined) return;
     const { key, context } = this.#turn;
@@ -52,7 +59,8 @@ export class DocumentRequests implements Requests {
   #baseOf(key: Key, read: ReadResult, view: View | undefined, hasLost: boolean): Base {
     return {
       held: view,
-      // With another codec, the merge might show another value.
+      // If the key has siblings, only updates with the same codec share the write. Another codec's schema might show
+      // another value.
       admits: read.siblings.length > 1 ? ({ target }) => target.codec === this.steps.codec : undefined,
       write: async (held, { ttl, expires, explain, isImmediate }, deadline) => {
         this.#turn = undefined;
@@ -96,10 +104,12 @@ export class DocumentRequests implements Requests {
           : draftContext(written.version, { seen: own.bytes, written: held.bytes, rules });
         const { bytes, contentType } = own;
         const alone = { bytes, contentType, version, expires: own.expires, questions: view?.questions ?? [] };
-        // The write has succeeded, also if the schema refuses what others have written since.
+        // The fallback result. The write has succeeded, so the call must not fail if the schema rejects what others
+        // have written since.
         const asWritten = (): Document<unknown> => documentOf(value, alone, ownTrace);
         try {
-          // The last one shows the key as a read would, with the versions of other writers (I923).
+          // The last of the updates that share the write returns what a read would, including concurrent versions of
+          // other writers (I923).
           const found =
             isLast && view !== undefined
               ? steps.foundOf(after, caller.deadline, ownTrace)

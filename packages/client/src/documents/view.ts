@@ -1,4 +1,4 @@
-/** Turns a read into a document. No conflict makes that fail (SPEC, I633). */
+/** Turns the versions that a read returns into one document. A conflict never makes that fail (I633). */
 import { lastExpiry } from "@kvorum/core/checks";
 import {
   compareAge,
@@ -23,14 +23,17 @@ import type { ReadResult } from "../results/read-result.js";
 import type { Held } from "../updating/target.js";
 import type { Document } from "./options.js";
 
-/** A document before its last decoding. */
+/** A document whose versions are merged, but whose value is still bytes that the codec has not decoded. */
 export interface View extends Held {
   readonly questions: readonly UnmergedPath[];
   /** Set if the schema refuses the merged value: the dot of the version that is shown instead. */
   readonly only?: string;
 }
 
-/** Undefined if the key has no value. @throws ValidationError if no version is JSON. */
+/**
+ * Merges the versions of a read into one value. Undefined if the key has no value.
+ * @throws ValidationError if no version is JSON.
+ */
 export function viewOf<T>(codec: Codec<T>, read: ReadResult): View | Promise<View> | undefined {
   const { siblings, contextText: version } = read;
   const [first] = siblings;
@@ -59,7 +62,10 @@ export function shownBy({ versions, deletes, merging }: ReadResult): ShownDocume
   return showDocument([...versions, ...deletes], merging.merge ?? NO_RULES, MERGING);
 }
 
-/** Changes that are valid each may be invalid together. The newest valid version then stands in for their merge. */
+/**
+ * Returns `merged` if the schema accepts it. But changes that are each valid may be invalid together. This then returns
+ * the newest valid version instead, with one conflict at the root that lists all versions.
+ */
 async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View): Promise<View> {
   if (await isAccepted(codec, merged)) return merged;
   const candidates = read.deletes.length === 0 ? [] : (merged.questions[0] as UnmergedPath).candidates.slice(0, 1);
@@ -81,7 +87,7 @@ async function acceptedView<T>(codec: Codec<T>, read: ReadResult, merged: View):
       ...writerField(each.origin.writer),
     });
   }
-  // The last candidate of a question is the one that is shown.
+  // By convention, the conflicting value that is shown comes last.
   candidates.push(...candidates.splice(shownAt, 1));
   return { ...view, questions: [{ path: "", kind: "conflict", ancestor: undefined, candidates }] };
 }

@@ -1,4 +1,6 @@
-/** The watch of an editor or a list editor. It outlasts every error, and tells whether changes arrive. */
+/**
+ * The watch of an editor or a list editor. It keeps retrying after errors, and reports whether changes are arriving.
+ */
 import { sharedLimits } from "@kvorum/core/client";
 import { errorAt } from "../buckets/error-at.js";
 import { nextPage } from "../buckets/watch.js";
@@ -11,9 +13,9 @@ import { Age } from "../waits/time.js";
 import type { DocumentSteps } from "./steps.js";
 
 export class Watching {
-  /** Why changes do not arrive. */
+  /** The error of the watch, for as long as it keeps changes from arriving. */
   error: Error | undefined;
-  /** Since the cluster last confirmed that the watcher has all changes. */
+  /** The time since the cluster last confirmed that the watch has delivered all changes. */
   age: Age | undefined;
   /** Whether the last request has succeeded. */
   isLive = false;
@@ -25,7 +27,11 @@ export class Watching {
     readonly changed: () => void,
   ) {}
 
-  /** Never rejects. No error ends it but that of a closed client. If `take` rejects, that is reported, and the next page does not wait. */
+  /**
+   * Passes each page of changes to `take`, until `signal` aborts or the client is closed. It never rejects. An error of
+   * a request or of `take` is reported in `error`. The next request then asks for a response at once, instead of
+   * waiting for a change.
+   */
   async run(signal: AbortSignal, take: (page: ChangePage) => Promise<void>): Promise<void> {
     const { name: bucket, transport } = this.steps;
     const { key, sort = "" } = itemKeyOf(this.key);
@@ -49,7 +55,7 @@ export class Watching {
       } catch (error) {
         this.isLive = false;
         if (signal.aborted) return;
-        // The loss of one member is no trouble for the person, unless the next attempt fails too.
+        // Retry the first failure at once and silently. The loss of one node need not concern the user.
         if (failures++ === 0 && !transport.closed.aborted) continue;
         this.#report(errorAt(shownKey(bucket, this.key), error) as Error);
         if (transport.closed.aborted) return;

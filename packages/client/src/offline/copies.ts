@@ -1,14 +1,17 @@
-/** The local copies of one key's documents: what a page shows until it reaches the cluster. They are only a cache, which any tab overwrites. */
+/**
+ * The copies on the device of the documents under one key, which a page shows until it reaches the cluster. They are
+ * only a cache, so any tab may overwrite them.
+ */
 import { ValidationError } from "../errors.js";
 import type { ReadResult } from "../results/read-result.js";
 import type { Device } from "./device.js";
 import { keyOf, UnreadableRecord, type Copy } from "./records.js";
 
 export class Copies {
-  /** Why the last read or write has failed. */
+  /** The error of the last read or write of the store, if that has failed. */
   error: Error | undefined;
   readonly #generation: number;
-  /** By sort key. Undefined removes a copy. */
+  /** The states that still have to be written, by sort key. Undefined means that the copy must be removed. */
   readonly #due = new Map<string, ReadResult | undefined>();
   #writing: Promise<void> | undefined;
   /** The keys of copies that cannot be read. */
@@ -25,7 +28,10 @@ export class Copies {
     this.#generation = device.generation;
   }
 
-  /** Never rejects. `isComplete`: a list editor has stored all items, so a document without a copy was missing then. */
+  /**
+   * Loads the copy of one item, or without `sort` those of all items. It never rejects. `isComplete` says that a list
+   * editor has copied the whole collection, so that a document without a copy did not exist at that time.
+   */
   async load(sort?: string): Promise<{ readonly copies: readonly Copy[]; readonly isComplete: boolean }> {
     const { device, bucket, key } = this;
     try {
@@ -49,13 +55,16 @@ export class Copies {
     this.#start();
   }
 
-  /** All items of the key were read, and have been passed to {@link keep}. */
+  /**
+   * Records that the copies are complete. Call it after the whole collection was read, and each item passed to
+   * {@link keep}.
+   */
   complete(): void {
     this.#isCompleteDue = true;
     this.#start();
   }
 
-  /** Resolves when the writes so far have ended, well or not. */
+  /** Resolves when all writes so far have succeeded or failed. */
   async settled(): Promise<void> {
     await this.#writing;
   }
@@ -89,7 +98,7 @@ export class Copies {
   }
 
   async #writeAll(): Promise<void> {
-    // The changes of one page are written together.
+    // Wait for a microtask, so that all changes from one response of the watch are written together.
     await Promise.resolve();
     const failed = new Map<string, ReadResult | undefined>();
     let error: Error | undefined;
@@ -124,6 +133,10 @@ export class Copies {
     this.#damaged.delete(key);
   }
 
+  /**
+   * Writes the entry which says that the whole collection is copied. Damaged copies that were not overwritten are
+   * removed first.
+   */
   async #writeMark(): Promise<void> {
     const { device } = this;
     await Promise.all([...this.#damaged].map((key) => device.delete(key)));

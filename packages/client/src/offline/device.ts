@@ -1,4 +1,7 @@
-/** A client's local store: whose data it has, and the calls on it. Their errors have the code `storage-failed`. */
+/**
+ * A client's access to its offline store. It tracks which cluster and user the data belongs to, limits concurrent
+ * calls, and gives their errors the code `storage-failed`.
+ */
 import { randomUUID } from "#platform";
 import { KvorumError, reasonOf, ValidationError } from "../errors.js";
 import type { ReadResult } from "../results/read-result.js";
@@ -9,7 +12,7 @@ import { ProcessLocks, webLocks, type Locks } from "./locks.js";
 import { ALL_KEYS, OWNER_KEY, Records, TRUST_KEYS, type Owner } from "./records.js";
 import { ENTRIES, RELEASE, type Entry, type OfflineStore, type OwnStore } from "./store.js";
 
-/** What the clients of a process that have the same option `offline` share. */
+/** What is shared by all clients of a process that have the same value for the option `offline`. */
 interface Shared {
   readonly store: OwnStore;
   /** Undefined in a page without Web Locks. */
@@ -18,16 +21,22 @@ interface Shared {
   clients: number;
 }
 
-/** A store on files opens one for each call. IndexedDB is fastest if it gets all calls at once. */
+/**
+ * The most concurrent calls on a store that the program passes in, since a file store opens a file for each call.
+ * IndexedDB has no limit, because it is fastest if it gets all calls at once.
+ */
 const CALLS_MAX = 32;
-/** The least time between two attempts of a write that the store has refused. */
+/** The least time before a failed write to the store is retried. */
 const RETRY_MS = 5_000;
 const NO_LOCKS = "this page has no Web Locks, without which two tabs could send one change twice: serve it over HTTPS";
 
 const byName = new Map<string, Shared>();
 const byStore = new WeakMap<OfflineStore, Shared>();
 
-/** @throws ValidationError for a name, where there is no IndexedDB at all. */
+/**
+ * Finds or creates the shared state for a value of the option `offline`.
+ * @throws ValidationError if the option is a database name, and the runtime has no IndexedDB.
+ */
 function sharedFor(option: string | OfflineStore): Shared {
   const isPage = "document" in globalThis || "WorkerGlobalScope" in globalThis;
   if (typeof option === "string" && !isPage && !("indexedDB" in globalThis))
@@ -50,15 +59,20 @@ function sharedFor(option: string | OfflineStore): Shared {
 
 export class Device {
   readonly records: Records;
-  /** Counts the calls of `erase`. What was opened before one stores nothing after it. */
+  /**
+   * Counts the calls of `erase`. An editor that was opened in an earlier generation writes nothing more to the store.
+   */
   generation = 0;
-  /** That of the store, until this client has reached the cluster. */
+  /**
+   * The cluster and the user that the data belongs to. It is read from the store at first, and updated when this client
+   * reaches the cluster.
+   */
   owner: Owner = {};
   readonly #shared: Shared;
   #storedOwner: Owner | undefined;
   #storingOwner: Promise<void> | undefined;
   #trust: Promise<string> | undefined;
-  /** The clusters of the states that come from the store. */
+  /** For each state that was loaded from the store, the ID of the cluster that it was originally read from. */
   readonly #clusters = new WeakMap<ReadResult, string | undefined>();
   readonly #running = new Set<Promise<unknown>>();
   readonly #waiting: (() => void)[] = [];
@@ -75,29 +89,40 @@ export class Device {
     this.records = new Records(transport.primitives);
   }
 
-  /** Never rejects. A store that fails is reported by the editors. */
+  /**
+   * Reads which cluster and user the store belongs to. It never rejects, because the editors report a store that fails.
+   */
   async open(): Promise<void> {
     try {
       const bytes = await this.get(OWNER_KEY);
       if (bytes !== undefined) this.owner = this.#storedOwner = this.records.owner(bytes);
     } catch {
-      // Each record of unsent changes names its owner too.
+      // Nothing is lost without this entry, because each record of unsent changes also names its cluster and user.
     }
   }
 
-  /** The cluster has responded, so the client knows its id and its user. */
+  /**
+   * Call it when the cluster has responded. The client then knows the cluster's ID and its own user, and updates
+   * `owner`.
+   */
   noteReached(): void {
     const { cluster, user = null } = this.transport;
     if (cluster !== this.owner.cluster || user !== this.owner.user) this.owner = { cluster, user };
   }
 
-  /** Notes that a state comes from the store, and not from the cluster that this client reaches. */
+  /**
+   * Notes that `read` was loaded from the store, and originally came from `cluster`, which may not be the one that this
+   * client reaches.
+   */
   restored(read: ReadResult, cluster: string | undefined): ReadResult {
     this.#clusters.set(read, cluster);
     return read;
   }
 
-  /** Undefined for a document that was created before any client of this store had reached a cluster. */
+  /**
+   * The ID of the cluster that a state came from. Undefined for a document that was created before any client of this
+   * store had reached a cluster.
+   */
   clusterOf(read: ReadResult): string | undefined {
     return this.#clusters.has(read) ? this.#clusters.get(read) : this.transport.cluster;
   }
@@ -135,7 +160,10 @@ export class Device {
     return this.#shared.locks ?? refuse(new Error(NO_LOCKS));
   }
 
-  /** The key that vouches for the records which this client writes (keeper.ts). */
+  /**
+   * Returns the store's trust key, and creates one if there is none. Records of unsent changes name this key, and count
+   * as up to date only while it exists (keeper.ts).
+   */
   trust(): Promise<string> {
     const found = async (): Promise<string> => {
       const [known] = await this.keys(TRUST_KEYS);
@@ -154,13 +182,16 @@ export class Device {
     this.#trust = undefined;
   }
 
-  /** The store has failed, and may work again later. */
+  /** Registers a function to call later, after a call on the store has failed. {@link retry} calls it. */
   retryLater(retry: () => void): void {
     if (this.#retries.size === 0) this.#failedMs = now();
     this.#retries.add(retry);
   }
 
-  /** Each watch calls it before a request. A timer would keep a process alive whose editors are all closed. */
+  /**
+   * Runs the functions from {@link retryLater}, if `RETRY_MS` has passed. Each watch calls this before a request. A
+   * timer is not used, because it would keep a process alive whose editors are all closed.
+   */
   retry(): void {
     if (now() - this.#failedMs < RETRY_MS) return;
     const retries = [...this.#retries];
@@ -168,7 +199,7 @@ export class Device {
     for (const retry of retries) retry();
   }
 
-  /** Lets `erase` and `close` wait for this work. */
+  /** Registers work in progress, so that {@link settled} waits for it before the store is erased or closed. */
   track<T>(work: Promise<T>): Promise<T> {
     const ended: Promise<unknown> = work.then(
       () => this.#running.delete(ended),
@@ -219,12 +250,15 @@ export class Device {
 }
 
 function refuse(cause: unknown): never {
-  // Browsers give a full store a name, and often no message.
+  // Browsers report a full store by the error's name, and often give no message.
   const why = (cause as Error | undefined)?.name === "QuotaExceededError" ? "it is full" : reasonOf(cause);
   throw new KvorumError("storage-failed", `the offline store on this device has failed: ${why}`, { cause });
 }
 
-/** Null stands for a client without a grant. */
+/**
+ * The error for unsent changes that belong to `user`, who is not the client's current user. Null stands for a client
+ * without a grant.
+ */
 export function otherUserError(user: string | null): KvorumError {
   const owner = user === null ? "a client without a grant" : `the user ${JSON.stringify(user)}`;
   return new KvorumError(

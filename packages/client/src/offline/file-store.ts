@@ -6,7 +6,10 @@ import { RELEASE, type OfflineStore, type OwnStore } from "./store.js";
 const OWNER = "process-";
 const PARTIAL = ".partial";
 
-/** Clients share their locks if they have the same store. */
+/**
+ * The stores by their directory. Clients of one directory must get the same object, because that is how they come to
+ * share their locks.
+ */
 const stores = new Map<string, OfflineStore>();
 
 export function storeInDirectory(directory: string): OfflineStore {
@@ -61,7 +64,10 @@ function storeAt(directory: string): OwnStore {
   };
 }
 
-/** Each process names itself before it looks for others. So of two that start at once, at least one sees the other. */
+/**
+ * Claims the directory for this process, or throws if another running process has it. Each process creates a file with
+ * its ID before it looks for those of others. So if two start at once, at least one sees the other.
+ */
 async function take(directory: string): Promise<void> {
   const own = OWNER + process.pid;
   await mkdir(directory, { recursive: true, mode: 0o700 });
@@ -86,7 +92,10 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Makes a new or removed name durable. Windows cannot open a directory. */
+/**
+ * Calls fsync on the directory, so that a file's creation or removal is durable. Windows cannot open a directory for
+ * that.
+ */
 async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === "win32") return;
   const handle = await open(directory, "r");

@@ -1,8 +1,11 @@
-/** The store on files, declared without the types of Node.js, which a page's project lacks. */
+/** Declares `fileStore` without the types of Node.js, because a project for browsers does not have those. */
 import { storeInDirectory } from "#platform";
 import type { OfflineStore } from "./store.js";
 
-/** Returns a store for the option `offline`, in Node.js. It creates the directory, and fails while another process uses that. */
+/**
+ * Returns a store for the option `offline` that keeps its data in files, for Node.js. It creates the directory if
+ * necessary. The store fails while another process is using the same directory.
+ */
 export function fileStore(directory: string): OfflineStore {
   return storeInDirectory(directory);
 }

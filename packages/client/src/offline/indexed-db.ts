@@ -1,4 +1,7 @@
-/** A store in IndexedDB. Calls of one moment share a transaction, because a transaction costs far more than a request. */
+/**
+ * An offline store in IndexedDB. Calls that are made together share a transaction, because a transaction costs far more
+ * than a request.
+ */
 import { wakeAfter } from "../waits/time.js";
 import { ENTRIES, RELEASE, type OwnStore } from "./store.js";
 
@@ -43,7 +46,7 @@ const scope = globalThis as unknown as {
 };
 
 const RECORDS = "kvorum";
-/** Some browsers never answer. The editors then go on in memory. */
+/** The timeout for opening the database, because some browsers never respond. The editors then continue in memory. */
 const OPEN_MS = 10_000;
 
 export function indexedDbStore(name: string): OwnStore {
@@ -104,14 +107,17 @@ function opened(name: string, forget: (database: Database) => void): Promise<Dat
     request.onsuccess = () => {
       const database = request.result;
       cancel();
-      // The browser has evicted the data, or another tab deletes the database.
+      // The browser has evicted the data, or another tab is deleting the database. The next call opens it again.
       database.onclose = database.onversionchange = () => forget(database);
       resolve(database);
     };
   });
 }
 
-/** A save is sent only after its record is written. Without `strict`, a power cut could undo that write, and the save would be sent twice. */
+/**
+ * Starts a transaction with strict durability. A save is sent only after its record is written. Without `strict`, a
+ * power failure could undo that write, and the save would be sent again as a new one.
+ */
 function batchOf(database: Database, mode: Mode): Batch {
   const transaction = database.transaction(RECORDS, mode, { durability: "strict" });
   const ended = new Promise<void>((resolve, reject) => {

@@ -1,9 +1,11 @@
 /**
- * Writes one editor's unsent changes to the local store, after each change and before each save is sent (SPEC, I1640).
+ * Writes one editor's unsent changes to the store on the device, as one record. That happens after each change, and
+ * before each save is sent (I1640).
  *
- * If the store is full, the editor goes on in memory. Its last record then stays behind, and a later run would send those changes
- * a second time. So each record names a *trust key* of the store, and the keeper deletes that key first, which needs no space.
- * A record whose trust key is gone counts as a save in doubt.
+ * If the store is full, the editor continues in memory, and may save its changes to the cluster. The record on the
+ * device is then out of date, and after a reload its changes would be sent a second time. To prevent that, each record
+ * names a *trust key*, which is a separate entry in the store. When a write fails, the keeper deletes that entry, which
+ * needs no free space. A record whose trust key is missing is treated as if any of its changes may have been sent.
  */
 import type { Key } from "../base/key.js";
 import type { Copies } from "./copies.js";
@@ -13,7 +15,7 @@ import { namesOf } from "./records.js";
 
 /** An editor's unsaved changes at one moment. */
 export interface Snapshot {
-  /** How many calls of `set` it covers. */
+  /** The editor's count of changes (calls of `set` or `remove`) at that moment. */
   readonly changes: number;
   /** Rejects if the value is not JSON. */
   readonly record: Promise<Omit<Adopted, "key" | "user" | "trust">>;
@@ -21,13 +23,16 @@ export interface Snapshot {
 
 interface KeptEditor {
   readonly isClosed: () => boolean;
-  /** Resolves when it can give snapshots. */
+  /** Resolves when the editor has loaded its starting state, so that `snapshot` may be called. */
   readonly opened: () => Promise<void>;
-  /** Undefined if all is saved. */
+  /** Returns the editor's unsaved changes, or undefined if it has none. */
   readonly snapshot: () => Snapshot | undefined;
-  /** Ends the editor. Returns the function that passes a later editor's `flush` on to its waiters, if it has any. */
+  /**
+   * Ends the editor, so that another can take over. The returned function takes the new editor's `flush`, and settles
+   * the calls that were waiting for the old editor with its result.
+   */
   readonly stop: () => Adopted["onFlush"];
-  /** `kept` or `error` has changed. */
+  /** Tells the editor that the keeper's `kept` or `error` has changed. */
   readonly changed: () => void;
 }
 
@@ -36,9 +41,15 @@ export class Keeper implements RecordEditor {
   readonly #generation: number;
   #kept = 0;
   #owned: Owned | undefined;
-  /** Who has made the changes. Undefined until there are some, and while the store has never had a user. */
+  /**
+   * The user who has made the changes, or null for a client without a grant. Undefined while there are no changes, or
+   * no client of this store has reached the cluster yet.
+   */
   #user: string | null | undefined;
-  /** Whether the store has a record that is older than the editor's state, and would be trusted. */
+  /**
+   * Whether the record on the device is out of date although its trust key still exists, because both the write and the
+   * delete of that key have failed.
+   */
   #isBehind = false;
   #isHandedOver = false;
   #last: Promise<void> = Promise.resolve();
@@ -58,7 +69,7 @@ export class Keeper implements RecordEditor {
     return this.#generation === this.local.device.generation;
   }
 
-  /** How many calls of `set` the store has. */
+  /** How many of the editor's changes (calls of `set` or `remove`) are stored on the device. */
   get kept(): number {
     return this.isActive ? this.#kept : 0;
   }
@@ -67,17 +78,26 @@ export class Keeper implements RecordEditor {
     return this.editor.isClosed();
   }
 
-  /** Whether a later run could send changes again that are sent now. */
+  /**
+   * Whether the device has an outdated record that would be trusted after a reload. Changes that are sent now could
+   * then be sent a second time.
+   */
   get isBehind(): boolean {
     return this.#isBehind && this.isActive;
   }
 
-  /** The user who has made the changes, if the client belongs to another. Null stands for a client without a grant. */
+  /**
+   * The user who has made the changes, if the client now has the grant of a different user, and otherwise undefined.
+   * Null stands for a client without a grant.
+   */
   get otherUser(): string | null | undefined {
     return this.#user === this.local.device.owner.user ? undefined : this.#user;
   }
 
-  /** Takes over a record that the store has, which covers so many changes. */
+  /**
+   * Takes over an existing record for this keeper's editor, and returns its contents. `changes` is the number of
+   * changes that the editor counts for it.
+   */
   adopt(owned: Owned, changes: number): Adopted {
     const adopted = owned.waiting as Adopted;
     owned.waiting = undefined;
@@ -88,7 +108,10 @@ export class Keeper implements RecordEditor {
     return adopted;
   }
 
-  /** Resolves when the editor's present state is written, or that has failed. Changes that come during a write share the next one. */
+  /**
+   * Writes the editor's current state to the device, and resolves when that has succeeded or failed. All calls during
+   * one write share the next write.
+   */
   keep(): Promise<void> {
     const write = (): Promise<void> => {
       this.#next = undefined;
@@ -99,7 +122,10 @@ export class Keeper implements RecordEditor {
     return this.#next;
   }
 
-  /** An editor that no program shows has met an error that does not pass by itself. */
+  /**
+   * Warns that a closed editor cannot send the changes in its record, because of an error that is not temporary. No
+   * program reads that editor's `error` any more.
+   */
   warn(error: Error): void {
     if (this.#owned !== undefined) warnOfUnsent(this.#owned, error);
   }
@@ -108,7 +134,7 @@ export class Keeper implements RecordEditor {
     const onFlush = this.editor.stop();
     await this.keep();
     const snapshot = this.editor.snapshot();
-    // If all is saved, no editor takes over, and the store may still have to remove the record.
+    // If everything is saved, no editor takes over. This keeper then stays responsible for removing the record.
     this.#isHandedOver = snapshot !== undefined;
     const record = await snapshot?.record.catch(() => undefined);
     const trust = snapshot?.changes === this.#kept ? "" : UNWRITTEN;
@@ -148,7 +174,8 @@ export class Keeper implements RecordEditor {
 
   async #remove(): Promise<void> {
     if (this.#owned === undefined) return;
-    // The copy takes the record's place, so a reload at any moment shows the changes.
+    // Remove the record only after the local copy of the saved document is written, so that a reload at any moment
+    // shows the changes.
     await this.place.copies?.settled();
     await this.local.outbox.remove(this.#owned);
     this.#owned = this.#user = undefined;
@@ -161,11 +188,14 @@ export class Keeper implements RecordEditor {
       await this.local.device.distrust(owned.trust);
       owned.trust = "";
     } catch {
-      // The error of the write is reported.
+      // The editor already reports the error of the failed write.
     }
     this.#isBehind = owned.trust !== "";
   }
 }
 
-/** In the place of the trust key, for changes that pass from one editor to the next although the store has refused them. */
+/**
+ * Replaces the trust key in changes that pass from one editor to the next in memory, because the write to the device
+ * has failed. The next editor must not count them as stored there.
+ */
 const UNWRITTEN = "unwritten";

@@ -4,18 +4,21 @@ import { Device } from "./device.js";
 import { Outbox } from "./outbox.js";
 import type { OfflineStore } from "./store.js";
 
-/** `kv.offline`. Without the option `offline`, the device has nothing. */
+/**
+ * The type of `kv.offline`. Without the option `offline`, nothing is stored on the device, and these calls have no
+ * effect.
+ */
 export interface Offline {
-  /** Counts the documents whose changes wait on this device, in any tab. */
+  /** Counts the documents that have unsent changes on this device, in any tab. */
   unsaved(): Promise<number>;
   /**
-   * Removes the local copy, **with all unsent changes**. Editors that are open go on in memory, and store nothing more. Call it when
-   * the user signs out, after `unsaved()` has told what would be lost.
+   * Removes the local copy, **including all unsent changes**. Open editors continue in memory, and store nothing more
+   * on the device. Call it when the user signs out, after checking with `unsaved()` what would be lost.
    */
   erase(): Promise<void>;
 }
 
-/** By the signal of the client's end, which all its sessions and buckets share. */
+/** The local data of each client. The key is the client's `closed` signal, which all its sessions and buckets share. */
 const ofClients = new WeakMap<AbortSignal, LocalData>();
 
 export class LocalData {
@@ -28,7 +31,10 @@ export class LocalData {
     this.outbox = new Outbox(this.device);
   }
 
-  /** From now on, the client's editors use this store. @throws ValidationError if the runtime has no IndexedDB for a name. */
+  /**
+   * Opens the store, which the client's editors use from now on.
+   * @throws ValidationError if `option` is a database name, and the runtime has no IndexedDB.
+   */
   static async open(option: string | OfflineStore, transport: Transport): Promise<LocalData> {
     const local = new LocalData(option, transport);
     await local.device.open();
@@ -40,25 +46,31 @@ export class LocalData {
     return ofClients.get(closed);
   }
 
-  /** The cluster has responded. `isBack`: for the first time, or after an outage. */
+  /**
+   * Call it when a watch gets a response from the cluster. `isBack` says that this ends an outage, so that the search
+   * for unsent changes runs at once.
+   */
   noteReached(isBack: boolean): void {
     this.device.noteReached();
     this.outbox.isCutOff = false;
     this.outbox.search(isBack);
   }
 
-  /** A watch begins, or begins again after an error. */
+  /**
+   * Call it when a watch starts, or restarts after an error. The cluster counts as unreachable until
+   * {@link noteReached}.
+   */
   noteWaiting(): void {
     this.outbox.isCutOff = true;
   }
 
   async erase(): Promise<void> {
     await Promise.all([this.device.erase(), this.outbox.clear()]);
-    // A record may have been begun meanwhile.
+    // An editor may have created a record while the store was being erased.
     await this.outbox.clear();
   }
 
-  /** After the client's transport is closed. */
+  /** Finishes the work on the store, and releases its locks. Call it after the client's transport is closed. */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
   }

@@ -1,11 +1,14 @@
-/** Gives each record of unsent changes one owner, so that two tabs never send it both (SPEC, I1642). A lock ends with its tab. */
+/**
+ * Locks that give each record of unsent changes to one client at a time, so that two tabs never both send it. A lock is
+ * released when its tab closes (I1642).
+ */
 
 export type Release = () => void;
 
 export interface Locks {
-  /** Undefined if another client has the lock. */
+  /** Takes the lock without waiting. Undefined if another client holds it. */
   tryTake(name: string): Promise<Release | undefined>;
-  /** Waits until the other client lets go. Undefined if `signal` aborts first. */
+  /** Waits until the lock is free, and takes it. Undefined if `signal` aborts first. */
   take(name: string, signal: AbortSignal): Promise<Release | undefined>;
 }
 
@@ -13,7 +16,10 @@ interface LockManager {
   request(name: string, options: object, hold: (lock: unknown) => unknown): Promise<unknown>;
 }
 
-/** Undefined in a page that was not loaded over HTTPS or from localhost. */
+/**
+ * Locks that all tabs share, by the browser's Web Locks API. Undefined where that is missing, as in a page that was
+ * loaded neither over HTTPS nor from localhost.
+ */
 export function webLocks(): Locks | undefined {
   const manager = (globalThis as { readonly navigator?: { readonly locks?: LockManager } }).navigator?.locks;
   if (manager === undefined) return undefined;
@@ -28,7 +34,7 @@ export function webLocks(): Locks | undefined {
   };
 }
 
-/** For the clients of one process that share a store. */
+/** Locks in memory, for the clients of one process that share a store. */
 export class ProcessLocks implements Locks {
   /** For each lock that is held, the promise of its release. */
   readonly #held = new Map<string, Promise<void>>();

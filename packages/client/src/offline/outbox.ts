@@ -1,6 +1,7 @@
 /**
- * The records of unsent changes that a client owns. It adopts those of closed tabs and earlier runs, and gives each to an editor: to
- * one that shows the document, or else to one in the background (SPEC, I1641, I1642).
+ * Manages the records of unsent changes on the device whose locks this client holds. It takes over (*adopts*) the
+ * records that closed tabs and earlier runs have left. Each record goes to an editor that shows its document, or else
+ * to a background editor, which only sends it (I1641, I1642).
  */
 import { randomUUID, warn } from "#platform";
 import { ValidationError } from "../errors.js";
@@ -10,54 +11,74 @@ import type { Device } from "./device.js";
 import type { Release } from "./locks.js";
 import { keyOf, UnreadableRecord, UNSENT_KEYS, type Unsent } from "./records.js";
 
-/** A record whose lock this client has. */
+/** A record of unsent changes whose lock this client holds. */
 export interface Owned {
   readonly key: string;
   readonly release: Release;
-  /** The trust key that the record in the store names. Undefined while the store has no record. */
+  /**
+   * The trust key (see keeper.ts) that the stored record names. It is empty if the record is not trusted, and undefined
+   * until the record is first written.
+   */
   trust: string | undefined;
-  /** Set while no editor has the record: what it says, or why that cannot be read. */
+  /** Set while the record waits for an editor. It is the record's contents, or the error of reading them. */
   waiting: Adopted | Error | undefined;
   editor: RecordEditor | undefined;
 }
 
 export interface Adopted extends Unsent {
-  /** Whether saves may have been sent that the record does not name. */
+  /** Whether saves may have been sent that the record does not mention, because it may be out of date. */
   readonly isInDoubt: boolean;
-  /** Gets the promise of the next editor's `flush`, for those who wait for the last one's. */
+  /**
+   * The editor that takes over calls this with the promise of its `flush`. That settles the calls which were waiting
+   * for the previous editor to save.
+   */
   readonly onFlush?: ((flushed: Promise<void>) => void) | undefined;
 }
 
 export interface RecordEditor {
-  /** Whether the program has closed it, so that it only delivers. */
+  /** Whether the program has closed the editor, so that it only sends its remaining changes. */
   readonly isClosed: boolean;
-  /** Ends the editor at once, and gives what it has not saved. */
+  /** Ends the editor at once, and returns its unsaved changes for another editor. */
   handOver(): Promise<Adopted | undefined>;
 }
 
-/** A page that is reloaded may start before its predecessor's locks have ended. */
+/**
+ * How long an opening editor waits for the lock of a record. After a reload, the new page may start before the old
+ * page's locks are released.
+ */
 const GRACE_MS = 200;
-/** How often a client that reaches the cluster looks for the records of tabs that were closed since. */
+/**
+ * The least time between two routine searches for records that closed tabs have left. A client searches only while it
+ * can reach the cluster.
+ */
 const SEARCH_MS = 5_000;
 
 export class Outbox {
-  /** Set while a watch waits for the cluster. */
+  /** True while a watch is waiting for its first response from the cluster, at its start or after an error. */
   isCutOff = false;
   readonly #owned = new Map<string, Owned>();
-  /** The records of other tabs, until those let go of them. */
+  /**
+   * The records whose locks other tabs hold, by key. Each promise resolves when that lock was released, and this client
+   * has tried to adopt the record.
+   */
   readonly #awaited = new Map<string, Promise<void>>();
-  /** The writes that may create a record. */
+  /** The writes to the device that are in progress and may create a new record. */
   readonly #expected = new Set<Promise<void>>();
-  /** For each bucket that the program has opened, by the prefix of its keys: starts an editor in the background. */
+  /**
+   * For each bucket that the program has opened, a function that starts a background editor for a record. The map's key
+   * is the prefix of that bucket's record keys.
+   */
   readonly #deliverers = new Map<string, (owned: Owned) => void>();
-  /** Searches and hand-overs run one after the other. */
+  /** The end of a queue in which searches and calls of `take` run, one at a time. */
   #turn: Promise<unknown> = Promise.resolve();
   #takers = 0;
   #searchedMs = -Infinity;
 
   constructor(readonly device: Device) {}
 
-  /** From now on, the bucket's records are delivered. */
+  /**
+   * From now on, passes each record of this bucket that has no editor to `deliver`, which sends it in the background.
+   */
   deliverWith(bucket: string, deliver: (owned: Owned) => void): void {
     const prefix = keyOf("unsent", bucket);
     const isNew = !this.#deliverers.has(prefix);
@@ -68,7 +89,7 @@ export class Outbox {
   search(isUrgent: boolean): void {
     if (!isUrgent && now() - this.#searchedMs < SEARCH_MS) return;
     this.#searchedMs = now();
-    // A store that fails is reported by the editors.
+    // Errors of the store are ignored here, because the editors report them.
     this.#inTurn(() => this.#adoptAll([...this.#deliverers.keys()])).then(
       () => this.#deliver(),
       () => {},
@@ -76,8 +97,10 @@ export class Outbox {
   }
 
   /**
-   * Calls `use` with the records of a document, or of a key's documents, that no open editor has. Those that it gives no editor are
-   * delivered in the background. @throws KvorumError if the store fails.
+   * Finds the records for an editor that is opening, and passes them to `use`. `names` are the bucket, the key and, for
+   * a single document, its sort key. Records that an open editor has are left out. Any record for which `use` starts no
+   * editor is sent in the background.
+   * @throws KvorumError if the store fails.
    */
   async take(names: readonly string[], use: (records: readonly Owned[]) => void): Promise<void> {
     const prefix = keyOf("unsent", ...names);
@@ -98,13 +121,16 @@ export class Outbox {
     }
   }
 
-  /** Lets `take` wait for an editor's first write. Otherwise an editor that is opened just after another's close would lack its changes. */
+  /**
+   * Makes `take` wait for the write that creates an editor's record. Otherwise an editor that opens just after another
+   * was closed would miss that one's changes.
+   */
   expect(write: Promise<void>): void {
     this.#expected.add(write);
     void write.then(() => this.#expected.delete(write));
   }
 
-  /** A new record, which the store does not have yet. */
+  /** Creates and locks a new record, without writing it to the store yet. */
   async create(names: readonly string[], editor: RecordEditor): Promise<Owned> {
     const key = keyOf("unsent", ...names) + randomUUID();
     const release = (await this.device.locks.tryTake(key)) as Release;
@@ -118,16 +144,16 @@ export class Outbox {
     this.#letGo(owned);
   }
 
-  /** The documents with unsent changes, of all tabs. */
+  /** Counts the documents that have unsent changes, in all tabs. */
   async count(): Promise<number> {
     await this.device.settled();
     const stored = await this.device.keys(UNSENT_KEYS);
-    // The store may have refused a record.
+    // Include this client's own records, because writing one to the store may have failed.
     const keys = [...stored, ...this.#owned.keys()];
     return new Set(keys.map((key) => key.slice(0, key.lastIndexOf("/")))).size;
   }
 
-  /** Gives up all records. The editors in the background end, and those of the program go on in memory. */
+  /** Releases the locks of all records. Background and closed editors end, and open ones continue in memory. */
   async clear(): Promise<void> {
     const all = [...this.#owned.values()];
     await Promise.all(all.map(async ({ editor }) => editor?.isClosed && editor.handOver()));
@@ -149,6 +175,7 @@ export class Outbox {
     return pause(GRACE_MS, { closed: this.device.transport.closed }).catch(() => {});
   }
 
+  /** Takes a record back from an editor that the program has closed, so that a new editor can continue from it. */
   async #recall(owned: Owned): Promise<void> {
     if (owned.editor?.isClosed !== true) return;
     owned.waiting = await owned.editor.handOver();
@@ -176,8 +203,9 @@ export class Outbox {
   }
 
   /**
-   * Another tab has let go of a record. If this client can neither show nor send it, the record stays free: that tab may be reloading,
-   * and would otherwise come back without its user's changes.
+   * Adopts a record whose lock another tab has just released. But if the cluster is unreachable and no editor is
+   * opening, this client could neither send nor show the changes, so it releases the lock again. The other tab may be
+   * reloading, and would otherwise come back without its user's changes.
    */
   async #adoptLate(key: string, release: Release): Promise<void> {
     if (!this.isCutOff || this.#takers > 0) return this.device.track(this.#adopt(key, release));
@@ -185,7 +213,10 @@ export class Outbox {
     this.#searchedMs = -Infinity;
   }
 
-  /** The record is read under its lock: its last owner may have saved it meanwhile. */
+  /**
+   * Reads a record whose lock this client has just taken, and adds it to `#owned`. It is read only now, because the
+   * previous holder may have changed it, or saved and removed it.
+   */
   async #adopt(key: string, release: Release): Promise<void> {
     const { device } = this;
     const { generation } = device;
@@ -220,7 +251,10 @@ export class Outbox {
 
 const warned = new WeakSet<object>();
 
-/** For changes that no open editor shows, and that cannot be sent without the program. Once for each record. */
+/**
+ * Warns, once for each record, about unsent changes that no open editor shows and that cannot be sent unless the
+ * program acts.
+ */
 export function warnOfUnsent(owned: Owned, error: Error): void {
   if (warned.has(owned)) return;
   warned.add(owned);

@@ -1,4 +1,7 @@
-/** The keys and the bytes of a local store (docs/formats/offline.md). Later releases must read them. */
+/**
+ * The format of the keys and values in an offline store (docs/formats/offline.md). Later releases must be able to read
+ * what this one writes.
+ */
 import { parseJson, printJson, Reader, Writer, type Json, type Primitives } from "@kvorum/core/client";
 import { hex, sha256, utf8 } from "#platform";
 import { itemKeyOf, type Key } from "../base/key.js";
@@ -7,7 +10,7 @@ import type { Base, Branch, KeptValue, Save } from "../documents/editor-bases.js
 import { ReadResult } from "../results/read-result.js";
 
 const FORMAT = 1;
-/** The format and the checksum. */
+/** The size of a record's header: one byte for the format's version, and eight for the checksum. */
 const HEAD_BYTES = 9;
 const NAME_BYTES = 10;
 
@@ -16,18 +19,24 @@ export const OWNER_KEY = "kvorum/owner";
 export const TRUST_KEYS = "kvorum/trust/";
 export const UNSENT_KEYS = "kvorum/unsent/";
 
-/** Names are hashed, so that any store can take the keys, also as the names of files. With fewer names, this is the prefix of such keys. */
+/**
+ * Builds a key of the store from `names`: a bucket, a key and a sort key. With fewer names, the result is the prefix of
+ * all such keys. The names are hashed, so that the key is short and valid in any store, also as a file name.
+ */
 export function keyOf(kind: "copy" | "list" | "unsent", ...names: readonly string[]): string {
   return `${ALL_KEYS}${kind}/${names.map((name) => `${hex(sha256(utf8(name), NAME_BYTES))}/`).join("")}`;
 }
 
-/** A key without a sort key is the item with the empty one. */
+/** The three names that identify a document in the store. A key without a sort key gets the empty sort key. */
 export function namesOf(bucket: string, named: Key): [bucket: string, key: string, sort: string] {
   const { key, sort = "" } = itemKeyOf(named);
   return [bucket, key, sort];
 }
 
-/** Whose data a store has. `user` is null for a client without a grant. Both are absent until a client has reached the cluster. */
+/**
+ * The cluster and the user that a store's data belongs to. `user` is null for a client without a grant. Both are absent
+ * until a client has reached the cluster.
+ */
 export interface Owner {
   readonly cluster?: string | undefined;
   readonly user?: string | null | undefined;
@@ -40,24 +49,32 @@ export interface Copy {
   readonly cluster: string | undefined;
 }
 
-/** What an editor has not saved yet. It has no value if the user has deleted the document. */
+/**
+ * The record of an editor's unsent changes. If the user has deleted the document, it has neither `edited` nor `input`.
+ */
 export interface Unsent extends Owner, KeptValue {
   readonly key: Key;
   readonly base: Base;
-  /** The save that may have been sent. `isAll`: it has all changes. */
+  /** A save that may have been sent. `isAll` says that it includes all of the record's changes. */
   readonly pending?:
     | { readonly save: Save; readonly idempotencyKey: string; readonly sentAtMs: number; readonly isAll: boolean }
     | undefined;
-  /** A delete of the base may have been sent. */
+  /** Whether a delete of the document may have been sent. */
   readonly isDeleting: boolean;
-  /** While the store has this key, no save was sent that the record does not name (keeper.ts). */
+  /**
+   * The record's trust key. While the store has an entry with this key, no save was sent that the record does not
+   * mention (keeper.ts).
+   */
   readonly trust: string;
 }
 
-/** Why a record cannot be read. */
+/** Thrown for a record that is damaged or has an unknown format. */
 export class UnreadableRecord extends Error {}
 
-/** In a record's JSON, bytes are the number of a blob. */
+/**
+ * A record is JSON followed by a list of byte arrays (blobs). In the JSON, a byte array is replaced by its index in
+ * that list.
+ */
 type Blob = number | undefined;
 type StoredRead = readonly [body: Blob, context: string, settings: string | null];
 
@@ -78,7 +95,10 @@ export class Records {
     return this.#encoded(() => ({ cluster, user }));
   }
 
-  /** This and the other readers throw an {@link UnreadableRecord}. */
+  /**
+   * Decodes the entry that names the store's cluster and user. Like `copy` and `unsent`, it throws an
+   * {@link UnreadableRecord} for damaged bytes.
+   */
   owner(bytes: Uint8Array): Owner {
     return this.#decoded(bytes, (owner: Owner) => owner);
   }
@@ -162,7 +182,7 @@ export class Records {
   }
 
   #decoded<Stored, R>(given: Uint8Array, read: (stored: Stored, blobs: readonly Uint8Array[]) => R): R {
-    // A store may reuse its buffer, or give a Buffer, whose `slice` makes no copy.
+    // Copy the bytes, because a store may reuse its buffer, or return a Node.js `Buffer`, whose `slice` does not copy.
     const bytes = new Uint8Array(given);
     const check = bytes.length > HEAD_BYTES ? new DataView(bytes.buffer).getBigUint64(1) : undefined;
     if (check !== this.primitives.hash64(bytes.subarray(HEAD_BYTES))) throw new UnreadableRecord("is damaged");
@@ -175,7 +195,7 @@ export class Records {
   }
 }
 
-/** Numbers the arrays of a record. One that is used in several places is stored once. */
+/** Assigns an index to each byte array of a record. An array that is used in several places is stored once. */
 class Blobs {
   readonly numbers = new Map<Uint8Array, number>();
 

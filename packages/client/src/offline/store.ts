@@ -1,8 +1,11 @@
 /** Where a client keeps its local copy and its unsent changes (docs/guide/browsers.md#work-offline). */
 
 /**
- * A store belongs to one user. Keys are short, and consist of lowercase letters, digits, `-` and `/`. A write must be whole or absent
- * after a crash. It must be durable when its promise resolves, and absent if that rejects.
+ * A key-value store on the device, for the option `offline`. Each user needs a store of their own. Keys are short, and
+ * consist of lowercase letters, digits, `-` and `/`.
+ *
+ * A write must be atomic, also in a crash. It must be durable when its promise resolves, and must have had no effect if
+ * the promise rejects.
  */
 export interface OfflineStore {
   /** Resolves with undefined or null if the key has no value. */
@@ -13,24 +16,33 @@ export interface OfflineStore {
   keys(prefix: string): Promise<readonly string[]>;
 }
 
-/** The stores of this package may have a method of this name. A `close` of a program's own store is the program's to call. */
+/**
+ * The name of an optional method by which the client closes the stores of this package. It is a symbol, so that the
+ * client never calls the `close` of a store that the program has written.
+ */
 export const RELEASE: unique symbol = Symbol.for("kvorum.offline.release");
 
 export const ENTRIES: unique symbol = Symbol.for("kvorum.offline.entries");
 
-/** A key, and its value unless that is gone. */
+/**
+ * A key with its value. The value is undefined if the key has none, for example because it was deleted after it was
+ * listed.
+ */
 export type Entry = readonly [key: string, bytes: Uint8Array | undefined];
 
 export interface OwnStore extends OfflineStore {
-  /** All keys that begin with `prefix` and their values, for a store that reads them faster together. */
+  /**
+   * Returns all keys that begin with `prefix`, with their values. A store implements it if that is faster than one
+   * `get` for each key.
+   */
   [ENTRIES]?(prefix: string): Promise<readonly Entry[]>;
-  /** Called when no client of this process uses the store any more. A later call opens it again. */
+  /** Called when no client of this process uses the store any more. A later call of any other method opens it again. */
   [RELEASE]?(): Promise<void>;
 }
 
 const METHODS = ["get", "put", "delete", "keys"] as const;
 
-/** Why this cannot be the option `offline`; undefined if it can. */
+/** Validates a value of the option `offline`. Returns what is wrong with it, or undefined if it is valid. */
 export function offlineProblem(option: unknown): string | undefined {
   if (typeof option === "string") return option === "" ? "offline is the name of a database, and not empty" : undefined;
   const missing = METHODS.filter((name) => typeof (option as Partial<OfflineStore> | null)?.[name] !== "function");

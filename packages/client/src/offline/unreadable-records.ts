@@ -1,4 +1,7 @@
-/** Takes the records of unsent changes for an editor, and reports those that cannot be read. They stay on the device until the user discards them. */
+/**
+ * Fetches the records of unsent changes for an opening editor, and reports those that cannot be read. Such records stay
+ * on the device until the user discards them.
+ */
 import type { Outbox, Owned } from "./outbox.js";
 
 export class UnreadableRecords {
@@ -15,7 +18,7 @@ export class UnreadableRecords {
     return this.#failure ?? this.errorAt("");
   }
 
-  /** `prefix`: of the records' keys. */
+  /** The error of the first unreadable record whose key in the store begins with `prefix`. */
   errorAt(prefix: string): Error | undefined {
     return this.#records.find(({ key }) => key.startsWith(prefix))?.waiting as Error | undefined;
   }
@@ -32,7 +35,8 @@ export class UnreadableRecords {
     } catch (error) {
       this.#failure = error as Error;
       use([]);
-      // The user may have made other changes by then, so the records are delivered in the background.
+      // Retry later. The user may have made other changes by then, so the editor does not take the records, and they
+      // are sent in the background.
       this.outbox.device.retryLater(() => void this.take(names, () => {}).then(this.changed));
     }
   }
