@@ -7,17 +7,27 @@ import type { JsonOptions } from "./options.js";
 import { isSchema } from "./schema.js";
 
 const NO_SCHEMA = {};
-/** By schema. Programs open a bucket for each request, and their updates share more writes if they have one codec. */
+/**
+ * Caches one codec for each schema. Programs often open a bucket anew for each request, and their updates can share
+ * more writes if they have the same codec object.
+ */
 const codecs = new WeakMap<object, Codec<unknown>>();
 
-/** @throws ValidationError for options that would leave values unchecked, or merged in another way, if they were ignored. */
+/**
+ * The codec for the options of `kv.documents`.
+ * @throws ValidationError for options that documents do not support, such as `codec` or `resolve`. Ignoring them would
+ * skip a validation, or merge values in another way than the program expects.
+ */
 export function documentCodec<T>(options: JsonOptions<T>): Codec<T> {
   const problem = problemOf(options);
   if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
   return jsonCodecOf(options);
 }
 
-/** For the other two kinds of bucket. @throws ValidationError if the options have neither a codec nor a schema. */
+/**
+ * The codec for the options of `kv.bucket` and `kv.consistentBucket`.
+ * @throws ValidationError if the options have neither a codec nor a schema.
+ */
 export function bucketCodec<T>(
   bucket: string,
   options: JsonOptions<T> & { readonly codec?: Codec<T> | undefined },
@@ -29,7 +39,8 @@ export function bucketCodec<T>(
       "bad-parameter",
       `the bucket ${bucket} needs a codec, such as { codec: json() }, or a { schema }`,
     );
-  // Releases up to 0.3 ignored them here, so they are not refused.
+  // `schema`, `bigint` and `migrate` have no effect together with `codec`. That is only a warning, because releases up
+  // to 0.3 accepted it.
   warnOfUnknown(
     "a bucket with a codec",
     { schema, bigint, migrate },

@@ -17,9 +17,14 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 type Options = SchemaOptions & NumberOptions;
 
 /**
- * Values as JSON. With a schema, values are validated when written and when read, and `T` is the schema's output, which the schema must
- * also accept as input. Writes take its input type too. Without a schema `T` is only a claim: the client does not check it. Values that would come back changed, such as a Map, a Date or NaN,
- * are refused. So is a number that a read has rounded, such as an id of 19 digits: use `bigint` for those.
+ * A codec that stores values as JSON.
+ *
+ * With a schema, values are validated when they are written and when they are read. `T` is then the schema's output
+ * type, which the schema must also accept as input, and writes accept its input type too. Without a schema, the client
+ * does not check that values have the type `T`.
+ *
+ * A write rejects values that JSON would change, such as a Map, a Date or NaN. It also rejects a number that a read has
+ * rounded, such as an ID of 19 digits: use the option `bigint` for those.
  */
 export function json<T>(options?: NumberOptions): Codec<T>;
 export function json<In, Out extends In>(
@@ -30,7 +35,10 @@ export function json(first?: unknown, options?: Options): Codec<unknown> {
   return withOwnBytes(shaped((bigint) => jsonCodec(isSchema(first), bigint), first, options));
 }
 
-/** Values as MessagePack, which also keeps bytes, dates and NaN. What would come back changed, such as a Map, is refused. For schemas, `bigint` and `T` see {@link json}. */
+/**
+ * A codec that stores values as MessagePack, which also preserves bytes, dates and NaN. A write rejects values that
+ * MessagePack would change, such as a Map. For schemas, `bigint` and `T`, see {@link json}.
+ */
 export function msgpack<T>(options?: NumberOptions): Codec<T>;
 export function msgpack<In, Out extends In>(
   schema: StandardSchemaV1<In, Out>,
@@ -67,7 +75,10 @@ export function bytes(contentType?: string): Codec<Uint8Array> {
   });
 }
 
-/** Any other object may be a schema of a kind that we can't use. To ignore it would store values unchecked. */
+/**
+ * Whether a codec's first argument looks like its options. Any other object is rejected, because it may be a schema of
+ * an unsupported kind, and ignoring that would store values without validation.
+ */
 function isOptions(first: unknown): first is NumberOptions {
   if (typeof first !== "object" || first === null) return false;
   const kinds = Object.values(first).map((each) => typeof each);

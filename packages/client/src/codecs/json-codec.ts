@@ -1,4 +1,6 @@
-/** Values as JSON, in which no number changes on its way through a program. */
+/**
+ * The JSON codec. It makes sure that a stored number keeps its digits when a program reads a value and writes it back.
+ */
 import { isExact, isInteger, mayRound, numbersOf, STRING_OR_NUMBER } from "@kvorum/core/checks";
 import { utf8 } from "#platform";
 import { drawnOnce } from "../base/primitives.js";
@@ -11,10 +13,16 @@ import { jsonFormat, refuseChange } from "./value-check.js";
 
 export const JSON_TYPE = "application/json";
 
-/** `JSON` knows no bigints, so they pass through it as strings that begin with this mark. No stored text can guess it. */
+/**
+ * A random prefix. `JSON.parse` and `JSON.stringify` support neither bigints nor exact digits, so such numbers pass
+ * through them as strings with this prefix. Being random, it cannot be forged by a stored string.
+ */
 const mark = drawnOnce();
 
-/** `takesToJson`: whether a schema can read what `toJSON` has written, such as a date as text. */
+/**
+ * Creates the JSON codec. `takesToJson` allows objects with a `toJSON` method, such as dates. It is set if there is a
+ * schema, which can convert their JSON back.
+ */
 export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown> {
   const format = jsonFormat(takesToJson, bigint);
   const isBig = (token: string): boolean => bigint && isInteger(token) && !Number.isSafeInteger(Number(token));
@@ -58,7 +66,7 @@ export function jsonCodec(takesToJson: boolean, bigint: boolean): Codec<unknown>
   return withAids({ parse, exact }, codec);
 }
 
-/** Parses JSON, and makes the numbers that `isSpecial` picks from their text. */
+/** Parses JSON like `JSON.parse`, but a number for whose text `isSpecial` is true becomes `make(text)`. */
 function parseMarked(text: string, isSpecial: (token: string) => boolean, make: (token: string) => unknown): unknown {
   const marked = text.replace(STRING_OR_NUMBER, (token) =>
     !token.startsWith('"') && isSpecial(token) ? `"${mark()}${token}"` : token,
@@ -69,7 +77,10 @@ function parseMarked(text: string, isSpecial: (token: string) => boolean, make: 
   );
 }
 
-/** Looks at the field itself, because `part` is already a string in a program that gave `BigInt` a `toJSON`. */
+/**
+ * A replacer for `JSON.stringify` that turns a bigint into a string with the prefix `mark()`. It reads the field from
+ * `this`, because `part` is already a string if the program has given `BigInt` a `toJSON` method.
+ */
 function markBigint(this: Record<string, unknown>, name: string, part: unknown): unknown {
   const field = this[name];
   return typeof field === "bigint" ? `${mark()}${field}` : part;

@@ -1,4 +1,7 @@
-/** What merges and edits need from the codecs of this client. It is no part of {@link Codec}, where a program's own methods may have the same names. */
+/**
+ * Extra functions that this package's own codecs offer to merges and edits. They are kept out of {@link Codec}, because
+ * a program's own codec may have methods with the same names.
+ */
 import type { Codec } from "./codec.js";
 import type { ParsedPatch, Patchable } from "./edits/patch-start.js";
 import type { Part } from "./edits/rebuild.js";
@@ -6,30 +9,45 @@ import type { Source } from "./edits/source.js";
 import { givesOwnBytes } from "./own-bytes.js";
 import type { ReadNumbers } from "./rounded.js";
 
-/** A format whose numbers keep their digits: those that JavaScript would change are `Digits`. */
+/**
+ * A variant of a codec that preserves the digits of every number. A number that JavaScript would change is decoded as a
+ * `Digits` object.
+ */
 export interface ExactFormat {
   decode(bytes: Uint8Array): unknown;
   encode(value: unknown, read: ReadNumbers | undefined): Uint8Array;
 }
 
 interface SchemaAids {
-  /** Encodes a value that the program has made from `source`. */
+  /**
+   * Encodes `value` as an edit of the stored value in `source`. Whatever the program has left unchanged stays as it is
+   * stored.
+   */
   edit(value: unknown, source: Source, read: ReadNumbers | undefined): Uint8Array | Promise<Uint8Array>;
-  /** What a patch of these bytes starts from. Undefined if they are not JSON. */
+  /**
+   * Prepares a patch of the stored value `bytes`: migrates the value, and adds the defaults that the patch needs.
+   * Undefined if the bytes are not JSON.
+   */
   patchable(
     bytes: Uint8Array,
     patch: ParsedPatch,
     pointers: Source["pointers"],
   ): Patchable | undefined | Promise<Patchable | undefined>;
-  /** `bytes`, which were encoded of `value`, without the defaults that vary. */
+  /**
+   * Returns `bytes`, the encoding of `value`, without the defaults that differ on each run of the schema, such as
+   * random IDs.
+   */
   withoutVarying(value: unknown, bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
   partOf(bytes: Uint8Array): Part | Promise<Part>;
-  /** Whether the schema had nothing to add or convert when it encoded `value` to these bytes. */
+  /**
+   * Whether `value` equals the schema's output from when it was encoded to `bytes`, that is, whether the schema added
+   * and converted nothing.
+   */
   isOutput(value: unknown, bytes: Uint8Array): boolean;
 }
 
 interface MergeAids {
-  /** Reads a part of a JSON value, which no schema checks. */
+  /** Parses a part of a JSON value, without validating it against the schema. */
   readonly parse?: ((json: string) => unknown) | undefined;
   readonly exact?: ExactFormat;
   readonly schema?: SchemaAids;
@@ -39,7 +57,10 @@ interface MergeAids {
 
 type Decoding = { readonly decode: object };
 
-/** By `decode`, so that a copy of a codec has them as long as it gives the same values. */
+/**
+ * The aids of each codec. The key is the codec's `decode` function, so that a copy of the codec keeps them unless it
+ * replaces `decode`.
+ */
 const aids = new WeakMap<object, MergeAids>();
 
 export function withAids<T>(own: MergeAids, codec: Codec<T>): Codec<T> {
@@ -51,12 +72,18 @@ export function aidsOf<T>(codec: Codec<T>): MergeAids {
   return aids.get((codec as Decoding).decode) ?? {};
 }
 
-/** Whether a read of the bytes may differ from the value that was just encoded to them, which may be a schema's input. */
+/**
+ * Whether decoding `bytes` may give something other than `value`, which was just encoded to them. That is so if a
+ * schema has added defaults or converted something.
+ */
 export function mayReadOtherwise<T>(codec: Codec<T>, value: T, bytes: Uint8Array): boolean {
   return schemaOf(codec)?.isOutput(value, bytes) === false;
 }
 
-/** Undefined without a schema, and for a copy of a codec with an `encode` of the program's own, which must not be passed by. */
+/**
+ * The functions of the codec's schema, or undefined if it has none. It is also undefined if the program has copied the
+ * codec and replaced its `encode`, because these functions would bypass that.
+ */
 export function schemaOf<T>(codec: Codec<T>): SchemaAids | undefined {
   return givesOwnBytes(codec) ? aids.get((codec as Decoding).decode)?.schema : undefined;
 }

@@ -1,4 +1,4 @@
-/** Values as MessagePack, whose integers of 64 bits do not all fit a JavaScript number. */
+/** The MessagePack codec. It takes care of 64-bit integers, which do not all fit a JavaScript number. */
 import { decode, encode, ExtData } from "@msgpack/msgpack";
 import type { Codec } from "./codec.js";
 import { Digits, withoutDigits } from "./edits/trees.js";
@@ -6,7 +6,7 @@ import { withAids, type ExactFormat } from "./merge-aids.js";
 import { encodeWith, remember, type ReadNumbers } from "./rounded.js";
 import { msgpackFormat, refuseChange } from "./value-check.js";
 
-/** The first bytes of uint 64 and int 64. */
+/** MessagePack's type bytes for uint 64 and int 64. */
 const UINT64 = 0xcf;
 const INT64 = 0xd3;
 
@@ -53,7 +53,10 @@ function keyOf(key: unknown): string {
   throw new TypeError(`a key of a map is a string or a number, not ${typeof key}`);
 }
 
-/** With `useBigInt64` the library would write numbers above 32 bits as floats, and cut bigints to 64 bits. */
+/**
+ * Prepares a number for encoding with `useBigInt64`. With that option, the library would write integers beyond 32 bits
+ * as floats, and silently truncate bigints to 64 bits.
+ */
 function widened(number: number | bigint): number | bigint {
   if (typeof number === "number")
     return Number.isSafeInteger(number) && (number | 0) !== number ? BigInt(number) : number;
@@ -65,7 +68,7 @@ function mapNumbers(value: unknown, change: (number: number | bigint) => unknown
   if (typeof value === "number" || typeof value === "bigint") return change(value);
   if (Array.isArray(value)) return value.map((item) => mapNumbers(item, change));
   if (typeof value !== "object" || value === null || msgpackFormat.fateOf(value) !== "fields") return value;
-  // The library's own class for extension types must stay one.
+  // Copying the fields would turn an `ExtData`, the library's class for extension types, into a plain object.
   if (value instanceof ExtData) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, mapNumbers(field, change)]));
 }

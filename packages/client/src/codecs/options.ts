@@ -19,6 +19,9 @@ export interface SchemaOptions {
 
 /** The options of a bucket whose values are JSON. */
 export interface JsonOptions<T, In = unknown> extends NumberOptions, SchemaOptions {
-  /** Checks what is read and written. Reads give its output type `T`, and writes also take its input type `In`. */
+  /**
+   * A Standard Schema that validates what is read and written. Reads return its output type `T`, and writes also accept
+   * its input type `In`.
+   */
   readonly schema?: StandardSchemaV1<In, T> | undefined;
 }

@@ -1,9 +1,15 @@
-/** Which codecs give new memory from each `encode`. A write keeps its bytes until it ends, so it copies those of all others. */
+/**
+ * Tracks which codecs return newly allocated bytes from each `encode`. A write needs its bytes until it has finished,
+ * so it copies the output of all other codecs.
+ */
 import type { Codec } from "./codec.js";
 
 type Encoding = { readonly encode: object };
 
-/** By `encode`, because a copy of a codec may have another one. */
+/**
+ * The `encode` functions that return new memory. The function is tracked and not its codec, because a copy of a codec
+ * may replace it.
+ */
 const encoders = new WeakSet<object>();
 
 export function withOwnBytes<T>(codec: Codec<T>): Codec<T> {

@@ -1,22 +1,26 @@
 /**
- * Remembers the numbers that reads have rounded, so that no write stores the rounded form. A read must not fail for them: many programs never look at
- * the id of 19 digits beside the field that they want. A JavaScript number cannot carry a mark, so it is recognised by its value.
+ * Remembers the numbers that were rounded when a value was decoded, so that no write stores the rounded number. The
+ * read itself must not fail, because many programs never use the 19-digit ID next to the field that they want. A
+ * JavaScript number cannot be tagged, so a rounded one is recognized by its value.
  */
 import { isExact, isInteger, isLong, isLost } from "@kvorum/core/checks";
 import { Recent } from "../transports/recent.js";
 import type { Codec } from "./codec.js";
 
-/** The numbers of one read, each with the ways in which it was written in the stored versions. */
+/** The numbers of one read. Each JavaScript number maps to the texts in the stored versions that were parsed to it. */
 export type ReadNumbers = Map<number, Set<string>>;
 
 const REMEMBERED = 100_000;
-/** By the context of the read, for writes that replace what was read. */
+/** The numbers of recent reads, by causal context. They serve writes that pass that context. */
 const byContext = new Recent<ReadNumbers>(REMEMBERED / 10);
-/** For all other writes, such as a copy to another key. Only numbers that a program would not have by chance. */
+/**
+ * The stored text of rounded numbers, by their rounded value. It serves writes without the read's context, such as a
+ * copy to another key. It has only numbers so long or large that a program would not produce them by chance.
+ */
 const byValue = new Recent<string>(REMEMBERED);
 let count = 0;
 
-/** `tokens`: the numbers of a stored value as text, where at least one is not exact. */
+/** Remembers the numbers of a stored value of which at least one was rounded. `tokens` are their stored texts. */
 export function remember(tokens: readonly string[], context: string | undefined): void {
   const read: ReadNumbers = readWith(context) ?? new Map();
   for (const token of tokens) {
@@ -33,7 +37,10 @@ export function readWith(context: string | null | undefined): ReadNumbers | unde
   return typeof context === "string" ? byContext.get(context) : undefined;
 }
 
-/** The codecs of this client take the numbers of the read as a second argument, which is no part of {@link Codec}. */
+/**
+ * Calls `codec.encode`, and passes the numbers of the read as a second argument. Only this package's codecs use that
+ * argument, which is not part of {@link Codec}.
+ */
 export function encodeWith<T>(
   codec: Codec<T>,
   value: T,
@@ -44,8 +51,9 @@ export function encodeWith<T>(
 }
 
 /**
- * The stored digits of a long fraction, to be written in its place. Integers get none: `n + 1` is the same JavaScript number as `n`, so the
- * increment would be lost.
+ * If `number` is a long decimal fraction that the read has rounded, returns its stored digits, so that a write can
+ * restore them. Integers are not restored: for a large `n`, `n + 1` is the same JavaScript number, so an increment
+ * would be lost silently.
  */
 export function digitsFor(number: number, read: ReadNumbers | undefined): string | undefined {
   const [token, other] = read?.get(number) ?? [];
@@ -54,12 +62,15 @@ export function digitsFor(number: number, read: ReadNumbers | undefined): string
     : undefined;
 }
 
-/** The stored number that writing `number` would round, if there is one. */
+/**
+ * If `number` seems to be the rounded form of a stored number, returns that number's text for an error message.
+ * Undefined if `number` is safe to write.
+ */
 export function roundedBy(number: number, read: ReadNumbers | undefined): string | undefined {
   if (read !== undefined) {
     if (digitsFor(number, read) !== undefined) return undefined;
     const same = read.get(number);
-    // An integer of this size that was not read has been computed from one that was.
+    // An unsafe integer that the read did not contain was presumably computed from one that it has rounded.
     const tokens = same ?? (isUnsafe(number) ? [...read.values()].flatMap((each) => [...each].filter(isInteger)) : []);
     const lost = [...tokens].find(isLost);
     if (lost !== undefined || same !== undefined) return lost;

@@ -1,4 +1,4 @@
-/** Puts what a schema has refused into words. */
+/** Turns the issues of a schema's validation into an error message. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { withValues } from "./edits/defaults.js";
 import { waited, type Steps } from "./edits/steps.js";
@@ -13,7 +13,7 @@ export const DATE_REMEDY =
 export class SchemaIssues extends Error {
   override readonly name = "SchemaIssues";
 
-  /** `dates`: the paths at which the schema wants a Date, and has got the JSON of one. */
+  /** `dates` are the paths at which the schema expects a `Date`, but got the string that JSON has made of one. */
   constructor(
     readonly issues: Issues,
     readonly dates: readonly Path[] = [],

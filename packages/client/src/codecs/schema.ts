@@ -1,6 +1,6 @@
 /**
- * Adds a Standard Schema (zod, valibot, arktype, …) to a codec: values are validated when written and when read. A hook converts values
- * of an older shape.
+ * Adds a Standard Schema (zod, valibot, arktype, …) to a codec, so that values are validated when they are written and
+ * when they are read. The option `migrate` converts stored values of an older shape.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { copyOf, warn } from "#platform";
@@ -26,7 +26,10 @@ import { encodeWith, type ReadNumbers } from "./rounded.js";
 type Options = SchemaOptions & { readonly bigint?: boolean | undefined };
 type Result<T> = StandardSchemaV1.Result<T>;
 
-/** The codec `inner` with validation in both directions. `edits/` decides what is stored. */
+/**
+ * Wraps the codec `inner` with validation on both reads and writes. The code in `edits/` decides whether the schema's
+ * input or its output is stored.
+ */
 export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<unknown, T>, options: Options): Codec<T> {
   const checked = new CheckedFormat(inner, schema, options);
   const codec: Codec<T> = {
@@ -39,15 +42,18 @@ export function withSchema<T>(inner: Codec<unknown>, schema: StandardSchemaV1<un
   return withAids({ parse: aidsOf(inner).parse, schema: checked, unchecked: inner }, codec);
 }
 
-/** The schemas about whose transforms the program has been warned. */
+/** The schemas for which the warning `KVORUM_TRANSFORM` was printed, so that each gets it only once. */
 const warned = new WeakSet<object>();
 const warnedOfDates = new WeakSet<object>();
 
 class CheckedFormat<T> {
   readonly #exact: ExactFormat;
-  /** What the schema gave for each write, by its bytes. An update can then skip a further run of the schema. */
+  /**
+   * The schema's output for each encoded value, by its bytes. If that equals what the program wrote, an update need not
+   * decode the bytes again for its result.
+   */
   readonly #outputs = new WeakMap<Uint8Array, unknown>();
-  /** The stored values that have needed `migrate`. */
+  /** The bytes of the stored values that the schema accepted only after `migrate`. */
   readonly #migrated = new WeakSet<Uint8Array>();
   readonly #starts: Starts;
 
@@ -94,7 +100,10 @@ class CheckedFormat<T> {
     return run(this.#edit(next, source, read));
   }
 
-  /** What `migrate` returns counts as stored, so that the next write stores the new shape. */
+  /**
+   * Returns a stored value together with what the schema shows for it. If it needs `migrate`, the migrated value counts
+   * as the stored one, so that the next write stores the new shape.
+   */
   partOf(bytes: Uint8Array): Part | Promise<Part> {
     const stored = this.#exact.decode(bytes);
     return after(this.#read(bytes), ({ value, migrated }) => {
@@ -126,7 +135,8 @@ class CheckedFormat<T> {
   *#edit(next: unknown, source: Source, read: ReadNumbers | undefined): Steps<Uint8Array> {
     const basis = yield* basisOf(source, next, this.schema, (bytes) => this.partOf(bytes));
     if (basis === undefined) return yield* this.encode(next, read);
-    // Refuses a rounded number that the program has seen: `n + 1` would look as if it were left alone.
+    // Encode once only to reject a large integer that the read has rounded. In JavaScript, `n + 1` may equal such an
+    // `n`, so the edit would take an incremented number for an unchanged one.
     if (read !== undefined) void encodeWith(this.inner, next, read);
     const form = this.#formFor(next, read, true);
     const edit = yield* edited(form, basis, next);
@@ -136,7 +146,8 @@ class CheckedFormat<T> {
       const shown = valueAt(edit.output, path);
       const isConverted = !isObject(set) && typeof set === typeof shown && !same(set, shown) && !same(set, old.stored);
       if (!isConverted || !same(set, valueAt(stored, path))) continue;
-      // The program may have left it alone, while another writer has changed it.
+      // `source` is newer than what the program has read. So this may be no change by the program, but its old, already
+      // converted value of a field that another writer has changed. Storing that would convert it twice.
       if (source.isLater === true)
         throw new TypeError(
           `the key was written after that read, and the schema converts ${path.join(".")}: read it again`,
@@ -146,7 +157,8 @@ class CheckedFormat<T> {
       warn("KVORUM_TRANSFORM", `the schema converts ${path.join(".") || "the value"} at each read: ${advice}`);
       break;
     }
-    // The program may go on modifying its value while the bucket's settings are asked for.
+    // Encode now, because the next step may wait for the bucket's settings, and the program may modify its value
+    // meanwhile.
     const bytes = form.encode(stored);
     const own = same(stored, edit.output) ? stored : this.#exact.decode(bytes);
     const result = yield* this.#starts.completed(new Part(own, edit.output), source.pointers, { seen: next });
@@ -171,7 +183,11 @@ class CheckedFormat<T> {
     };
   }
 
-  /** A schema that makes dates of texts refuses a date, but takes its JSON. That counts if it gives the program's values back. */
+  /**
+   * A second try for a value that the schema has rejected: validates its encoded form instead. For example, a schema
+   * that converts strings to dates rejects a `Date`, but accepts its JSON. The result counts only if it has the
+   * program's own values at all paths that were rejected.
+   */
   *#checkEncoded(encode: () => Uint8Array, next: unknown, issues: readonly StandardSchemaV1.Issue[]): Steps<T> {
     const result = yield* tried(() => this.#checkStored(this.inner.decode(encode(), this.inner)));
     if (result === undefined) throw new SchemaIssues(issues);
@@ -184,7 +200,10 @@ class CheckedFormat<T> {
     return this.schema["~standard"].validate(value);
   }
 
-  /** The bytes do not say whether 5 was a bigint. The schema does, by refusing the number. */
+  /**
+   * Validates a stored value. The bytes do not say whether a small integer such as 5 was a bigint. So with the option
+   * `bigint`, integers that the schema rejects are tried again as bigints.
+   */
   #checkStored(stored: unknown): Result<T> | Promise<Result<T>> {
     return after(this.#check(stored), (result) => {
       if (this.options.bigint !== true || result.issues === undefined) return result;
@@ -214,12 +233,13 @@ class CheckedFormat<T> {
     });
   }
 
-  /** What a read gives for these bytes, which were made of `next`. */
+  /** Returns what a later read would return for `bytes`, which are an encoding of the program's value `next`. */
   *#reread(bytes: Uint8Array, next: unknown): Steps<T> {
     try {
       return (yield* waited(this.#read(bytes))).value;
     } catch (error) {
-      // The write goes on without such a default, so no error would tell the program.
+      // If the schema rejects the JSON of a date that is only a default, the write succeeds without storing that
+      // default. No error would tell the program, so print a warning.
       const path = error instanceof SchemaIssues && error.dates.find((each) => valueAt(next, each) === undefined);
       if (path && !warnedOfDates.has(this.schema)) {
         warnedOfDates.add(this.schema);
@@ -236,7 +256,10 @@ interface Read<T> {
   readonly migrated?: unknown;
 }
 
-/** A copy in which the integer at `path` is a bigint; the value itself if there is no integer. */
+/**
+ * Returns a copy of `value` in which the integer at the given path is a bigint, or `value` itself if that path has no
+ * integer.
+ */
 function withBigint(value: unknown, [step, ...rest]: NonNullable<StandardSchemaV1.Issue["path"]>): unknown {
   if (step === undefined) return Number.isSafeInteger(value) ? BigInt(value as number) : value;
   if (typeof value !== "object" || value === null) return value;

@@ -1,3 +1,3 @@
-/** Bytes to text, for the codecs. */
+/** The codecs' UTF-8 decoder. It throws on invalid bytes, and keeps a byte order mark. */
 
 export const strictText = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -2,19 +2,22 @@
 import { isBytes } from "../base/is-bytes.js";
 import { roundedBy, type ReadNumbers } from "./rounded.js";
 
-/** What becomes of an object that is no list: it is written field by field, it is kept as it is, or it is turned into something else. */
+/**
+ * What a format does with an object that is not an array: it writes its fields, keeps it as it is, or turns it into
+ * something else, which `into` describes.
+ */
 type Fate = "fields" | "kept" | { readonly into: string };
 
 export interface Format {
   readonly name: string;
   readonly keepsNaN: boolean;
   readonly keepsBigint?: boolean;
-  /** The numbers of the read that the value replaces. */
+  /** The numbers of the read whose value is being replaced, to detect those that it has rounded. */
   readonly read?: ReadNumbers;
   readonly fateOf: (value: object) => Fate;
 }
 
-/** `takesToJson`: objects with `toJSON` are allowed. */
+/** Describes JSON. If `takesToJson` is set, objects with a `toJSON` method are allowed. */
 export function jsonFormat(takesToJson: boolean, keepsBigint: boolean): Format {
   const fateWithToJson: Fate = takesToJson ? "kept" : { into: "the result of its toJSON method" };
   return {
@@ -37,8 +40,8 @@ export const msgpackFormat: Format = {
 };
 
 /**
- * The fields of an object of the program's own class are written. Built-in classes keep their content elsewhere, which
- * would be lost.
+ * An instance of a program's own class is written field by field. Built-in classes such as Map do not keep their
+ * content in fields, so it would be lost.
  */
 function fateOfFields(value: object): Fate {
   return Object.prototype.toString.call(value) === "[object Object]" ? "fields" : { into: "an empty object" };
@@ -50,12 +53,16 @@ export function refuseChange(format: Format, value: unknown, read: ReadNumbers |
   if (change !== undefined) throw new TypeError(change(""));
 }
 
-/** Says what would change, given its place in the value. So no place is spelled out for the values that are fine. */
+/**
+ * Builds the error message for a part that the format would change, given the part's path. It is a function so that no
+ * path has to be built for the parts that are fine.
+ */
 type Change = (place: string) => string;
 
 /**
- * Undefined if the format would change nothing. Fields that are undefined are allowed, although they are left out. Call it
- * after the value was encoded, which refuses cycles.
+ * Finds the first part of `value` that the format would change, or returns undefined. Fields that are undefined are
+ * allowed, although they are left out. Call it only after the value was encoded, because this function does not detect
+ * cycles, and encoding does.
  */
 function changeBy(format: Format, value: unknown): Change | undefined {
   switch (typeof value) {

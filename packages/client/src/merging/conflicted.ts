@@ -1,6 +1,7 @@
 /**
- * A read that found several versions. Resolvers get only decoded siblings, and the merge needs their bytes and records. It finds them here, also
- * if a program's own resolver passes some of its siblings on to one of ours.
+ * The stored form of a read that found siblings. A resolver gets only the decoded siblings, but the built-in merge
+ * needs their bytes and change records. It looks them up here, which also works if a program's own resolver passes some
+ * of its siblings on to a built-in one.
  */
 import {
   mergeVersions,
@@ -19,24 +20,33 @@ import { mergeText } from "./text.js";
 
 export const MERGING = { text: nodeText, keyedHash, mergeText } as const;
 
-/** By the clock of each sibling, which a shallow copy keeps. */
+/**
+ * The read that each sibling came from. The key is the sibling's `clock` object, which survives a shallow copy of the
+ * sibling.
+ */
 const reads = new WeakMap<object, Conflicted<unknown>>();
 
 export class Conflicted<T> {
-  /** Set by `fields()`: the paths at which it could not know who changed what. */
+  /**
+   * Set by the resolver `fields()`: the paths at which it had to guess, because it could not know which writer changed
+   * what.
+   */
   guessed: readonly OpenPath[] = [];
-  /** Set by `fields()` when it refuses. */
+  /** Set by the resolver `fields()` when it fails: the paths that it could not merge. */
   unmerged: Unmerged | undefined;
-  /** The result of the last complete merge of the stored bytes. */
+  /** The encoded result of the last merge of the stored bytes that left no conflict. */
   merged: Pick<StoredSibling, "value" | "contentType"> | undefined;
   #isResolving = false;
   #pending: Promise<unknown> | undefined;
-  /** What an asynchronous codec has answered, by its input. */
+  /**
+   * The results that an asynchronous codec has returned so far, by their input in base64. Each function returns the
+   * value, or throws the codec's error.
+   */
   readonly #answers = new Map<string, () => T>();
-  /** The siblings as they were read. The program gets those of `trouble`, and may rearrange them. */
+  /** A copy of the siblings as they were read. The program gets `trouble.siblings`, and may reorder or modify those. */
   readonly #asRead: readonly Sibling<T>[];
 
-  /** `stored` has the order of `trouble.siblings`. */
+  /** `stored` has the stored version of each of `trouble.siblings`, in the same order. */
   constructor(
     readonly trouble: KeyTrouble<T>,
     readonly stored: readonly StoredSibling[],
@@ -49,7 +59,10 @@ export class Conflicted<T> {
     for (const { clock } of trouble.siblings) reads.set(clock, this as Conflicted<unknown>);
   }
 
-  /** The read from which all these siblings stem, if its codec can be used now and the program has not given them timestamps of its own. */
+  /**
+   * Finds the read that all these siblings came from. Undefined if there is none, if the program has changed their
+   * timestamps, or if the read's codec is asynchronous and this call is not inside {@link run}.
+   */
   static of<T>(siblings: readonly Sibling<T>[]): Conflicted<T> | undefined {
     const read = reads.get(siblings[0]?.clock ?? siblings) as Conflicted<T> | undefined;
     if (read === undefined || (read.isAsync && !read.#isResolving)) return undefined;
@@ -58,7 +71,9 @@ export class Conflicted<T> {
     return siblings.every(isOwn) ? read : undefined;
   }
 
-  /** The versions of these siblings, and whether the program has left their values in place. */
+  /**
+   * The stored versions of these siblings. `isAsRead` is false if the program has replaced the value of any of them.
+   */
   versionsOf(siblings: readonly Sibling<T>[]): { readonly versions: StoredSibling[]; readonly isAsRead: boolean } {
     const own = this.#asRead;
     const places = siblings.map(({ clock }) => own.findIndex((sibling) => sibling.clock === clock));
@@ -68,7 +83,10 @@ export class Conflicted<T> {
     };
   }
 
-  /** Undefined if it is not known, if the writers began without a value, or if the codec refuses it. */
+  /**
+   * The decoded common ancestor of the siblings. Undefined if it is unknown, if the writers started from a missing key,
+   * or if the codec rejects it.
+   */
   ancestor(siblings: readonly Sibling<T>[]): { readonly value: T } | undefined {
     const merge = mergeVersions(this.versionsOf(siblings).versions, this.rules, MERGING);
     const value = merge.ancestor()?.value;
@@ -86,7 +104,10 @@ export class Conflicted<T> {
     return this.now(bytes, () => this.codec.decode(bytes.slice(), { contentType, context: this.trouble.context }));
   }
 
-  /** The result of a call of the codec, whose `input` names it. Throws if the result is not there yet: see {@link run}. */
+  /**
+   * Calls the codec, and returns its result synchronously. If the codec returns a promise, this throws. {@link run}
+   * then waits for the promise and runs the resolver again, and this time the result is found under `input`.
+   */
   now(input: Uint8Array, call: () => T | Promise<T>): T {
     const name = (): string => base64url(input);
     const known = this.#answers.size > 0 ? this.#answers.get(name()) : undefined;
@@ -104,8 +125,8 @@ export class Conflicted<T> {
   }
 
   /**
-   * Resolvers are synchronous, and a schema may not be. If a resolver needs an answer that the codec has not given yet, this method
-   * discards its result or error, and calls it again with that answer.
+   * Runs a resolver. Resolvers are synchronous, but a schema may not be. If the resolver needs a result that the codec
+   * has not returned yet, its own result or error is discarded, and it is called again once that result is there.
    */
   run(resolve: () => T): T | Promise<T> {
     this.#isResolving = true;
@@ -123,7 +144,10 @@ export class Conflicted<T> {
   }
 }
 
-/** The ancestor costs a merge, so it is found only if the resolver asks for it. */
+/**
+ * The history that is passed to a resolver. Computing the common ancestor costs a merge, so that is done only if the
+ * resolver reads `ancestor`.
+ */
 export function historyOf<T>(siblings: readonly Sibling<T>[]): History<T> {
   let known: History<T> | undefined;
   return {

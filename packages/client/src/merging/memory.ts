@@ -1,49 +1,67 @@
 /**
- * What this process knows about contexts, within one budget of bytes. All clients share it, because a program may read through one and
- * write through another. Clusters cannot be confused: each seals its contexts with its own secret, and its id is part of a register's version.
+ * A cache of what this process knows about causal contexts, such as the versions that a read returned, within one
+ * budget of bytes. All clients share it, because a program may read through one and write through another. Contexts of
+ * different clusters never collide: each cluster seals them with its own secret, and its ID is part of a register's
+ * version.
  *
- * No update depends on it, since a running call holds its own read. What must be kept for a number of keys, however large their values are,
- * is counted elsewhere: own writes, sessions, rounded numbers, and how often a context was taken.
+ * `update` does not depend on this cache, since a running call holds its own read. Data that must be kept for a fixed
+ * number of keys, however large their values are, has its own limits elsewhere: a client's own writes, sessions,
+ * rounded numbers, and how many results with each context the program has used.
  */
 import { sharedLimits, type MergeRules } from "@kvorum/core/client";
 import type { Source } from "../codecs/edits/source.js";
 import type { ReadResult } from "../results/read-result.js";
 
-/** A read, as a write that follows it needs it. */
+/** What a write needs to know about the read that it is based on. */
 export interface Basis {
   readonly read: ReadResult;
-  /** Those of the resolver that merged it. */
+  /** The merge rules of the resolver that merged the read's siblings. */
   readonly rules: MergeRules | undefined;
 }
 
-/** What a context may stand for. */
+/** The kinds of information that can be remembered for a causal context. */
 export interface Facts {
-  /** The key's versions. `isWider`: after a write, they include some that its context does not cover. */
+  /**
+   * The key's versions. `isWider` is set if they come from the response to a write, and include versions of others that
+   * the context does not cover.
+   */
   readonly state: Basis & { readonly isWider?: boolean };
-  /** The value of the write that gave the context. */
+  /** The value of the write that returned the context. */
   readonly written: Uint8Array;
-  /** What a schema has shown to the program (buckets/sources.ts). */
+  /** The stored value, with what a schema has shown the program for it (buckets/sources.ts). */
   readonly source: () => Source;
-  /** A value that was never stored, because later updates shared its write (documents/drafts.ts). */
+  /**
+   * The result of an update that was never stored, because later updates shared its write. `seen` is that result, and
+   * `written` the value that was stored (documents/drafts.ts).
+   */
   readonly draft: { readonly seen: Uint8Array; readonly written: Uint8Array; readonly rules: MergeRules };
-  /** The last save with the context (saves.ts). */
+  /** The last put that the program has made with this context (saves.ts). */
   readonly save: {
     readonly bytes: Uint8Array;
-    /** What the context stood for at the first save. */
+    /** The read or the written value that the context stood for at the time of the first put with it. */
     readonly start: { readonly basis: Basis | undefined; readonly written: Uint8Array | undefined };
-    /** The context that replaces it. If it has failed, that of the save before it. */
+    /**
+     * The context that this put returned. If the put has failed, it is the context of the earlier put that it was meant
+     * to replace, if any.
+     */
     readonly answer: Promise<string | undefined>;
-    /** Whether it replaces the save before it. Then all further ones do too. */
+    /**
+     * Whether this put replaces the previous put with the same context, as a later save of the same form. If so, all
+     * further ones do too.
+     */
     readonly isForm: Promise<boolean> | undefined;
   };
 }
 
 type SizedFacts = { [F in keyof Facts]?: { readonly value: Facts[F]; readonly bytes: number } };
 
-/** About what a fact takes beside its bytes. */
+/** The approximate memory overhead of one remembered entry, in addition to its bytes. */
 const FACT_BYTES = 512;
 
-/** When the young generation has half of the share, it replaces the old one, which is forgotten as a whole. */
+/**
+ * One part of the cache's budget, with two generations of entries. When the young generation has filled half of that
+ * part, it becomes the old one, and the previous old one is dropped as a whole.
+ */
 class Share {
   young = new Map<string, SizedFacts>();
   old = new Map<string, SizedFacts>();
@@ -51,7 +69,10 @@ class Share {
 
   constructor(readonly part: number) {}
 
-  /** The caller copies what is part of a larger buffer. */
+  /**
+   * Remembers `value` for a context, and counts `bytes` against the budget. If the value is a view of a larger buffer,
+   * the caller must copy it first.
+   */
   remember<F extends keyof Facts>(context: string, fact: F, value: Facts[F], bytes: number): void {
     if (this.#bytes * 2 >= this.part * sharedLimits.clientMemoryBytes) {
       this.old = this.young;
@@ -66,15 +87,18 @@ class Share {
 }
 
 /**
- * Facts push out only those of their own share. So no number of reads makes the process forget a write, and no number of either makes it
- * forget a draft or a save, which the cluster could not tell it again.
+ * The three parts of the cache, whose entries evict only each other. So no number of reads evicts a write. And neither
+ * reads nor writes evict a `draft` or a `save`, which could not be fetched from the cluster again.
  */
 export const ofReads = new Share(0.5);
 export const ofWrites = new Share(0.3);
 export const ofEdits = new Share(0.2);
 const shares = [ofReads, ofWrites, ofEdits];
 
-/** `isFresh`: only a fact that would not gain by being remembered again. */
+/**
+ * Looks up what is remembered for a context. With `isFresh`, it ignores the old generation, so that a caller can tell
+ * whether to remember an entry again before it is evicted.
+ */
 export function recall<F extends keyof Facts>(
   context: string | null | undefined,
   fact: F,

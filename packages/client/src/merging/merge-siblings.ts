@@ -1,4 +1,7 @@
-/** Applies core's merge to the siblings that a resolver has got, and gives its result back in the program's values. */
+/**
+ * Runs the core's three-way merge on the siblings that a resolver was given, and converts the result back into the
+ * program's values.
+ */
 import {
   compareAge,
   mergeVersions,
@@ -25,22 +28,28 @@ import { joinedRules, NO_RULES } from "./rules.js";
 import { StandIns } from "./stand-ins.js";
 
 export interface SiblingsMerge<T> {
-  /** Undefined for siblings that a test has made. */
+  /** The read that the siblings came from. Undefined if none is known, as for siblings that a test has made up. */
   readonly read: Conflicted<T> | undefined;
   readonly trouble: KeyTrouble<T>;
-  /** Empty if the merge is complete. */
+  /** The conflicts that the merge has left. Empty if it is complete. */
   readonly open: readonly OpenPath[];
-  /** The result of a complete merge. @throws ConflictError if the codec refuses it. */
+  /**
+   * Returns the merged value, if there are no conflicts.
+   * @throws ConflictError if the codec rejects it.
+   */
   value(): T;
   unmerged(): Unmerged;
 }
 
 export interface SiblingsOptions extends Pick<MergeOptions, "decide"> {
-  /** Makes the versions to merge of those that were read. */
+  /** Transforms each stored version before the merge. */
   readonly as?: (version: MergeVersion) => MergeVersion;
-  /** They come before those of the bucket. */
+  /** Merge rules that take precedence over those of the bucket. */
   readonly rules?: MergeRules | undefined;
-  /** Whether the stored JSON has the shape of the values. A codec may have packed them into another. */
+  /**
+   * Whether the merge of the stored JSON can be used. It cannot if a codec stores the program's values in another
+   * shape. The decoded values are then merged instead.
+   */
   readonly fits?: (merge: Merge) => boolean;
 }
 
@@ -88,7 +97,8 @@ export function mergeSiblings<T>(siblings: readonly Sibling<T>[], options: Sibli
     const value = partOf(merge.value as Json) as T;
     const schema = read && aidsOf(read.codec).schema;
     if (read === undefined || schema === undefined) return value;
-    // The parts have passed the schema already. It must check their stored forms, or it would convert them twice.
+    // The merged parts are already the schema's output. Validate the result as an edit of the stored values, or the
+    // schema would convert those parts twice.
     const source = {
       bytes: undefined,
       siblings: versions?.toSorted((a, b) => compareAge(b, a)).map((each) => each.value),

@@ -1,6 +1,6 @@
 /**
- * What this process has read last, by context. A write with such a context can say what it changed, however many other writes have replaced those
- * versions in the cluster since.
+ * Remembers this process's recent reads by their causal contexts. A write with such a context can then compute its own
+ * change record, even if other writes have since replaced those versions in the cluster.
  */
 import { randomUUID, sha256, utf8 } from "#platform";
 import { equalBytes, peekContext, recordOfWrite, startIn, type MergeVersion } from "@kvorum/core/client";
@@ -22,7 +22,10 @@ export function rememberRead({ read, rules }: Basis): void {
     ofReads.remember(context, "state", { read: read.copy(), rules }, read.body.length);
 }
 
-/** `after`: the whole key after the write that gave `context`. It may have versions of others, which the writer has not seen. */
+/**
+ * Remembers `after`, the key's whole state after the write that returned `context`. It may include versions of other
+ * writers, which this writer has not seen.
+ */
 export function rememberState(context: string, after: ReadResult): void {
   const isCovered = ({ dot }: MergeVersion): boolean =>
     peekContext(MERGING.text, contextBytes(context))?.vector.covers(dot) === true;
@@ -30,7 +33,10 @@ export function rememberState(context: string, after: ReadResult): void {
   ofWrites.remember(context, "state", { read: after.copy(), rules: undefined, isWider }, after.body.length);
 }
 
-/** The value from which an edit with the context of a write starts. It is not kept twice if it is all that `after` holds. */
+/**
+ * Remembers the value of a write, from which a later edit with the write's context starts. It is skipped if the value
+ * is the only version in `after`, which is remembered already.
+ */
 export function rememberWritten(context: string, bytes: Uint8Array, after?: ReadResult): void {
   const only = after?.contextText === context && after.versions.length === 1 ? after.versions[0] : undefined;
   if (only === undefined || !equalBytes(only.value, bytes))
@@ -43,8 +49,9 @@ export function recentRead(context: string | null | undefined): Basis | undefine
 }
 
 /**
- * The change record of a put whose writer has found nothing (I1131). `read` tells only the bucket's settings: the key may have got
- * a value since. `name` is the same for all attempts of the put, so that the elements which they insert count once.
+ * Computes the change record of a put whose writer found the key missing (I1131). Only the bucket's settings are taken
+ * from `read`, because the key may have got a value since. `name` is the put's idempotency key. It is the same for all
+ * attempts, so that the elements which they insert count only once.
  */
 export function recordOfCreation(
   read: ReadResult,

@@ -1,15 +1,21 @@
-/** The rules of a bucket, together with those that a program gave to its resolver. Merges and writes must use the same ones. */
+/**
+ * Combines a bucket's merge rules with those that a program has passed to its resolver. Merges and writes must use the
+ * same combination.
+ */
 import type { MergeRules } from "@kvorum/core/client";
 
 export const NO_RULES: MergeRules = {};
 
-/** Of the resolvers that `threeWay({ rules })` has made. */
+/** For each resolver that `threeWay({ rules })` has created, its rules. */
 export const resolverRules = new WeakMap<object, MergeRules | undefined>();
 
-/** Those of `threeWay()` and `fields()`. */
+/** The resolvers that `threeWay()` and `fields()` have created. */
 export const mergingResolvers = new WeakSet<object>();
 
-/** Core prepares each object of rules once, so a pair must give the same object again. */
+/**
+ * Caches the combined rules, by the resolver's rules. The core prepares each rules object only once, so the same pair
+ * must give the same object again.
+ */
 const joined = new WeakMap<MergeRules, { readonly bucket: MergeRules; readonly both: MergeRules }>();
 
 export function joinedRules(bucket: MergeRules, own: MergeRules | undefined): MergeRules {

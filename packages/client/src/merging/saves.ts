@@ -1,6 +1,7 @@
 /**
- * A form that is saved twice with the context of one read would make two siblings, whose merge counts the first save again, or
- * brings back what the second has undone. So the second is sent with the context of the first one's answer (SPEC, I629).
+ * Handles a form that is saved twice with the causal context of one read. The two puts would become siblings, and their
+ * merge would count the first one's changes twice, or bring back what the second has undone. So the second put is sent
+ * with the context that the first one returned, and replaces it (I629).
  */
 import { contentOf, continuesSave, mergeVersions, type Json, type MergeRules } from "@kvorum/core/client";
 import { startOf } from "../codecs/edits/start.js";
@@ -21,23 +22,29 @@ export interface Save {
   readonly context: string;
   readonly bytes: Uint8Array;
   readonly contentType: string;
-  /** Those of the resolver. */
+  /** The merge rules of the bucket's resolver. */
   readonly rules?: MergeRules | undefined;
   readonly deadline: Deadline;
 }
 
-/** `instead`: the context to write with, if not the program's. */
+/** Sends the put. If `instead` is set, it uses that context in place of the one that the program passed. */
 type Send<R> = (instead: string | undefined) => Promise<R>;
 
 const CONTEXTS_MAX = 32_768;
-/** By the signal of a client's end, which all its transports share. */
+/** The `Saves` of each client. The key is the client's `closed` signal, which all its transports share. */
 const ofClients = new WeakMap<AbortSignal, Saves>();
 let clients = 0;
 
 export class Saves {
-  /** From how many results the program has taken each context. */
+  /**
+   * For each context, the number of results from which the program has read it. More than one means that several forms
+   * may have it.
+   */
   readonly #holders = new Recent<number>(CONTEXTS_MAX);
-  /** Saves through different clients are those of different forms. */
+  /**
+   * Distinguishes this client's entries in the process-wide cache. Puts through different clients never count as saves
+   * of the same form.
+   */
   readonly #name = ++clients;
 
   static of({ closed }: Transport): Saves {
@@ -47,24 +54,33 @@ export class Saves {
   }
 
   /**
-   * One client may serve many users, whose equal contexts are those of separate forms (I630). Most results are used only for their
-   * value, so one counts when the program takes its context.
+   * Wraps a result before it is returned to the program, to count who holds its context. One client may serve many
+   * users, who get equal contexts for separate forms, and whose puts must not replace each other (I630). Most results
+   * are used only for their value, so a result counts only when the program reads its `context`.
    */
   handOut<R extends { readonly context: string } | undefined>(result: R): R {
     return result && withWatchedContext(result, this.#count);
   }
 
-  /** Saves with this context never replace each other: it stands for several values. */
+  /**
+   * Declares that a context was handed out for several different values, so that puts with it never replace each other.
+   */
   share(context: string): void {
     this.#count(context, 2);
   }
 
-  /** A save with an idempotency key is sent as it is, because another process may repeat it. */
+  /**
+   * Whether a put may replace an earlier put with the same context. That requires that only one result has handed out
+   * the context. A put with an idempotency key is always sent unchanged, because another process may retry it.
+   */
   isOfOneForm({ context, idempotencyKey }: { context?: string | null | undefined; idempotencyKey?: unknown }): boolean {
     return typeof context === "string" && idempotencyKey === undefined && this.#holders.get(context) === 1;
   }
 
-  /** Only for a save that {@link isOfOneForm}. */
+  /**
+   * Sends a put for which {@link isOfOneForm} is true. If it continues the previous put with the same context, it waits
+   * for that one, and uses the context that it returned.
+   */
   send<R extends WriteResult>(save: Save, send: Send<R>): Promise<R> {
     const { context, bytes, deadline } = save;
     const name = `${this.#name} ${context}`;
@@ -109,7 +125,10 @@ export class Saves {
   };
 }
 
-/** The answer to a write has no rules. A token that may only write cannot learn them, and must still be able to save. */
+/**
+ * Fetches the bucket's merge rules, which the response to a write does not include. Errors are ignored, because a token
+ * that may only write cannot read the rules, and must still be able to save.
+ */
 function rulesOf({ target: { name, transport }, deadline }: Save): Promise<MergeRules | undefined> {
   const asking = { timeoutMs: Math.ceil(deadline.timeoutMs / 2), signal: deadline.ends.signal };
   return transport.bucketConfig(name, asking).then(

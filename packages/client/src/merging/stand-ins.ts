@@ -1,6 +1,7 @@
 /**
- * Lets the merge compare values that are not stored as JSON: those of MessagePack, of a program's own codec, or of a test. They have no change
- * records, so it can only keep what is equal, and what writers created without knowing of each other.
+ * Builds JSON stand-ins for values that are not stored as JSON, so that the merge can compare them. Such values come
+ * from MessagePack, a program's own codec, or a test. They have no change records, so the merge can keep only the parts
+ * that are equal, and those that writers created without having seen each other's.
  */
 import {
   isJsonList,
@@ -16,10 +17,16 @@ import { canonical, checkDepth } from "../resolvers/canonical.js";
 import type { Sibling } from "../results/sibling.js";
 
 export class StandIns {
-  /** Each part that is no list and no plain object stands in the JSON as its canonical text. */
+  /**
+   * The original values of the leaves, that is, of all parts except lists and plain objects. In the JSON, each leaf is
+   * replaced by its canonical text, which is its key here.
+   */
   readonly #parts = new Map<string, unknown>();
 
-  /** `stored`: the version from which the sibling was decoded. */
+  /**
+   * Builds the JSON version that stands in for a sibling. `stored` is the version that the sibling was decoded from, if
+   * it came from a read.
+   */
   versionOf(sibling: Sibling<unknown>, place: number, stored: MergeVersion | undefined): MergeVersion {
     const { dot, clock, stamp, origin = sibling.origin } = stored ?? madeUp(sibling, place);
     const value = utf8(printJson(this.#jsonOf(sibling.value, 0)));
@@ -46,7 +53,9 @@ export class StandIns {
   }
 }
 
-/** Also an object of the program's own class. */
+/**
+ * Whether a value is a plain object or an instance of a program's own class, but not of a built-in one such as Date.
+ */
 function isRecord(value: unknown): boolean {
   return Object.prototype.toString.call(value) === "[object Object]";
 }
@@ -55,7 +64,10 @@ function isPlain(value: unknown): boolean {
   return isRecord(value) && [null, Object.prototype].includes(Object.getPrototypeOf(value) as object | null);
 }
 
-/** Concurrent with all others. Those that were written after a read share an earlier write, of which nothing is known. */
+/**
+ * Makes up a dot and a vector clock for a sibling that has no stored version, so that it is concurrent with all others.
+ * Siblings that were written with a context get a common earlier write in their clocks, whose value is unknown.
+ */
 function madeUp(
   { timestamp, origin }: Sibling<unknown>,
   place: number,

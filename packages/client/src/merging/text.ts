@@ -1,30 +1,35 @@
 /**
- * Merges texts by lines, as git does (diff3; Khanna, Kunal and Pierce 2007). `node-diff3` matches the lines. Its own grouping of them is not
- * used, because it takes only two sides, and does not tell what a change replaced.
+ * Merges texts line by line, as git does (diff3; Khanna, Kunal and Pierce 2007). The library `node-diff3` only matches
+ * the lines. Its own merge is not used, because that takes only two sides, and does not tell what a change replaced.
  */
 import { LCS } from "node-diff3";
 
-/** A run of whole lines, as it stands in the ancestor and in each text. */
+/** A range of whole lines, as it reads in the common ancestor and in each of the texts. */
 export interface TextHunk {
   readonly ancestor: string;
   readonly texts: readonly string[];
-  /** Undefined if two texts changed these lines in different ways. */
+  /** The merged lines. Undefined if two texts changed these lines in different ways. */
   readonly merged: string | undefined;
 }
 
 /**
- * Matching costs up to one step for each pair of equal lines, which is quadratic in texts that repeat a few lines. The limit counts steps
- * and not time, so that all readers get the same result.
+ * The most pairs of equal lines that are examined when a text is matched with its ancestor. Their number is quadratic
+ * in a text that repeats a few lines. The limit counts pairs and not time, so that all readers get the same result.
  */
 const PAIRS_MAX = 1_000_000;
 
-/** Undefined if two texts changed the same or neighbouring lines in different ways. The order of `texts` does not matter. */
+/**
+ * Merges texts that were each edited from `ancestor`. Undefined if two of them changed the same or neighboring lines in
+ * different ways. The order of `texts` does not matter.
+ */
 export function mergeText(ancestor: string, texts: readonly string[]): string | undefined {
   const hunks = textHunks(ancestor, texts).map(({ merged }) => merged);
   return hunks.includes(undefined) ? undefined : hunks.join("");
 }
 
-/** Cuts the texts into runs of lines that none of them changed, and the runs between those. */
+/**
+ * Splits the texts into alternating ranges of lines: those that no text has changed, and those that at least one has.
+ */
 export function textHunks(ancestor: string, texts: readonly string[]): TextHunk[] {
   const base = linesOf(ancestor);
   const sides = texts.map(linesOf).map((lines) => ({ lines, places: placesIn(lines, base), next: 0 }));
@@ -53,8 +58,9 @@ function linesOf(text: string): string[] {
 }
 
 /**
- * For each line of `base`, its place in `lines`, or -1. Texts that would cost too much are first cut at the lines that each has only
- * once. A part that still costs too much counts as changed from its first difference to its last.
+ * For each line of `base`, its index in `lines`, or -1 if it was changed or removed. If matching the whole texts would
+ * exceed `PAIRS_MAX`, they are first split at the lines that occur exactly once in each. A part that is still too
+ * expensive counts as changed from its first difference to its last.
  */
 function placesIn(lines: readonly string[], base: readonly string[]): Int32Array {
   const places = new Int32Array(base.length).fill(-1);
@@ -84,10 +90,10 @@ function placesIn(lines: readonly string[], base: readonly string[]): Int32Array
   return places;
 }
 
-/** A place in the ancestor, and one in a text. */
+/** The index of a line in the ancestor, and the index of a line in an edited text. */
 type Pair = readonly [number, number];
 
-/** The longest series of lines that both have in the same order. */
+/** The longest common subsequence of two lists of lines, as pairs of indexes. */
 function common(base: readonly unknown[], lines: readonly unknown[]): Pair[] {
   const pairs: Pair[] = [];
   for (let link = LCS(base, lines); link.chain !== null; link = link.chain)
@@ -95,7 +101,10 @@ function common(base: readonly unknown[], lines: readonly unknown[]): Pair[] {
   return pairs.reverse();
 }
 
-/** As {@link common}, for the lines that each has only once. The others become numbers, which match nothing. */
+/**
+ * Like {@link common}, but only for lines that occur exactly once in each text. All other lines are replaced by numbers
+ * that match nothing.
+ */
 function anchorsOf(base: readonly string[], lines: readonly string[]): Pair[] {
   const single = (all: readonly string[], other: number): (string | number)[] => {
     const counts = countsOf(all);

@@ -1,4 +1,7 @@
-/** Reports when a program first takes the context of a result, which still compares and prints like a plain object. */
+/**
+ * Wraps a result so that a callback runs when the program first reads its `context` property. The result still compares
+ * and prints like a plain object.
+ */
 const STATE = Symbol("context");
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
@@ -6,7 +9,7 @@ interface Watched extends Record<string, unknown> {
   readonly [STATE]: { context: string; onTaken: ((context: string) => void) | undefined };
 }
 
-// All results share these functions. With closures, V8 would give each result a shape of its own.
+// All results share this getter and setter. With a closure for each, V8 would give every result its own hidden class.
 const CONTEXT = {
   enumerable: true,
   configurable: true,

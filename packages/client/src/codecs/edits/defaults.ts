@@ -1,4 +1,7 @@
-/** Finds the fields that a schema shows although they are not stored, and stores those that are true defaults (SPEC, I1191). */
+/**
+ * Finds the fields that a schema shows although they are not stored, and tells defaults, which a write may store, from
+ * computed fields (I1191).
+ */
 import { sharedLimits } from "@kvorum/core/client";
 import { placesBeforeEdit } from "./elements.js";
 import type { Part } from "./rebuild.js";
@@ -18,19 +21,22 @@ import {
 } from "./trees.js";
 
 export interface Default {
-  /** A schema may sort a list, so the stored path and the shown one can differ. */
+  /**
+   * The path in the stored value. It can differ from `shownAt`, the path in the schema's output, because a schema may
+   * sort a list.
+   */
   readonly at: Path;
   readonly shownAt: Path;
   readonly value: unknown;
 }
 
-/** The names of a JSON Pointer of a rule, an index or a patch. */
+/** The segments of a JSON Pointer from a merge rule, an index or a patch. */
 export type Pointer = readonly string[];
 
-/** Leads into every path below the one that it follows. */
+/** Wildcards that, appended to a pointer, make it match every path below it. */
 export const ALL_BELOW: Pointer = /* @__PURE__ */ Array<string>(sharedLimits.jsonDepthMax).fill("*");
 
-/** What a read gives if this is stored; undefined if the schema refuses it. */
+/** Returns what a read would return if `stored` were stored, or undefined if the schema rejects it. */
 export type Show = (stored: unknown) => Steps<unknown>;
 
 export function defaultsIn(part: Part, at: Path = [], shownAt: Path = []): Default[] {
@@ -50,7 +56,7 @@ function isData(value: unknown): boolean {
   return !(value instanceof Frozen) && (!isObject(value) || Object.values(value).every(isData));
 }
 
-/** Whether a pointer leads to this path of `stored`, or into it. */
+/** Whether one of `pointers` refers to the path `at` of `stored`, or to something inside it. */
 export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[]): boolean {
   const fits = (name: string | undefined, depth: number): boolean => {
     const step = at[depth];
@@ -60,7 +66,9 @@ export function isNamed(stored: unknown, at: Path, pointers: readonly Pointer[])
   return pointers.some((names) => at.every((_, depth) => fits(names[depth], depth)));
 }
 
-/** The path in `whole` to which the pointer of a patch leads. */
+/**
+ * Resolves the pointer of a patch to a path in `whole`. A segment such as `sku=pen` becomes the index of that element.
+ */
 export function placeOf(whole: unknown, names: Pointer): Path {
   let part = whole;
   return names.map((name) => {
@@ -70,7 +78,7 @@ export function placeOf(whole: unknown, names: Pointer): Path {
   });
 }
 
-/** `name`: such as `sku=pen`. */
+/** Whether a list's element matches a pointer's segment of the form `field=id`, such as `sku=pen`. */
 function hasId(element: unknown, name: string): boolean {
   const [, field = "", id] = /^([^=]*)=(.*)$/s.exec(name) ?? [];
   const own = id === undefined ? undefined : member(element, field);
@@ -78,8 +86,11 @@ function hasId(element: unknown, name: string): boolean {
 }
 
 /**
- * Those defaults of `stored` for which `result`, which was made from it, has a value. An element that the writer has removed keeps
- * the defaults that any element is stored with. Otherwise its removal would look like that of another element than its rivals have.
+ * Selects those `defaults` of `stored` that are still present in `result`, which is an edit of `stored`.
+ *
+ * For a list element that the edit has removed, a default is selected if any remaining element keeps the same one.
+ * Concurrent writers store that element with the default, so without it the merge would not recognize which element was
+ * removed.
  */
 export function keptIn(result: unknown, stored: unknown, defaults: readonly Default[]): Default[] {
   const known = new Map<unknown, Map<number | undefined, unknown>>();
@@ -101,8 +112,9 @@ export function keptIn(result: unknown, stored: unknown, defaults: readonly Defa
 }
 
 /**
- * A schema cannot be asked what its defaults are, so each field is tried twice. It must read the same when it is stored, which
- * a transform prevents. And another value there must make a difference, which it does not if the schema computes the field.
+ * Selects the fields that are real defaults, and so may be stored. A schema cannot be asked for its defaults, so each
+ * field is tested twice. If its value is stored, a read must show the same value, which rules out a field with a
+ * transform. If another value is stored, the read must change, which rules out a field that the schema computes.
  */
 export function* storable(show: Show, stored: unknown, defaults: readonly Default[]): Steps<Default[]> {
   let found: Default[] = [];
@@ -116,7 +128,7 @@ export function* storable(show: Show, stored: unknown, defaults: readonly Defaul
   return found;
 }
 
-/** `stored` itself if there are none. */
+/** Returns a copy of `stored` with the defaults added, or `stored` itself if there are none. */
 export function withDefaults(stored: unknown, defaults: readonly Default[]): unknown {
   const values = defaults.map(({ at, value }) => [at, value] as const);
   return values.length === 0 ? stored : withValues(stored, values);
@@ -126,7 +138,10 @@ function another(value: unknown): unknown {
   return typeof value === "number" ? value + 1 : typeof value === "boolean" ? !value : `${typeof value}?`;
 }
 
-/** Copies only the objects and lists on the way, each once. */
+/**
+ * Returns `whole` with each of `values` set at its path. Only the objects and lists along those paths are copied, each
+ * once.
+ */
 export function withValues(whole: unknown, values: readonly (readonly [at: Path, value: unknown])[]): unknown {
   const below = new Map<string | number, [Path, unknown][]>();
   for (const [[step, ...rest], value] of values) {

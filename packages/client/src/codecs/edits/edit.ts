@@ -1,6 +1,7 @@
 /**
- * Finds an input for which a schema shows a program's changes. A schema cannot be run backwards, so each guess is checked by running it.
- * The first is right unless the schema changes the shape of the value.
+ * Finds a value to store from which the schema produces the program's edited value. A schema cannot be run backwards,
+ * so this makes guesses, and checks each by running the schema. The first guess is right unless the schema changes the
+ * shape of the value, for example by renaming a field.
  */
 import type { Checked, Form } from "./normal-form.js";
 import { Rebuilt, type Basis, type Reshaping } from "./rebuild.js";
@@ -10,10 +11,13 @@ import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, valueAt 
 type Changes = Rebuilt["changes"];
 type Edited = Checked & { readonly changes: Changes };
 
-/** Each costs one run of the schema. */
+/** The most fields that `consumedFields` tests, since each test costs a run of the schema. */
 const PROBES_MAX = 64;
 
-/** @throws if the schema refuses the changes, or if it would not show them. */
+/**
+ * Finds the input for the schema that applies the program's changes, from `basis` to `next`, to the stored value.
+ * @throws if the schema rejects the changes, or if a later read would not show them.
+ */
 export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> {
   const resultOf = ({ value: input, hidden, changes }: Rebuilt, output: unknown): Edited => ({
     next,
@@ -26,7 +30,8 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
   const output = yield* tried(() => form.check(plain.value));
   if (output !== undefined && lost(plain.changes, next, output).length === 0) return resultOf(plain, output);
 
-  // A change may also vanish because the schema undoes it, as `trim` does. Then it vanishes from the program's own value too.
+  // A change may also be missing because the schema undoes it, as `trim` undoes an added space. That is no wrong guess,
+  // and is recognized by running the schema on the program's own value, where the change vanishes too.
   const alone = yield* tried(() => form.check(next));
   const lostIn = (read: unknown): Changes => lost(lost(plain.changes, next, read), alone ?? next, read);
   const missing = output === undefined ? plain.changes : lostIn(output);
@@ -49,7 +54,7 @@ export function* edited(form: Form, basis: Basis, next: unknown): Steps<Edited> 
   );
 }
 
-/** The changes that `read` does not show, although `wanted` does. */
+/** Those of `changes` that the schema's output `read` does not show, although the value `wanted` has them. */
 function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
   return changes.filter(({ path, old }) => {
     const now = valueAt(read, path);
@@ -59,7 +64,10 @@ function lost(changes: Changes, wanted: unknown, read: unknown): Changes {
   });
 }
 
-/** From the one that keeps most of what is stored to the one that keeps nothing. */
+/**
+ * The further guesses for a schema that changes the shape of a value. They go from the one that keeps most of the
+ * stored value to the one that keeps none of it.
+ */
 function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator<Reshaping> {
   if (consumed.size > 0) yield* [{ consumed, rename: 0 }, { consumed, rename: 1 }, { consumed }];
   for (let depth = missing.reduce((most, { path }) => Math.max(most, path.length), -1); depth >= 0; depth--) {
@@ -67,14 +75,17 @@ function* reshapings(consumed: ReadonlySet<string>, missing: Changes): Generator
   }
 }
 
-/** The hidden fields of changed objects without which the stored value would read differently. */
+/**
+ * Finds the stored fields of changed objects that the schema reads but does not show, such as the old name of a renamed
+ * field. Each is tested by removing it, and checking whether the schema's output changes.
+ */
 function* consumedFields(form: Form, { roots: [root] }: Basis, { hidden }: Rebuilt): Steps<Set<string>> {
   const names = [...new Set([...hidden.values()].flatMap((each) => [...each.keys()]))];
   const consumed = new Set<string>();
   for (const name of names.slice(0, PROBES_MAX)) {
     const read = yield* tried(() => form.check(without(name, root?.stored, root?.shown)));
     if (same(read, root?.shown)) continue;
-    // Random defaults differ in any case.
+    // Random defaults differ on every run, so compare only the parts on which two runs on the unchanged value agree.
     if (!keepsRest(root?.shown, yield* tried(() => form.check(root?.stored)), read)) consumed.add(name);
   }
   return consumed;
@@ -87,7 +98,7 @@ function without(hidden: string, stored: unknown, shown: unknown): unknown {
   return fieldsFrom(names, (name) => without(hidden, stored[name], member(shown, name)));
 }
 
-/** Whether `read` has all that is equal in `old` and `next`. */
+/** Whether `read` preserves every part that is equal in `old` and `next`. */
 function keepsRest(old: unknown, next: unknown, read: unknown): boolean {
   if (same(old, next)) return same(next, read);
   const steps = isList(next) ? [...next.keys()] : namesIn(next);

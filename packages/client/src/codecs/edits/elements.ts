@@ -1,12 +1,15 @@
-/** Finds for each element of a list the element of an earlier list from which it was made. */
+/** Matches each element of a list to the element of an earlier list that it was made from. */
 import { hasFields, member, namesIn, printOf } from "./trees.js";
 
 type List = readonly unknown[];
-/** For each element its place in the earlier list; undefined if it is new. */
+/** For each element of a list, its index in the earlier list, or undefined if the element is new. */
 export type Places = (number | undefined)[];
 
 const IDENTITIES = ["id", "_id", "uuid", "sku", "key"];
-/** A value that more elements share tells little, and following it would take quadratic time. */
+/**
+ * A field value that more than this many elements have is ignored when matching. It says little about which element is
+ * which, and comparing all of them would take quadratic time.
+ */
 const SHARERS_MAX = 16;
 
 export function identityOf(element: unknown): string | undefined {
@@ -14,7 +17,10 @@ export function identityOf(element: unknown): string | undefined {
   return name && name + printOf(member(element, name));
 }
 
-/** For a schema's output. A schema may sort and filter, so elements are recognised by the fields that it has not converted. */
+/**
+ * For each element of a schema's `output`, finds its index in the `input`. A schema may sort and filter a list, so
+ * elements are matched by the fields that it has not converted.
+ */
 export function placesInInput(input: List, output: List): Places {
   type Column = (element: unknown) => unknown;
   const columns: Column[] = hasFields(output[0])
@@ -33,7 +39,10 @@ export function placesInInput(input: List, output: List): Places {
   return kept.length > 0 ? places : output.map(() => undefined);
 }
 
-/** For a program's edit. `places` has those that are known already, with -1 for an element from elsewhere, and is filled in. */
+/**
+ * For each element of the edited list `news`, finds its index in `olds`. It fills in and returns `places`, which may
+ * already have some indexes, and -1 for an element that is known to come from elsewhere.
+ */
 export function placesBeforeEdit(olds: List, news: List, places: Places): Places {
   if (!places.includes(undefined)) return places;
   const edit = new ListEdit(olds, news, places);
@@ -66,7 +75,7 @@ class ListEdit {
 
   pairEqual(keyOf: (element: unknown) => string | undefined): void {
     const { olds, news } = this;
-    // Of twins, the one that has stayed in its place goes first.
+    // If several elements are equal, first match those that are still at the same index.
     for (const at of olds.length === news.length ? this.freeNews() : []) {
       if (keyOf(olds[at]) === (keyOf(news[at]) ?? null)) this.#pair(at, at);
     }
@@ -75,7 +84,10 @@ class ListEdit {
     for (const at of this.freeNews()) this.#pair(free.get(keyOf(news[at]) ?? "")?.pop(), at);
   }
 
-  /** Pairs the most similar first. `least`: the share of an element's traits that must be left, where rare ones count more. */
+  /**
+   * Matches old and new elements by their equal fields, the most similar pairs first. A pair needs at least the
+   * fraction `least` of the old element's fields, where a value counts more the fewer elements have it.
+   */
   pairSimilar(olds: readonly number[], news: readonly number[], least: number): void {
     const traits = new Map(olds.map((old) => [old, traitsOf(this.olds[old])]));
     const sharers = groups(olds, (old) => traits.get(old)?.keys() ?? []);
@@ -99,7 +111,10 @@ class ListEdit {
     for (const { old, at } of pairs) this.#pair(old, at);
   }
 
-  /** What stands behind the same neighbour as before was edited in its place. */
+  /**
+   * Matches the remaining elements by position: one that follows the same neighbor as an old element is taken to be an
+   * edit of that element.
+   */
   pairInGaps(): void {
     const { places } = this;
     for (let at = 0; at < places.length; at++) {
@@ -109,7 +124,8 @@ class ListEdit {
       const first = places[at - 1] === -1 ? Infinity : (places[at - 1] ?? -1) + 1;
       for (let old = first; old < this.olds.length && !this.#taken.has(old); old++) olds.push(old);
       while (at < places.length && places[at] === undefined) news.push(at++);
-      // An equal flag or count is too weak a sign to move an element out of its place; an equal text is not.
+      // If the gap has as many elements as before, an equal boolean or number is too little evidence that an element
+      // has moved. An equal string is enough.
       this.pairSimilar(olds, news, olds.length === news.length ? 0.25 : 0);
       const left = olds.filter((old) => !this.#taken.has(old));
       const open = news.filter((each) => places[each] === undefined);
@@ -125,7 +141,9 @@ class ListEdit {
   }
 }
 
-/** The fields of an element, each with how much it says about which element this is. */
+/**
+ * The fields of an element, each as a text of its name and value, with a weight for how well it identifies the element.
+ */
 function traitsOf(element: unknown): Map<string, number> {
   const weightOf = (value: unknown): number =>
     typeof value === "number" ? 2 : typeof value === "boolean" || !value ? 0.5 : 8;

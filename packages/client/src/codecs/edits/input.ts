@@ -1,6 +1,6 @@
 /**
- * Keeps a user's input where a schema has only tidied it. An input that shows the stored form would lose each space that `trim`
- * finds at its end, just when the user is about to type the next word (SPEC, I1521).
+ * Keeps a user's input in an editor where a schema has only normalized it. If a text field showed the stored value
+ * instead, `trim` would remove a trailing space just when the user is about to type the next word (I1521).
  *
  *     input    { "title": "Buy ", "votes": 1 }
  *     output   { "title": "Buy",  "votes": 1 }   what the schema has made of it
@@ -11,21 +11,27 @@ import { placesBeforeEdit, placesInInput } from "./elements.js";
 import { withOriginOf } from "./origins.js";
 import { fieldsFrom, hasFields, isList, member, namesIn, same } from "./trees.js";
 
-/** `latest`, with the input at each path where it still has the output. */
+/**
+ * Returns `latest` with the user's `input` at each path where `latest` still equals `output`, which is what the schema
+ * made of that input.
+ */
 export function withInput(input: unknown, output: unknown, latest: unknown): unknown {
   if (input === undefined || same(input, output)) return latest;
   if (isList(input) && isList(output) && isList(latest)) return listWithInput(input, output, latest);
   if (typeof input === "string" && typeof output === "string" && typeof latest === "string")
     return textWithInput(input, output, latest);
   if (!hasFields(input) || !hasFields(output) || !hasFields(latest)) return same(output, latest) ? input : latest;
-  // A field that the schema drops, as it may drop an empty one, stays too.
+  // Also keep a field of the input that the schema drops, for example because it is empty.
   const fields = fieldsFrom(namesIn(latest, input), (name) =>
     withInput(member(input, name), member(output, name), member(latest, name)),
   );
   return withOriginOf(latest, fields);
 }
 
-/** What a schema has trimmed off a text stays while other users change only its other lines. */
+/**
+ * Puts back what the schema has trimmed from the start or the end of a text, unless other users have changed that first
+ * or last line.
+ */
 function textWithInput(input: string, output: string, latest: string): string {
   const start = input.indexOf(output);
   if (output === latest || start < 0) return output === latest ? input : latest;
@@ -38,7 +44,8 @@ function textWithInput(input: string, output: string, latest: string): string {
 
 function listWithInput(input: readonly unknown[], output: readonly unknown[], latest: readonly unknown[]): unknown[] {
   const sources = placesInInput(input, output);
-  // The schema may have sorted the list, or have dropped a row that is still empty.
+  // If nobody else has changed the list, keep the input's order and all its elements. The schema may have sorted it, or
+  // dropped a row that is still empty.
   if (same(output, latest)) {
     const shownAt = new Map(sources.map((place, at) => [place, at]));
     return input.map((element, place) => {

@@ -1,34 +1,41 @@
 /**
- * Chooses between a schema's input and its output for what a program has set. The output is stored (trimmed, with defaults, without foreign
- * fields), except where the next read would convert it a second time.
+ * Decides whether to store the schema's input or its output for the parts that a program has set. Normally the output
+ * is stored: trimmed, with defaults, and without unknown fields. The input is stored where the next read would convert
+ * the output a second time.
  */
 import { placesInInput } from "./elements.js";
 import { tried, waited, type Steps } from "./steps.js";
 import { fieldsFrom, hasFields, isList, isObject, member, namesIn, printOf, same } from "./trees.js";
 
-/** A schema with its format. Each function throws if it refuses. */
+/** A schema together with its encoding. Each function throws if it rejects the value. */
 export interface Form {
   readonly check: (input: unknown) => unknown;
   readonly encode: (stored: unknown) => Uint8Array;
-  /** What a read gives if this is stored. */
+  /** Returns what a later read would return if `stored` were stored. */
   readonly reread: (stored: unknown) => unknown;
 }
 
 export interface Checked {
-  /** What the program wrote. */
+  /** The value that the program wrote. */
   readonly next: unknown;
-  /** The same, with the stored form of all that it left alone. */
+  /** The input for the schema: `next`, but with everything that the program left unchanged in its stored form. */
   readonly input: unknown;
   readonly output: unknown;
-  /** For objects of `input`, the fields that stay although the schema drops them, with their stored values. */
+  /**
+   * For each object in `input`, the fields that must be kept although the schema drops them, with their stored values.
+   */
   readonly hidden?: ReadonlyMap<unknown, ReadonlyMap<string, readonly unknown[]>> | undefined;
 }
 
-/** In place of a read that the schema has refused. */
+/** Stands for the result of a trial read that the schema has rejected. */
 const REFUSED = Symbol("refused");
 const ROUNDS = 3;
 
-/** The value to store. @throws if no read would accept it. */
+/**
+ * Returns the value to store. It tries mixtures of the schema's output and input until one reads back as the output,
+ * and otherwise stores the input.
+ * @throws if a read would reject even that.
+ */
 export function* normalForm(form: Form, checked: Checked): Steps<unknown> {
   const { next, input, output } = checked;
   const rounds = same(next, output) ? 0 : ROUNDS;
@@ -45,12 +52,15 @@ export function* normalForm(form: Form, checked: Checked): Steps<unknown> {
   return input;
 }
 
-/** Whether every format gives it back as it is. */
+/** Whether a value consists only of primitives, arrays and plain objects, which every format returns unchanged. */
 function isPlain(value: unknown): boolean {
   return !isObject(value) || ((isList(value) || value.constructor === Object) && Object.values(value).every(isPlain));
 }
 
-/** The output where each of the earlier tries was read back right, and else the input. */
+/**
+ * Builds the next value to try. Each part is the schema's output if all earlier tries (`reads`) read back correctly
+ * there, and otherwise the input.
+ */
 function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown[]): unknown {
   if (same(next, output) || (input === undefined && next !== undefined)) return input;
   const below = (from: string | number, to: string | number): unknown =>
@@ -63,7 +73,8 @@ function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown
       const stored = hidden?.get(input)?.get(name);
       const set = member(next, name);
       if (stored === undefined || set === undefined || member(output, name) !== undefined) return below(name, name);
-      // A program may choose among siblings. But a schema that strips the body of a request must keep it from setting such a field.
+      // The program has set a field that the schema hides. It may choose one of the values that the siblings have, but
+      // no new one: a schema that strips unknown fields from a request's body must keep that request from setting them.
       return stored.find((each) => printOf(each) === printOf(set)) ?? stored[0];
     });
   }
@@ -76,7 +87,10 @@ function mixed({ next, input, output, hidden }: Checked, reads: readonly unknown
   return reads.every((read) => (read === REFUSED ? !isConverted : same(read, output))) ? output : input;
 }
 
-/** `again` is a second output for the same input. Where the two differ, as random defaults do, any read is right. */
+/**
+ * Whether `read` equals `output`, ignoring random defaults. Those are the parts in which `output` differs from `again`,
+ * a second output for the same input.
+ */
 function agrees(read: unknown, output: unknown, again: unknown): boolean {
   if (same(output, again)) return same(read, output);
   const steps = isList(output) ? [...output.keys()] : namesIn(output, read);

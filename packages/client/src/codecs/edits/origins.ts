@@ -1,13 +1,16 @@
-/** Notes where each object of a decoded value came from, so that a write recognises it after the program has modified or moved it. */
+/**
+ * Remembers where each object in a decoded value came from, so that a write can match it to its stored form even after
+ * the program has modified or moved it.
+ */
 import { isBytes } from "../../base/is-bytes.js";
 import { toRaw } from "../../base/reactivity.js";
 import { fieldsFrom, Frozen, hasFields, isList, isObject, printOf } from "./trees.js";
 
-/** One call of `decode`. */
+/** One call of a codec's `decode`: its schema, its input and its result. */
 export interface Decoding {
   readonly schema: object;
   readonly bytes: Uint8Array;
-  /** A copy of what the program got. */
+  /** A copy of the decoded value, which the program cannot modify. */
   shown: unknown;
 }
 
@@ -27,13 +30,13 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
   const reading: Decoding = { schema, bytes, shown: undefined };
   const noted = (part: unknown, parent: Origin | undefined, step: string | number): unknown => {
     if (!isObject(part)) return part;
-    // A transform may link an object to its parent.
+    // Stop at a cycle, which a schema's transform can create by linking an object to its parent.
     const known = origins.get(part);
     for (let above = known && parent; above; above = above.parent) if (above === known) return undefined;
     const origin = { reading, parent, step };
     origins.set(part, origin);
     if (isList(part)) return part.map((each, at) => noted(each, origin, at));
-    // A date stays one, because an edit stores it if it is a default.
+    // A date is copied as a date, and not as text, because an edit may have to store it as a default.
     if (part instanceof Date) return new Date(part);
     if (!hasFields(part)) return new Frozen(printOf(part));
     const copy = { ...part };
@@ -43,7 +46,10 @@ export function noteOrigins(value: unknown, schema: object, bytes: Uint8Array): 
   reading.shown = noted(value, undefined, "");
 }
 
-/** For a write that must wait before it encodes, while the program may go on modifying its value. */
+/**
+ * Makes a deep copy of a value whose objects keep their origins. A write needs one if it must wait before it encodes,
+ * because the program may modify its value meanwhile.
+ */
 export function copyWithOrigins<T>(value: T): T {
   let copy: object;
   if (isList(value)) copy = value.map(copyWithOrigins);
@@ -54,7 +60,7 @@ export function copyWithOrigins<T>(value: T): T {
   return withOriginOf(value, copy) as T;
 }
 
-/** Notes that `copy` stands for `value`. */
+/** Gives `copy` the same origin as `value`, and returns it. */
 export function withOriginOf<T extends object>(value: unknown, copy: T): T {
   const origin = originOf(value);
   if (origin !== undefined) origins.set(copy, origin);

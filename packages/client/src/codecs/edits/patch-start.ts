@@ -1,6 +1,7 @@
 /**
- * What a patch starts from under a schema: the migrated value, with the defaults that the patch needs (SPEC, I1190). That includes
- * the defaults of what the patch itself creates. With the default 100 for `credits`:
+ * Computes the value to which a patch is applied if there is a schema, its *start*. That is the migrated value plus the
+ * defaults that the patch needs, including those of objects that the patch itself creates (I1190). For example, with
+ * the default 100 for `credits`:
  *
  *     stored   nothing
  *     patch    { set: { "/name": "Ada" }, increment: { "/credits": -1 } }
@@ -22,31 +23,31 @@ import type { Shown, Starts } from "./start.js";
 import { run, type Steps } from "./steps.js";
 import { isList, isObject, printOf, same, valueAt, type Path } from "./trees.js";
 
-/** A patch, taken apart. */
+/** A patch, with the paths that it changes. */
 export interface ParsedPatch {
   readonly bytes: Uint8Array;
-  /** The paths that it assigns, each with the place of its value in the patch. */
+  /** The paths that the patch assigns, each with the path of the assigned value within the patch itself. */
   readonly assigned: readonly (readonly [names: Pointer, inPatch: Path])[];
-  /** Those that it increments, adds to, or removes from. */
+  /** The paths that the patch increments, adds elements to, or removes elements from. */
   readonly counted: readonly Pointer[];
-  /** Those that it removes by a `null` which may have been meant as a value. */
+  /** The paths that the patch removes by setting them to `null`, which the program may have meant as a value. */
   readonly nulls: readonly Pointer[];
-  /** Undefined if the patch does not fit the value. */
+  /** Applies an encoded patch to an encoded value. Undefined if the patch does not fit the value. */
   apply(patch: Uint8Array, value: Uint8Array): Uint8Array | undefined;
 }
 
 export interface Patchable {
   readonly bytes: Uint8Array;
-  /** The patch, with the defaults that the values which it assigns must have. */
+  /** The patch, with the necessary defaults added to the values that it assigns. */
   readonly patch: Uint8Array;
-  /** Throws if a read would not show the patch. */
+  /** Throws if a read of the `patched` value, whose result is `shown`, would not show the patch's changes. */
   check(patched: Uint8Array, shown: unknown): void | Promise<void>;
 }
 
-/** Each costs one run of the schema. */
+/** The most paths that are tested for a default one by one, since each test costs a run of the schema. */
 const PROBES_MAX = 64;
 
-/** The patch that stores a `null`, as a program would write it. */
+/** For an error message: the source text of a patch that stores `null` at this path. */
 export function patchStoringNull(names: Pointer): string {
   const pointer = names.map((name) => `/${name.replace(/~/g, "~0").replace(/\//g, "~1")}`).join("");
   return `{ set: { ${JSON.stringify(pointer)}: null } }`;
@@ -69,7 +70,8 @@ export class PatchStart {
 
   *prepared(pointers: Source["pointers"]): Steps<Patchable> {
     const { starts, old, patch } = this;
-    // The elements of an assigned list have the defaults that its writer has read. Those must not pass for changes.
+    // A list that the patch assigns contains the defaults that the program has read. Add them to the start too, so that
+    // they do not count as changes.
     const lists = patch.assigned.filter(([, inPatch]) => isList(valueAt(this.#body, inPatch)));
     const more = [...this.#changed, ...lists.map(([names]) => [...names, ...ALL_BELOW])];
     this.#start = yield* starts.completed(old.part, pointers, { more });
@@ -89,7 +91,10 @@ export class PatchStart {
     };
   }
 
-  /** Most patches change only numbers and texts that are there, and so need no further run of the schema. */
+  /**
+   * Whether the patch's result may lack defaults that the start does not have. Most patches change only existing
+   * numbers and strings, and so need no further run of the schema.
+   */
   #createsParts(): boolean {
     const { assigned, nulls } = this.patch;
     const isMissing = (names: Pointer): boolean => valueAt(this.#start, placeOf(this.#start, names)) === undefined;
@@ -98,8 +103,8 @@ export class PatchStart {
   }
 
   /**
-   * Fills in the missing values that the patch counts from, or reaches into, at this depth. The schema tells their defaults only for
-   * a valid document, so it is asked about the patch's result without them.
+   * Adds the defaults of missing values at this depth that the patch increments, adds to, or sets something inside of.
+   * A schema reveals defaults only for a valid document, so it is run on the patch's result with those values removed.
    */
   *#fillChanged(depth: number): Steps<void> {
     const { assigned, counted } = this.patch;
@@ -114,12 +119,16 @@ export class PatchStart {
       return (inPatch === undefined ? valueAt(this.#start, at) : valueAt(this.#body, inPatch)) === undefined;
     });
     if (result === undefined || missing.length === 0 || (yield* this.#fillFrom(result, missing))) return;
-    // One of them has no default, and is required.
+    // The schema has rejected the result, so one of the missing values is required and has no default. Try each on its
+    // own.
     for (const at of missing.length > 1 ? missing.slice(0, PROBES_MAX) : [])
       yield* this.#fillFrom(this.#result(), [at]);
   }
 
-  /** False if the schema refuses the result without these paths. */
+  /**
+   * Runs the schema on `result` without the paths `missing`, and adds the defaults that it gives them. Returns false if
+   * the schema rejects that value.
+   */
   *#fillFrom(result: unknown, missing: readonly Path[]): Steps<boolean> {
     const { show } = this.starts;
     const without = withValues(
@@ -133,13 +142,17 @@ export class PatchStart {
     return shown !== undefined;
   }
 
-  /** A default goes into the start, unless the patch would overwrite it there. */
+  /**
+   * Adds each default to the value that the patch starts from. If the patch assigns that path, and so would overwrite
+   * it, the default is added to the patch instead.
+   */
   #fill(result: unknown, defaults: readonly Default[]): void {
     const sets = this.patch.counted.map((names) => placeOf(result, names));
     const ofBody: [Path, unknown][] = [];
     const ofStart: [Path, unknown][] = [];
     for (const { at, value } of defaults) {
-      // The elements of a set have no places, and another field would make other elements of them.
+      // Skip the elements of a set. They are identified by their content, so an added field would turn them into
+      // different elements.
       if (sets.some((set) => isInside(at, set))) continue;
       const inPatch = this.#inPatch(result, at);
       if (inPatch === undefined) ofStart.push([at, value]);
@@ -149,7 +162,10 @@ export class PatchStart {
     if (ofStart.length > 0) this.#start = withValues(this.#start, ofStart);
   }
 
-  /** The place in the patch of a path that it assigns, or that lies inside a value which it assigns. */
+  /**
+   * If the patch assigns the path `at`, or a value that contains it, returns the corresponding path within the patch
+   * itself.
+   */
   #inPatch(result: unknown, at: Path): Path | undefined {
     for (const [names, inPatch] of this.patch.assigned.toReversed()) {
       const place = names.length > at.length ? undefined : placeOf(result, names);
@@ -158,7 +174,7 @@ export class PatchStart {
     return undefined;
   }
 
-  /** The patched value as it would be stored now. */
+  /** Applies the patch to the start, both with the defaults that were added so far. */
   #result(): unknown {
     const bytes = this.patch.apply(this.#encoded(this.#body), this.#encoded(this.#start));
     return bytes && this.starts.exact.decode(bytes);

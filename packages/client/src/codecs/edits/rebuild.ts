@@ -1,9 +1,13 @@
-/** Applies the difference between what a program was shown and what it writes to the value as it is stored (SPEC, I631). */
+/**
+ * Applies a program's changes to the stored value. The changes are the difference between what the schema showed the
+ * program and what the program writes. Everything else stays as it is stored, including fields that the schema hides
+ * (I631).
+ */
 import { identityOf, placesBeforeEdit, placesInInput, type Places } from "./elements.js";
 import { originOf, type Origin, type Decoding } from "./origins.js";
 import { fieldsFrom, hasFields, isList, member, namesIn, printOf, same, type Fields, type Path } from "./trees.js";
 
-/** A part of a value before and after the schema. */
+/** A part of a value, both as it is stored and as the schema shows it to the program. */
 export class Part {
   #places: Places | undefined;
   #children: Map<string | number, Part> | undefined;
@@ -13,13 +17,13 @@ export class Part {
     readonly shown: unknown,
   ) {}
 
-  /** Where the shown elements of a list are stored. */
+  /** For each element of the shown list, its index in the stored list. They differ if the schema sorts or filters. */
   get places(): Places {
     const { stored, shown } = this;
     return (this.#places ??= isList(stored) && isList(shown) ? placesInInput(stored, shown) : []);
   }
 
-  /** The stored fields that the program does not see. */
+  /** The names of the stored fields that the schema does not show to the program. */
   get hidden(): string[] {
     return namesIn(this.stored).filter((name) => member(this.shown, name) === undefined);
   }
@@ -34,30 +38,50 @@ export class Part {
   }
 }
 
+/** The stored values that an edit starts from. */
 export interface Basis {
-  /** The first is edited. The others are siblings, from which a resolver may have taken parts. */
+  /**
+   * The first root is the value that is edited. The others are siblings, from which a resolver may have taken parts.
+   */
   readonly roots: readonly Part[];
-  /** The first root is no merge of the others, so their hidden fields are added to its own. */
+  /**
+   * True if the first root is just one of the siblings, and not their merge. The fields that the schema hides in the
+   * other roots are then kept too.
+   */
   readonly isUnmerged: boolean;
-  /** Undefined for a reading of another value, whose hidden fields must not get into this one. */
+  /**
+   * The root that a decoding was made from. Undefined if it decoded some other value, whose hidden fields must not be
+   * copied into this one.
+   */
   rootOf(reading: Decoding): Part | undefined;
 }
 
-/** For schemas that change the shape of a value. */
+/** One guess at how to store an edit, for a schema that changes the shape of a value. */
 export interface Reshaping {
-  /** Hidden fields that the schema reads, such as the old name of a field. */
+  /** Stored fields that the schema reads but does not show, such as the old name of a renamed field. */
   readonly consumed?: ReadonlySet<string>;
-  /** A change goes to the consumed field that fits best (0), or second best. Without it, changed objects lose these fields. */
+  /**
+   * Which `consumed` field a change is written to: 0 for the best match, and 1 for the second best. If this is not set,
+   * changed objects lose their `consumed` fields, and are stored with the shown ones.
+   */
   readonly rename?: number;
-  /** Paths, as {@link printOf} gives them, that are written as the program has them. */
+  /**
+   * The paths at which the program's value is stored as it is, ignoring what was stored before. Each is a text from
+   * {@link printOf}.
+   */
   readonly whole?: ReadonlySet<string>;
 }
 
+/**
+ * The stored value of `basis` with the changes applied that lead to the program's value `next`. The result is `value`.
+ */
 export class Rebuilt {
   readonly value: unknown;
-  /** The changed values and lists, by their paths in the program's value. */
+  /** Each scalar or list that the program has changed, with its path in the program's value and what it was before. */
   readonly changes: { readonly path: Path; readonly old: Part }[] = [];
-  /** For each changed object of `value`, its hidden fields with the values that the versions have there. */
+  /**
+   * For each changed object in `value`, the fields that the schema hides, each with its values in the stored versions.
+   */
   readonly hidden = new Map<unknown, ReadonlyMap<string, unknown[]>>();
   #identified: Map<string, Part | undefined> | undefined;
 
@@ -143,7 +167,7 @@ export class Rebuilt {
     });
     const [first] = parts;
     if (first === undefined || first.places.includes(undefined)) return list;
-    // Elements that the schema filters out keep their places.
+    // Stored elements that the schema filters out stay at their positions.
     const shown = new Set(first.places);
     let used = 0;
     const start = (first.stored as unknown[]).flatMap((each, at) =>
@@ -157,7 +181,10 @@ export class Rebuilt {
     return origin.parent ? this.#partOf(origin.parent)?.below(origin.step) : this.basis.rootOf(origin.reading);
   }
 
-  /** A copy of an object, such as a card in another column, is recognised by its identity and the names of its fields. */
+  /**
+   * Finds the stored object that `next` is a copy of, if the program has moved it, like a card to another column. It
+   * must have the same ID and the same field names.
+   */
   #movedTo(here: readonly Part[], next: unknown): Part | undefined {
     const keyOf = (value: unknown): string => printOf([identityOf(value), namesIn(value).sort()]);
     if (identityOf(next) === undefined || here.some(({ shown }) => hasFields(shown))) return undefined;
@@ -171,7 +198,8 @@ export class Rebuilt {
         }
       };
       this.basis.roots.slice(0, 1).forEach(visit);
-      // Identities need only be unique in their list. One that is there twice now belongs to a new object.
+      // IDs need only be unique within their list. If one occurs twice in the new value, one of the two is a new
+      // object, so neither counts as moved.
       const seen = new Set<string>();
       const count = (value: unknown): void => {
         if (identityOf(value) !== undefined && seen.size === seen.add(keyOf(value)).size) all.delete(keyOf(value));
@@ -183,7 +211,7 @@ export class Rebuilt {
   }
 }
 
-/** Those of `names` under which the shown field may be stored, the likeliest first. */
+/** The stored fields among `names` that the schema may have renamed to `name`, the most likely first. */
 function formerNames({ stored, shown }: Part, name: string, names: readonly string[]): string[] {
   const bare = (text: string): string => text.replace(/[-_]/g, "").toLowerCase();
   const value = member(shown, name);

@@ -1,4 +1,7 @@
-/** What a write through a schema was made from. */
+/**
+ * Describes the stored value that a program has edited, so that a write through a schema can keep what the program has
+ * left unchanged.
+ */
 import { equalBytes } from "@kvorum/core/client";
 import type { Pointer } from "./defaults.js";
 import { originOf, type Decoding } from "./origins.js";
@@ -7,31 +10,52 @@ import { tried, type Steps } from "./steps.js";
 import { hasFields, isList, printOf, same } from "./trees.js";
 
 export interface Source {
-  /** The stored value that the program has edited. Undefined for siblings that have no merge. */
+  /**
+   * The stored value that the program has edited. Undefined if it read siblings that could not be merged into one
+   * stored value.
+   */
   readonly bytes: Uint8Array | undefined;
-  /** What `decode` gave for it, even if the program has modified that since. A second call would draw random defaults anew. */
+  /**
+   * The object that `decode` returned for `bytes`, even if the program has modified it since. Decoding again would
+   * generate other random defaults.
+   */
   readonly value?: unknown;
-  /** Earlier reads of these bytes that have shown other random defaults. The program may have edited any of them. */
+  /**
+   * Earlier decodings of the same bytes, in which the schema generated other random defaults. The program may have
+   * edited any of them.
+   */
   readonly earlier?: readonly Decoding[] | undefined;
-  /** The versions from which a resolver or a person may have taken parts, the newest first. */
+  /** The stored siblings from which a resolver or a user may have taken parts, newest first. */
   readonly siblings?: readonly Uint8Array[] | undefined;
-  /** This is a later value than the one that the program has read. */
+  /** True if `bytes` is not the value that the program has read, but a newer value of the key. */
   readonly isLater?: boolean;
-  /** Gives the paths that the bucket's rules and indexes name. It is called only if the value lacks a default. */
+  /**
+   * Returns the paths that the bucket's merge rules and indexes name. It is called only if the stored value lacks a
+   * field for which the schema has a default.
+   */
   readonly pointers?: (() => Promise<readonly Pointer[]>) | undefined;
 }
 
-/** For each version. A form that stems from a still earlier read stores its defaults as if its user had entered them. */
+/**
+ * The most earlier decodings that are kept for one stored value. If a program edits a still older one, its random
+ * defaults are stored as if the user had entered them.
+ */
 const EARLIER_MAX = 16;
 
-/** The {@link Source.earlier} for a further read of the source's bytes, which has given `value`. */
+/**
+ * Computes {@link Source.earlier} when the source's bytes have been decoded once more, to `value`. The previous
+ * decoding is added if it showed something else.
+ */
 export function earlierThan(value: unknown, source: Source | undefined): Source["earlier"] {
   const last = originOf(source?.value)?.reading;
   if (last === undefined || same(last.shown, originOf(value)?.reading.shown)) return source?.earlier;
   return [last, ...(source?.earlier ?? [])].slice(0, EARLIER_MAX);
 }
 
-/** Undefined if the schema can read nothing of the source. The program has then not seen it, and replaces it. */
+/**
+ * Pairs each stored value of the source with what the program was shown for it. Undefined if the schema rejects all of
+ * them. The program has then seen none, and its write replaces them.
+ */
 export function* basisOf(
   { bytes, value, earlier = [], siblings = [] }: Source,
   next: unknown,
@@ -61,7 +85,10 @@ export function* basisOf(
   return { roots, isUnmerged: !parts.has(bytes), rootOf };
 }
 
-/** The reading of which `next` has kept the most. */
+/**
+ * Guesses which decoding the program has edited: the one that has the most leaf values in common with its new value
+ * `next`.
+ */
 function likeliest(readings: readonly Decoding[], next: unknown): Decoding {
   const leavesOf = (value: unknown): string[] =>
     isList(value) || hasFields(value) ? Object.values(value).flatMap(leavesOf) : [printOf(value)];

@@ -1,6 +1,8 @@
 /**
- * Every edit starts from the value that a read shows: migrated, and with its defaults (SPEC, I1190). The change record must know
- * that start, or it would take the schema's work for the writer's own. So it is noted beside the bytes that are written.
+ * With a schema, a program edits the value that a read shows, which is migrated and has its defaults. That value is the
+ * edit's *start*, and may differ from the stored one. The change record must be computed from the start, or the
+ * schema's additions would count as changes by the writer. So this file remembers the start for the bytes of each write
+ * (I1190).
  */
 import { defaultsIn, isNamed, keptIn, storable, withDefaults } from "./defaults.js";
 import type { Default, Pointer, Show } from "./defaults.js";
@@ -10,36 +12,45 @@ import { waited, type Steps } from "./steps.js";
 import { fieldsFrom, hasFields, member, namesIn, printOf, same } from "./trees.js";
 import { varyingAmong } from "./varying.js";
 
-/** The stored value and the shown one, without the members that are equal. */
+/** A stored value and the value that the schema shows for it, both without the fields in which they are equal. */
 type Difference = readonly [stored: unknown, shown: unknown];
 
 interface Start {
   readonly difference: Difference;
-  /** The difference, for a request. */
+  /** The encoded `difference`, as a write request carries it. */
   readonly bytes: Uint8Array;
-  /** The whole shown value, in its stored form. */
+  /** Encodes the whole value that the edit started from. */
   whole(): Uint8Array;
 }
 
-/** A stored value, with what the schema makes of it. */
+/** A stored value, together with the schema's output for it. */
 export interface Shown {
   readonly bytes: Uint8Array;
   readonly part: Part;
   readonly isMigrated: boolean;
-  /** The schema refuses it, as it may refuse the `{}` that stands for a missing key. Only a patch goes on from such a value. */
+  /**
+   * True if the schema rejects the value, as it may reject the `{}` that stands for a missing key. Only a patch can
+   * start from such a value.
+   */
   readonly isRefused?: boolean;
 }
 
 interface Completing {
-  /** Further paths that need their defaults. */
+  /** Paths whose defaults must be stored, in addition to those that merge rules and indexes name. */
   readonly more?: readonly Pointer[];
-  /** The value as the program has it. Its defaults are those that the program has seen, and may have used. */
+  /**
+   * The program's own value. If it has a value for a random default, that one is stored, because the program may have
+   * used it already.
+   */
   readonly seen?: unknown;
 }
 
 const starts = new WeakMap<Uint8Array, Start>();
 
-/** Undefined if the value that these bytes replace was shown as it is stored. */
+/**
+ * The start of the edit that produced `bytes`: how the value that the schema showed differed from the stored one.
+ * Undefined if they did not differ.
+ */
 export function startOf(bytes: Uint8Array): Start | undefined {
   return starts.get(bytes);
 }
@@ -51,12 +62,15 @@ export class Starts {
     readonly schema: object,
   ) {}
 
-  /** The stored value with the defaults of {@link toStore}. */
+  /** Returns the stored value with the defaults added that {@link toStore} selects. */
   *completed(part: Part, pointers: Source["pointers"], how?: Completing): Steps<unknown> {
     return withDefaults(part.stored, yield* this.toStore(part, pointers, how));
   }
 
-  /** The defaults that vary, and those that a rule or an index names, because the cluster knows no schema. */
+  /**
+   * Selects the missing defaults that a write must store. Those are the ones that differ on each run of the schema, and
+   * the ones that a merge rule or an index names, since the cluster has no schema to compute them.
+   */
   *toStore(part: Part, pointers: Source["pointers"], { more = [], seen }: Completing = {}): Steps<Default[]> {
     const { stored } = part;
     const missing = defaultsIn(part);
@@ -71,12 +85,18 @@ export class Starts {
     return yield* storable(this.show, stored, wanted);
   }
 
-  /** Whether a write that follows this value has a start. */
+  /**
+   * Whether an edit of this value starts from something other than what is stored, so that its start must be recorded.
+   */
   isDerived({ bytes, part, isMigrated }: Shown): boolean {
     return isMigrated || !same(part.stored, part.shown) || starts.has(bytes);
   }
 
-  /** `written`: the bytes of `result`, which was made from `old`. `from`: the stored value, if some defaults were added to it already. */
+  /**
+   * Records the start of an edit that has turned `old` into `result`, which is encoded as `written`. The start is the
+   * stored value plus the defaults that `result` stores. Pass `from` if some defaults were added to the stored value
+   * already.
+   */
   *note(old: Shown, result: unknown, written: Uint8Array, from: unknown = old.part.stored): Steps<void> {
     const part = from === old.part.stored ? old.part : new Part(from, old.part.shown);
     const defaults = yield* storable(this.show, from, keptIn(result, from, defaultsIn(part)));
@@ -84,10 +104,12 @@ export class Starts {
   }
 
   noteExactly({ bytes, part, isMigrated }: Shown, start: unknown, written: Uint8Array): void {
-    // Updates that share a write are made from each other, so that write has the start of them all.
+    // Updates that share one write each edit the result of the one before. So the final bytes must also inherit the
+    // start of the earlier updates.
     const earlier = starts.get(bytes);
     if (start === part.stored && !isMigrated) return void (earlier && starts.set(written, earlier));
-    // A migration may keep an old field, which the schema then hides. The new field stems from it all the same.
+    // A migration may keep an old field, which the schema then hides. Leave it out of the start, so that the new field
+    // still counts as derived from it.
     const hidden = isMigrated ? part.hidden : [];
     const isShown = (name: string): boolean => !hidden.includes(name);
     const shown = hasFields(start) ? fieldsFrom(namesIn(start).filter(isShown), (name) => start[name]) : start;

@@ -1,4 +1,7 @@
-/** Lets code that calls a schema several times be synchronous if the schema is. A put then encodes before it returns. */
+/**
+ * Generators in place of async functions, for code that calls a schema several times. Such code runs synchronously if
+ * the schema does, so that a put has encoded its value by the time it returns.
+ */
 
 export type Steps<T> = Generator<Promise<unknown>, T, unknown>;
 
@@ -15,7 +18,7 @@ export function run<T>(steps: Steps<T>, step = steps.next()): T | Promise<T> {
   );
 }
 
-/** Undefined if it throws or rejects. */
+/** Like `await call()`, but the result is undefined if the call throws or rejects. */
 export function* tried<T>(call: () => T | Promise<T>): Steps<T | undefined> {
   try {
     return yield* waited(call());

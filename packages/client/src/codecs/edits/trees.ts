@@ -1,11 +1,13 @@
-/** Compares and walks the values of programs, which may hold more than JSON does. */
+/**
+ * Helpers that compare and traverse a program's values, which may contain more than JSON can, such as dates and bytes.
+ */
 import { base64url, inFull } from "#platform";
 import { isBytes } from "../../base/is-bytes.js";
 
 export type Fields = Readonly<Record<string, unknown>>;
 export type Path = readonly (string | number)[];
 
-/** A stored number that JavaScript would write with other digits. */
+/** A stored number, kept as text because JavaScript would print it with other digits. */
 export class Digits {
   constructor(readonly text: string) {}
 
@@ -14,7 +16,10 @@ export class Digits {
   }
 }
 
-/** What an object such as a date was when it was read. The program may modify the object itself. */
+/**
+ * A snapshot of an object such as a Map, as text from `printOf`. It is taken when the value is read, because the
+ * program may modify the object itself.
+ */
 export class Frozen {
   constructor(readonly print: string) {}
 }
@@ -27,7 +32,7 @@ export function isList(value: unknown): value is readonly unknown[] {
   return Array.isArray(value);
 }
 
-/** Whether it is stored field by field. */
+/** Whether a value is an object that is stored field by field, unlike an array, a date or bytes. */
 export function hasFields(value: unknown): value is Fields {
   if (!isObject(value) || value instanceof Frozen || typeof (value as Fields)["toJSON"] === "function") return false;
   return Object.prototype.toString.call(value) === "[object Object]";
@@ -45,14 +50,17 @@ export function namesIn(...values: readonly unknown[]): string[] {
   return [...new Set(values.flatMap((value) => (hasFields(value) ? Object.keys(value) : [])))];
 }
 
-/** Leaves out what is undefined. `fromEntries` lets a field be called __proto__. */
+/**
+ * Builds an object from `names` and their values, and leaves out those that are undefined. It uses `fromEntries`, so
+ * that a field may be called `__proto__`.
+ */
 export function fieldsFrom(names: readonly string[], valueOf: (name: string) => unknown): Fields {
   return Object.fromEntries(
     names.map((name) => [name, valueOf(name)] as const).filter(([, value]) => value !== undefined),
   );
 }
 
-/** The order of fields makes no difference, and an undefined field counts as missing. */
+/** Deep equality. The order of fields makes no difference, and an undefined field counts as missing. */
 export function same(a: unknown, b: unknown): boolean {
   if (a === b || Object.is(a, b)) return true;
   if (!isObject(a) || !isObject(b)) return false;
@@ -65,7 +73,7 @@ export function same(a: unknown, b: unknown): boolean {
   );
 }
 
-/** A text that is equal for values that are the {@link same}. */
+/** Returns a canonical text of a value, which is equal for values that {@link same} finds equal. */
 export function printOf(value: unknown): string {
   if (!isObject(value)) return typeof value === "string" ? JSON.stringify(value) : String(value);
   if (value instanceof Frozen) return value.print;
@@ -83,7 +91,10 @@ export function printOf(value: unknown): string {
   return inFull(value);
 }
 
-/** Copies only the parts that hold {@link Digits}. */
+/**
+ * Replaces each {@link Digits} in a value with `numberOf(text)`. Only the objects and arrays that contain one are
+ * copied.
+ */
 export function withoutDigits(value: unknown, numberOf: (text: string) => unknown): unknown {
   if (value instanceof Digits) return numberOf(value.text);
   if (!isList(value) && !hasFields(value)) return value;

@@ -1,19 +1,31 @@
-/** Finds the defaults that a schema draws anew at each read, such as an id or a time. An edit must store them (SPEC, I1191). */
+/**
+ * Finds the defaults that a schema generates anew on each read, such as an ID or the current time. An edit must store
+ * them, or they would keep changing (I1191).
+ */
 import { Recent } from "../../transports/recent.js";
 import type { Default, Show } from "./defaults.js";
 import type { Steps } from "./steps.js";
 import { isObject, same, valueAt } from "./trees.js";
 
-/** A default that picks one of two values gives the same one so many times once in 65,536 processes. */
+/**
+ * How often the schema is run to see whether a new default varies. A default that picks one of two values at random is
+ * then mistaken for a constant in only one of 65,536 processes.
+ */
 const FIRST_RUNS = 16;
 const NAMES_MAX = 1000;
-/** The year 2001 in seconds. A constant that is so large is stored too, which does no harm. */
+/**
+ * A number from here up is taken for a timestamp: this is the year 2001 in seconds. A constant default that is so large
+ * is stored too, which does no harm.
+ */
 const TIME_MIN = 1e9;
 
 /** For each schema, whether a default with this name has ever varied. */
 const known = new WeakMap<object, Recent<boolean>>();
 
-/** `defaults`: what one run of `schema` has added to `stored`. Further runs tell which of them vary. */
+/**
+ * Returns those of `defaults` that differ between runs of the schema, which it runs again to find out. `defaults` are
+ * what one run has added to `stored`.
+ */
 export function* varyingAmong(
   defaults: readonly Default[],
   stored: unknown,
@@ -35,7 +47,10 @@ export function* varyingAmong(
   return defaults.filter((each) => varying.has(nameOf(each)));
 }
 
-/** A clock gives the same value to runs that follow each other at once, so a time is recognized by its form. */
+/**
+ * Whether a value looks like a time, or contains one. Running the schema again would not reveal that, because runs in
+ * quick succession may get the same time.
+ */
 function hasTime(value: unknown): boolean {
   if (typeof value === "number") return value >= TIME_MIN && value < Number.MAX_SAFE_INTEGER;
   if (typeof value === "string") return /\d{4}-\d\d-\d\d|\d\d?[./]\d\d?[./]\d{4}|\d:\d\d:\d\d|^\d{10,13}$/.test(value);
