@@ -1,4 +1,4 @@
-/** The hook for `edit`. */
+/** The React hook for a document's editor, `documents.edit(key)`. */
 import { ValidationError } from "@kvorum/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import type { Editor, EditorOptions } from "../documents/editor.js";
@@ -11,23 +11,38 @@ export interface EditorSource<T, K> {
 }
 
 export interface UseEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
-  /** Gets the value that could be neither saved nor kept after an unmount or a change of the key. Without it, the error is an unhandled rejection. */
+  /**
+   * Called if the editor closes, after an unmount or a change of the key, with a value that is stored neither in the
+   * cluster nor on the device. Without this callback, the error is an unhandled rejection.
+   */
   readonly onUnsaved?: ((error: Error, value: T) => void) | undefined;
 }
 
-/** The editor's properties at this render. Its functions stay the same for as long as the key does, and never reach another key's document. */
+/**
+ * The editor's properties at this render. Its functions keep their identity until the key changes, and always act on
+ * the document of the key that they were created for.
+ */
 export interface EditorState<T> extends Pick<Editor<T>, "value" | "status" | "error" | "stored" | "isKept"> {
-  /** Takes a value, or a function of the current one. @throws ValidationError while `status` is `loading`, and after the editor has closed. */
+  /**
+   * Sets the value, or computes it from the current one if you pass a function.
+   * @throws ValidationError while `status` is `loading`, and after the editor has closed.
+   */
   readonly set: (value: T | ((current: T) => T)) => void;
   /** Saves at once, and resolves when the changes so far are stored. */
   readonly flush: () => Promise<void>;
-  /** After the error `outcome-unknown`: saves the changes as new ones, which may count twice. */
+  /**
+   * Call it after the error `outcome-unknown`, to save the changes as a new write. If the earlier save was stored after
+   * all, they are applied twice.
+   */
   readonly saveAgain: () => void;
   /** Drops the unsaved changes. */
   readonly discard: () => void;
 }
 
-/** Edits a document while the component is mounted, and saves what is left when it unmounts. Without `documents` or `key`, it stays loading. */
+/**
+ * Edits a document while the component is mounted, and saves the remaining changes when it unmounts. While `documents`
+ * or `key` is null or undefined, `status` stays `loading`.
+ */
 export function useEditor<T, K>(
   documents: EditorSource<T, K> | null | undefined,
   key: NoInfer<K> | null | undefined,
@@ -42,7 +57,10 @@ export function useEditor<T, K>(
 function editorStore<T>(
   open: (options: EditorOptions) => Editor<T> | undefined,
 ): Store<EditorState<T>, UseEditorOptions<T>> {
-  /** Under StrictMode, and when React hides and shows a component, one store has several editors in turn. */
+  /**
+   * The latest editor. React may start and stop one store several times, under StrictMode or when it hides and shows a
+   * component, and each start opens a new editor.
+   */
   let current: Editor<T> | undefined;
   const opened = (): Editor<T> => {
     if (current === undefined) throw new ValidationError("bad-parameter", "the editor is still loading");
@@ -56,7 +74,8 @@ function editorStore<T>(
     isKept: true,
     set: (next) => {
       const editor = opened();
-      // While it loads, the editor throws, and the function has no value to start from.
+      // Do not call the function while the editor is loading. There is no current value yet, and `editor.set` throws
+      // anyway.
       const isChange = typeof next === "function" && editor.status !== "loading";
       editor.set(isChange ? (next as (current: T) => T)(editor.value as T) : (next as T));
     },

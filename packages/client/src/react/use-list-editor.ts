@@ -1,4 +1,4 @@
-/** The hook for `editAll`. */
+/** The React hook for a collection's editor, `collection.editAll()`. */
 import { ValidationError } from "@kvorum/client";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import type { EditorOptions } from "../documents/editor.js";
@@ -12,24 +12,33 @@ export interface ListEditorSource<T> {
 }
 
 export interface UseListEditorOptions<T> extends Omit<EditorOptions, "onChange"> {
-  /** Gets the items that could be neither saved nor kept after an unmount or a change of the collection. Without it, the error is an unhandled rejection. */
+  /**
+   * Called if the editor closes, after an unmount or a change of the collection, with items whose changes are stored
+   * neither in the cluster nor on the device. Without this callback, the error is an unhandled rejection.
+   */
   readonly onUnsaved?: ((error: Error, items: readonly ListItem<T>[]) => void) | undefined;
 }
 
-/** The list editor's properties at this render. Its functions stay the same for as long as the collection does. */
+/** The list editor's properties at this render. Its functions keep their identity until the collection changes. */
 export interface ListEditorState<T> extends Pick<ListEditor<T>, "items" | "status" | "error" | "isKept"> {
-  /** Takes a value, or a function of the item's current one. */
+  /** Sets an item's value, or computes it from the current one if you pass a function. */
   readonly set: (sort: string, value: T | ((current: T | undefined) => T)) => void;
   readonly delete: (sort: string) => void;
   /** Saves at once, and resolves when the changes so far are stored. */
   readonly flush: () => Promise<void>;
-  /** After an item's error `outcome-unknown`: saves its changes as new ones, which may count twice. */
+  /**
+   * Call it after an item's error `outcome-unknown`, to save its changes as a new write. If the earlier save was stored
+   * after all, they are applied twice.
+   */
   readonly saveAgain: (sort: string) => void;
-  /** Drops the unsaved changes of an item, or of all. */
+  /** Drops the unsaved changes of an item, or without `sort` those of all items. */
   readonly discard: (sort?: string) => void;
 }
 
-/** Edits a collection while the component is mounted, and saves what is left when it unmounts. Without a collection, it stays loading. */
+/**
+ * Edits a collection while the component is mounted, and saves the remaining changes when it unmounts. While
+ * `collection` is null or undefined, `status` stays `loading`.
+ */
 export function useListEditor<T>(
   collection: ListEditorSource<T> | null | undefined,
   options: UseListEditorOptions<NoInfer<T>> = {},
@@ -41,7 +50,10 @@ export function useListEditor<T>(
 function listStore<T>(
   collection: ListEditorSource<T> | null | undefined,
 ): Store<ListEditorState<T>, UseListEditorOptions<T>> {
-  /** Under StrictMode, and when React hides and shows a component, one store has several editors in turn. */
+  /**
+   * The latest editor. React may start and stop one store several times, under StrictMode or when it hides and shows a
+   * component, and each start opens a new editor.
+   */
   let current: ListEditor<T> | undefined;
   const opened = (): ListEditor<T> => {
     if (current === undefined) throw new ValidationError("bad-parameter", "the editor is still loading");

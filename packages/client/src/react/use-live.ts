@@ -1,4 +1,4 @@
-/** The hook for `live`. */
+/** The React hook for live queries. */
 import { useInsertionEffect, useMemo, useRef } from "react";
 import { warnOfUnknown } from "../buckets/known-options.js";
 import type { LiveOptions, LiveSource } from "../buckets/live.js";
@@ -8,7 +8,10 @@ import { placeOf, useStore } from "./use-store.js";
 export interface UseLiveOptions extends Omit<LiveOptions, "signal" | "also"> {
   /** Further buckets or collections that `read` uses. An entry that is null or undefined is left out. */
   readonly also?: readonly (LiveSource | null | undefined)[] | undefined;
-  /** While the hook loads again, `value` stays the last result, unless the client has changed or `source` is missing. */
+  /**
+   * If true, `value` keeps the previous result while the hook loads again, unless the client has changed or `source` is
+   * missing.
+   */
   readonly keepPrevious?: boolean | undefined;
   /** The props and state that `read` uses. When one changes, the hook loads again. Plain data is compared by its content. */
   readonly deps?: readonly unknown[] | undefined;
@@ -26,7 +29,10 @@ const LOADING = { value: undefined, error: undefined, isLoading: true };
 const RESTART_FIRST_MS = 1_000;
 const RESTART_MAX_MS = 30_000;
 
-/** Returns the result of `read`, and renders again when a change in `source` changes it. Without a `source`, it stays loading. */
+/**
+ * Runs `read` as a live query: returns its result, and renders again when a change in `source` changes that result.
+ * Without a `source`, it stays loading.
+ */
 export function useLive<Source extends LiveSource, R>(
   source: Source | null | undefined,
   read: (source: Source) => R | Promise<R>,
@@ -49,7 +55,10 @@ export function useLive<Source extends LiveSource, R>(
   return usePrevious(state, source && keepPrevious ? (place[0] ?? true) : undefined);
 }
 
-/** Fills a state that has no result yet with the last one that was rendered. Another client may be another user's, so `client` must be the same. */
+/**
+ * Implements `keepPrevious`: while `state` has no result, it gets the value that was last rendered. That happens only
+ * if `client` is still the same, because another client may belong to another user.
+ */
 function usePrevious<R>(state: LiveState<R>, client: unknown): LiveState<R> {
   const last = useRef<{ readonly client: unknown; readonly value: R | undefined }>(undefined);
   const hasResult = state.value !== undefined || !(state.isLoading || state.error);
@@ -59,7 +68,10 @@ function usePrevious<R>(state: LiveState<R>, client: unknown): LiveState<R> {
   return useMemo(() => (value === state.value ? state : { ...state, value }), [state, value]);
 }
 
-/** A component cannot start the loop again after an error such as `forbidden` has ended it, so this function does. */
+/**
+ * Runs a live query, and passes each result to `show`, until the returned function is called. If an error such as
+ * `forbidden` ends the query, it is restarted after a pause, because a component could not do that itself.
+ */
 function follow<R>(
   source: LiveSource,
   read: () => R | Promise<R>,

@@ -1,22 +1,34 @@
-/** What the hooks share: a store that lasts while the hook's inputs mean the same, and that works only while React subscribes to it. */
+/**
+ * The common base of the hooks: an external store that is kept while the hook's inputs stay equivalent, and that runs
+ * only while React is subscribed to it.
+ */
 import { useInsertionEffect, useState, useSyncExternalStore } from "react";
 import { fingerprintOf } from "../buckets/fingerprint.js";
 
-/** Creating one must start nothing: React discards some renders, and a server never subscribes. */
+/**
+ * The source of a hook's state. Creating a store must have no side effects, because React discards some renders, and
+ * never subscribes when it renders on a server.
+ */
 export interface Store<State, Props> {
   readonly loading: State;
-  /** `props` gives those of the last render that used this store. Returns the function that stops it. */
+  /**
+   * Starts the store, which passes each new state to `show`. `props` returns the props of the last render that used
+   * this store. The returned function stops the store.
+   */
   start(show: (state: State) => void, props: () => Props): () => void;
 }
 
-/** When `inputs` change, that very render gets a new store, and so never shows the state of the old inputs. */
+/**
+ * Subscribes to the store that `create` returns, and returns its state. When `inputs` change, the same render already
+ * gets a new store, so it never shows the state for the old inputs.
+ */
 export function useStore<State, Props>(inputs: unknown[], props: Props, create: () => Store<State, Props>): State {
   const subscription = () => subscriptionTo(create(), inputs, props);
   const [kept, keep] = useState(subscription);
   const isKept = inputs.length === kept.inputs.length && inputs.every((each, at) => isSame(each, kept.inputs[at]));
   const current = isKept ? kept : subscription();
   if (!isKept) keep(current);
-  // This kind of effect runs before the subscription, and only for renders that React commits.
+  // An insertion effect runs before React subscribes, and only for renders that it commits.
   useInsertionEffect(() => void (current.props = props));
   return useSyncExternalStore(current.subscribe, current.state, current.loading);
 }
@@ -43,7 +55,10 @@ function subscriptionTo<State, Props>(store: Store<State, Props>, inputs: unknow
   return subscription;
 }
 
-/** A `Documents` and a collection have a `bucket`, and a bucket has an `owner`. */
+/**
+ * The properties by which `placeOf` identifies a source. A `Documents` and a collection have a `bucket`, and a bucket
+ * has an `owner`, which identifies its client.
+ */
 interface Handle {
   readonly bucket?: Handle;
   readonly owner?: object;
@@ -51,14 +66,20 @@ interface Handle {
   readonly key?: string;
 }
 
-/** Equal for all objects that stand for one bucket or collection of one client. Of a program's own wrapper, only `name` and `key` count. */
+/**
+ * Returns a list that identifies a bucket or a collection. It has equal elements for all objects that stand for the
+ * same one in the same client. For a program's own wrapper, only its `name` and `key` count.
+ */
 export function placeOf(source: object | null | undefined): unknown[] {
   if (!source) return [];
   const { bucket, owner, name, key } = source as Handle;
   return bucket ? [...placeOf(bucket), key] : [owner, name, key];
 }
 
-/** Literals, buckets and collections are new objects at each render, so they are compared by what they stand for. */
+/**
+ * Whether two inputs of a hook are equivalent. Literals, buckets and collections are new objects at each render, so
+ * they are compared by their content or by what they refer to.
+ */
 function isSame(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   const print = fingerprintOf(a);

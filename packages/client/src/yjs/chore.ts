@@ -1,4 +1,4 @@
-/** Background work that runs when it is asked for, one run at a time, and is repeated until it succeeds. */
+/** A background job that runs on request, one run at a time, and is retried until it succeeds. */
 import { KvorumError } from "@kvorum/client";
 import { isPassing } from "../base/retryable.js";
 import { wakeAfter } from "../waits/time.js";
@@ -7,9 +7,15 @@ const RETRY_FIRST_MS = 500;
 
 interface ChorePlan {
   readonly work: () => Promise<void>;
-  /** A run begins at a random time between the first two, so that the requests until then share it. */
+  /**
+   * A run starts after a random delay between `delayMin` and `delayMax`, and serves all requests until then. `retryMax`
+   * is the longest pause after a failure.
+   */
   readonly timesMs: readonly [delayMin: number, delayMax: number, retryMax: number];
-  /** `isNew`: the run before did not fail in the same way. */
+  /**
+   * Called after each failed run. `isNew` is true if the error is worth reporting: it is not an outage, and differs
+   * from the last such error.
+   */
   readonly onFailure: (error: Error, isNew: boolean) => void;
   /** Aborting ends the chore permanently. */
   readonly signal: AbortSignal;
@@ -17,7 +23,7 @@ interface ChorePlan {
 
 export class Chore {
   #isAsked = false;
-  /** The next run begins as soon as the current one has succeeded. */
+  /** Whether the next run starts without a delay, as soon as the current one has succeeded. */
   #isHurried = false;
   #running: Promise<void> | undefined;
   #cancelWait: (() => void) | undefined;
@@ -35,7 +41,10 @@ export class Chore {
       this.#runAfter(least + (most - least) * Math.random());
   }
 
-  /** Skips the wait of a run that was asked for. Resolves when that run has ended, or an earlier one has failed. */
+  /**
+   * Starts a requested run without its delay. Resolves when that run has ended, or when a run that was already in
+   * progress has failed.
+   */
   async hurry(): Promise<void> {
     if (this.#cancelWait !== undefined) this.#start();
     this.#isHurried = this.#isAsked;
@@ -43,12 +52,15 @@ export class Chore {
     await this.#running;
   }
 
-  /** Ends the long pause after `forbidden`. */
+  /**
+   * Call it when the user turns out to have the permission. If the last run failed with `forbidden`, this ends the long
+   * pause before the retry.
+   */
   permitted(): void {
     if (this.#lastFailure === "forbidden") void this.hurry();
   }
 
-  /** The next failure counts as the first. */
+  /** Resets the backoff, so that the next failure counts as the first. */
   recovered(): void {
     this.#failures = 0;
     this.#lastFailure = undefined;
@@ -82,7 +94,7 @@ export class Chore {
     const retryMaxMs = timesMs[2];
     this.#running = undefined;
     if (signal.aborted) return;
-    // Permissions seldom change, and the node logs each refusal.
+    // After `forbidden`, wait as long as possible. Permissions seldom change, and the node logs each rejected request.
     const pauseMs = codeOf(error) === "forbidden" ? retryMaxMs : RETRY_FIRST_MS * 2 ** this.#failures++;
     this.#runAfter(Math.min(retryMaxMs, pauseMs) * (0.5 + Math.random() / 2));
     const before = this.#lastFailure;
@@ -95,12 +107,18 @@ export function codeOf(error: unknown): string | undefined {
   return error instanceof KvorumError ? error.code : undefined;
 }
 
-/** Unlike an outage, this may last until the page is fixed. Only the documented message tells it. */
+/**
+ * Whether the user has exceeded the rate limit of their grant. Unlike an outage, this may last until the application is
+ * fixed. It has no error code of its own, so it is recognized by its documented message.
+ */
 export function isOverShare(error: Error): boolean {
   return codeOf(error) === "overloaded" && error.message.includes("this user's share of the node is used up");
 }
 
-/** Not the client's function of this name: an installed adapter has its own copy of that, with other classes of errors. */
+/**
+ * Whether an error is that of an outage. The client's function of the same name cannot be used: the installed Yjs
+ * adapter would have its own copy of it, which tests for other error classes than the program's client throws.
+ */
 export function isTemporary(error: unknown): boolean {
   return error instanceof KvorumError && (isPassing(error) || error.code === "protocol");
 }

@@ -7,13 +7,16 @@ export type ProviderStatus = "connecting" | "connected" | "disconnected";
 /** The events of a provider, with their listeners. */
 export interface ProviderEvents {
   status: (event: { status: ProviderStatus }) => void;
-  /** `synced` has changed. */
+  /** Emitted when the provider's property `synced` has changed. */
   sync: (isSynced: boolean) => void;
   /** The same as `sync`. */
   synced: (isSynced: boolean) => void;
-  /** `saved` has changed. */
+  /** Emitted when the provider's property `saved` has changed. */
   saved: (isSaved: boolean) => void;
-  /** An invalid item, a document that was deleted or restored, or a failure that waiting does not fix, such as a missing permission. The provider keeps trying. Without a listener, it prints a warning. */
+  /**
+   * Emitted for an invalid item, for a document that was deleted or restored from a backup, and for an error that is
+   * not temporary, such as a missing permission. The provider keeps trying. Without a listener, it prints a warning.
+   */
   error: (error: Error) => void;
 }
 
@@ -40,7 +43,10 @@ export class Events {
   }
 }
 
-/** For each document, its providers that are synced. One that ends may overlap with its successor. */
+/**
+ * For each document, its providers that are synced. There can be several, because one that is being destroyed may
+ * overlap with its successor.
+ */
 const syncedProviders = new WeakMap<Y.Doc, Set<object>>();
 
 /** Emits `sync` on the document, from which Yjs derives its `whenSynced` and `whenLoaded`. */
@@ -51,7 +57,7 @@ export function emitSyncOn(doc: Y.Doc, isSynced: boolean, provider: object): voi
   if (isSynced || synced.size === 0) guarded("sync", () => doc.emit("sync", [isSynced, doc]));
 }
 
-/** A listener's mistake must not stop the saving. */
+/** Calls a listener, and turns its exception into a warning, so that it cannot stop the provider from saving. */
 function guarded(name: Name, call: () => void): void {
   try {
     call();

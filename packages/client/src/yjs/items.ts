@@ -1,46 +1,56 @@
-/** How updates become the items of a collection, and items become updates again (docs/formats/yjs.md). */
+/** Converts Yjs updates to the items of a collection, and back (docs/formats/yjs.md). */
 import { randomUUID } from "#platform";
 import { includes, spansOf, type Spans } from "./spans.js";
 import { deletedBy, merged, summaryOf } from "./updates.js";
 
-/** The digit is the version of the format. */
+/** The prefix of the sort keys of updates. The digit is the version of the format. */
 export const UPDATES = "u1/";
 const GENERATION_DIGITS = 10;
 const SORT_KEY = /^(u1\/(\d{10})\/[\da-f]{32}(?:\/([1-9]\d{0,5}))?)(?:\/(0|[1-9]\d{0,5}))?$/;
 
-/** About what an item costs a reader besides its value. */
+/** The approximate overhead of reading one item, in addition to its value. */
 const ITEM_WEIGHT_BYTES = 256;
 const COMPACTED_WEIGHT_BYTES_MIN = 16 * 1024;
-/** Keeps the loading of a large document fast, which would otherwise collect tens of thousands of keystrokes. */
+/**
+ * A document with more updates than this is compacted, whatever their size. Otherwise a large one would collect tens of
+ * thousands of keystrokes, and load slowly.
+ */
 const UPDATES_MAX = 2_000;
 
 export interface Item {
   readonly sort: string;
-  /** One for each sibling. A retried put can leave several that are equal. */
+  /** The bytes of each of the item's siblings. A retried put can leave several that are equal. */
   readonly value: readonly Uint8Array[];
   readonly context: string;
 }
 
-/** One stored update, which is one item or a set of pieces. */
+/** One stored Yjs update. It is one item, or if it is large, several items that each hold a piece of it. */
 export interface Entry {
+  /** 0 for a user's changes. The result of a compaction has a higher generation than all updates that it replaces. */
   readonly generation: number;
-  /** By their numbers, from 1. The summary of a set of pieces has the number 0. */
+  /**
+   * The pieces by their numbers, from 1. Number 0 is the summary of a split update, which lists its insertions and
+   * deletions without their content.
+   */
   readonly items: Map<number, Item>;
-  /** Undefined while a piece is missing, and if the items have no valid update. */
+  /** The whole update. Undefined while a piece is missing, or if the items hold no valid update. */
   update?: Uint8Array | undefined;
-  /** Those of `update`, once they were needed. */
+  /** The ranges that `update` inserts and deletes. They are computed when they are first needed. */
   spans?: Spans | undefined;
-  /** Compaction leaves such an entry alone. */
+  /** True if the bytes of some sibling are not a valid update. A compaction does not delete such an entry. */
   isInvalid?: boolean;
   weightBytes: number;
 }
 
-/** The least sort key of a generation. */
+/** The lowest sort key that an update of this generation can have. */
 export function startOf(generation: number): string {
   return `${UPDATES}${String(Math.min(generation, 10 ** GENERATION_DIGITS - 1)).padStart(GENERATION_DIGITS, "0")}/`;
 }
 
-/** The puts that store an update, in their order. */
+/**
+ * The puts that store an update, in the order in which they must be sent. An update above `bytesMax` is split into
+ * pieces.
+ */
 export function putsOf(update: Uint8Array, generation: number, bytesMax: number): [sort: string, value: Uint8Array][] {
   const name = startOf(generation) + randomUUID().replaceAll("-", "");
   const count = Math.ceil(update.length / bytesMax);
@@ -50,11 +60,12 @@ export function putsOf(update: Uint8Array, generation: number, bytesMax: number)
     update.subarray(at * bytesMax, (at + 1) * bytesMax),
   ]);
   const summary: [string, Uint8Array] = [`${name}/${count}/0`, summaryOf(update)];
-  // A compaction may delete the summary with the first pieces. The later ones need it too, or they would stay permanently.
+  // The summary is written before and after the pieces. A compaction may delete it together with the first pieces, and
+  // without a summary no compaction could ever delete the later ones.
   return summary[1].length > bytesMax ? pieces : [summary, ...pieces, summary];
 }
 
-/** The updates among the items that a reader has seen. */
+/** Assembles the stored updates from the items that a reader has seen. */
 export class Entries {
   readonly #byName = new Map<string, Entry>();
 
@@ -68,7 +79,10 @@ export class Entries {
     return this.all.flatMap(({ update }) => update ?? []);
   }
 
-  /** Whether the other updates outweigh the largest. Compacting earlier would send the whole document to each viewer too often. */
+  /**
+   * Whether the document should be compacted: it has too many updates, or the others together cost more to read than
+   * the largest. Compacting earlier would send the whole document to each viewer too often.
+   */
   get needCompaction(): boolean {
     const whole = this.all.filter(({ update, isInvalid }) => update !== undefined && !isInvalid);
     const [largest, ...others] = whole.sort((a, b) => (b.update?.length ?? 0) - (a.update?.length ?? 0));
@@ -78,7 +92,7 @@ export class Entries {
     );
   }
 
-  /** Returns the update that this item completes. */
+  /** Adds an item. Returns its update, or undefined if that is invalid or still lacks pieces. */
   add(item: Item): Uint8Array | undefined {
     const place = placeOf(item.sort);
     if (place === undefined) {
@@ -99,13 +113,17 @@ export class Entries {
     entry.update = valid.length > 0 ? merged(valid) : undefined;
     entry.spans = undefined;
     entry.isInvalid = valid.length < versions.length;
-    // A deletion is small, but leaves dead weight in the update that inserted the text.
+    // Count deleted content too. A deletion is small, but the deleted text still takes space in the update that
+    // inserted it.
     entry.weightBytes = ITEM_WEIGHT_BYTES + (entry.update?.length ?? 0) + 2 * (deleted[0] ?? 0);
     if (entry.isInvalid) this.onInvalid(name);
     return entry.update;
   }
 
-  /** Returns "unreplaced" if that removes an update which no compacted one includes. */
+  /**
+   * Removes a deleted item. Returns "unreplaced" if that removes an update whose content no compaction's result
+   * includes, so that content may be lost.
+   */
   delete(sort: string): "unreplaced" | undefined {
     const { name = "", number = 0 } = placeOf(sort) ?? {};
     const entry = this.#byName.get(name);

@@ -1,4 +1,4 @@
-/** Reads a Yjs document once, without following it. */
+/** Reads a Yjs document once, without watching it for changes. */
 import type { Kvorum } from "@kvorum/client";
 import type * as Y from "yjs";
 import { warnOf } from "./events.js";
@@ -29,7 +29,8 @@ export async function loadDoc(
   const stored = new StoredDoc(kv, bucket, key, onError);
   await stored.check({ mayCreate: true, mayExpire: true, signal });
   const entries = await stored.read(signal);
-  // Of two compactions that race, the later may sort first. A provider gets that one from its watch.
+  // Read the results of compactions again. Of two concurrent ones, the later may sort first, so that the read has
+  // missed it. A provider does not need this, because its watch reports that result.
   await stored.readFrom(startOf(1), entries, signal);
   const failure = applyAll(doc, entries.updates);
   if (failure !== undefined) onError(failure);

@@ -1,41 +1,61 @@
-/** Collects the changes of a Y.Doc that did not come from the cluster, and keeps them until the cluster has shown them to a reader. */
+/**
+ * Collects the changes of a Y.Doc that did not come from the cluster, and keeps each until it is confirmed, that is,
+ * until the watch or a read has returned it.
+ */
 import type * as Y from "yjs";
 import type { StoredDoc, Writing } from "./stored-doc.js";
 import { isTidying, type Change } from "./tidying.js";
 import { batchOf, heldBackIn } from "./updates.js";
 
 export interface Pending extends Change {
-  /** Counts the changes in their order, from 1. */
+  /** The change's sequence number in this outbox, from 1. */
   readonly number: number;
 }
 
 /** Changes that are stored as one update. */
 export interface Batch extends Writing {
   readonly changes: readonly Pending[];
-  /** Whether the watch can be expected to report its items. Otherwise only a read confirms it. */
+  /**
+   * Whether the watch can be expected to report the batch's items. If not, only a read can confirm that they are
+   * stored.
+   */
   isWatched: boolean;
 }
 
 export class Outbox {
-  /** Oldest first, with those that `#sending` stores. */
+  /**
+   * The changes whose write has not been acknowledged, oldest first. That includes the ones that are being sent now.
+   */
   unsent: Pending[] = [];
-  /** Acknowledged, and not yet confirmed. */
+  /** The batches that the cluster has acknowledged, but that neither the watch nor a read has returned yet. */
   written: Batch[] = [];
   lastNumber = 0;
-  /** Changes with a higher number are not sent. */
+  /** Changes with a higher number are held back. It is finite only while the provider is disconnected. */
   dueNumber = Infinity;
-  /** Until the first load, which finds what the cluster lacks. y-indexeddb applies the whole document, of which the cluster has nearly all. */
+  /**
+   * True until the first load. Updates are not collected before that, since the load finds out what the cluster lacks.
+   * Otherwise y-indexeddb, which applies its whole copy of the document, would cause all of it to be sent.
+   */
   isWaiting = true;
-  /** While the provider applies stored updates. What Yjs or an observer changes in response is no edit of the user. */
+  /**
+   * True while the provider applies stored updates. What Yjs or an observer changes in reaction to them does not count
+   * as an edit by the user.
+   */
   isApplying = false;
   #sending: Batch | undefined;
-  /** The last change that `sendRest` has sent. */
+  /** The number of the last change that `sendRest` has sent. */
   #rushedNumber = 0;
-  /** Of the transaction whose event `update` comes next. */
+  /**
+   * Whether the current transaction is an edit by the user. It is set in `afterTransaction`, for the `update` event
+   * that follows.
+   */
   #isEdit = true;
   #heldBack: Uint8Array[];
 
-  /** `origin`: that of the transactions which apply stored updates. */
+  /**
+   * `origin` is the origin of the Yjs transactions in which the provider applies stored updates. Their changes are not
+   * collected.
+   */
   constructor(
     readonly doc: Y.Doc,
     readonly origin: unknown,
@@ -51,12 +71,12 @@ export class Outbox {
     return this.unsent.filter(({ number }) => number <= this.dueNumber);
   }
 
-  /** The batches whose puts have begun. */
+  /** The batches that are being written, or are written and not yet confirmed. */
   get batches(): Batch[] {
     return this.#sending === undefined ? this.written : [...this.written, this.#sending];
   }
 
-  /** The oldest such change that is not confirmed. */
+  /** The oldest unconfirmed change for which `fits` is true. */
   find(fits: (change: Pending) => boolean): Pending | undefined {
     return this.written.find(({ changes }) => changes.some(fits))?.changes.find(fits) ?? this.unsent.find(fits);
   }
@@ -66,7 +86,10 @@ export class Outbox {
     if (!this.isWaiting && changes.length > 0) this.onChange();
   }
 
-  /** Stores the due changes as one update. After a failure, the next call continues with the same one. */
+  /**
+   * Stores all changes up to `dueNumber` as one update. After a failure, the next call continues to write the same
+   * update.
+   */
   async send(stored: StoredDoc, signal: AbortSignal, isWatched: boolean): Promise<void> {
     const batch = (this.#sending ??= this.#batchOf(this.#due, stored, signal, isWatched));
     await batch.write();
@@ -76,12 +99,18 @@ export class Outbox {
     this.#sending = undefined;
   }
 
-  /** The next `send` begins a new update, with the same changes and all later ones. */
+  /**
+   * Abandons the batch whose write has failed. The next `send` builds a new one, from the same changes and all later
+   * ones.
+   */
   giveUpBatch(): void {
     this.#sending = undefined;
   }
 
-  /** Sends the changes that wait behind a running put, whose response an ending page never gets. `send` stores them again, which does no harm. */
+  /**
+   * Sends the changes that are queued behind a put in flight, because a page that is unloading never gets that put's
+   * response. If the page survives, `send` stores them again, which is harmless in Yjs.
+   */
   sendRest(stored: StoredDoc, signal: AbortSignal): void {
     if (this.#sending === undefined) return;
     const rest = this.#due.slice(this.#sending.changes.length);
@@ -110,10 +139,13 @@ export class Outbox {
     const { origin, local } = transaction;
     this.#isEdit = !this.isWaiting && !this.isApplying && !isTidying(transaction, !local);
     if (local) return;
-    // A stored update may later release what Yjs holds back, which would then look as if it were stored too.
+    // Also collect changes from other sources that Yjs holds back for missing dependencies. If a stored update later
+    // supplies those, Yjs applies the changes in the provider's transaction, and they would look as if they were stored
+    // already.
     const before = this.#heldBack;
     this.#heldBack = heldBackIn(this.doc);
-    // Without this test, two providers of one document would send each other the same changes forever.
+    // Collect only what was not held back before. Otherwise two providers of one document would send each other the
+    // same changes forever.
     const isNew = (now: Uint8Array): boolean =>
       !before.some((old) => old.length === now.length && old.every((byte, at) => byte === now[at]));
     if (origin !== this.origin) this.add(this.#heldBack.filter(isNew).map(editOf));

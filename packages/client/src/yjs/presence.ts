@@ -1,4 +1,7 @@
-/** Shares Yjs's awareness, such as names and cursors. Each provider overwrites one item of its own, which expires if its page dies. */
+/**
+ * Shares Yjs's awareness state, such as users' names and cursors. Each provider keeps overwriting one item of its own,
+ * which expires if its page is gone.
+ */
 import type { Collection } from "@kvorum/client";
 import { randomUUID } from "#platform";
 import {
@@ -9,14 +12,17 @@ import {
 } from "y-protocols/awareness";
 import type { Item } from "./items.js";
 
-/** The digit is the version of the format. */
+/** The prefix of the sort keys of awareness states. The digit is the version of the format. */
 export const PRESENCE = "p1/";
-/** Awareness renews its state every 15 to 18 s. The cluster counts this time, so the page's clock does not matter. */
+/**
+ * The TTL of an awareness item, which outlasts the 15 to 18 s after which Yjs renews the state. The cluster measures
+ * it, so the page's clock does not matter.
+ */
 const TTL_SECONDS = 30;
 
 export class Presence {
   readonly #sort: string;
-  /** For each other client, the item that its state came from. */
+  /** For each other Yjs client ID, the sort key of the item that its state came from. */
   readonly #sorts = new Map<number, string>();
   #mayBeStored = false;
 
@@ -36,7 +42,7 @@ export class Presence {
     await this.items.put(this.#sort, [state], { ttl: TTL_SECONDS, signal });
   }
 
-  /** It never rejects, because the item expires anyway. */
+  /** Deletes this provider's awareness item. It never rejects, because the item expires anyway. */
   async withdraw(): Promise<void> {
     if (!this.#mayBeStored) return;
     this.#mayBeStored = false;
@@ -46,7 +52,8 @@ export class Presence {
   add({ sort, value }: Item): void {
     const client = clientOf(sort);
     if (client === this.awareness.clientID) return;
-    // A new provider for the same Y.Doc counts its states from zero again.
+    // Another sort key means a new provider for the same Y.Doc. It counts its states from zero again, so forget the old
+    // counter.
     if (this.#sorts.get(client) !== sort) this.#forget(client);
     this.#sorts.set(client, sort);
     try {
@@ -67,7 +74,8 @@ export class Presence {
   #forget(client: number): void {
     this.#sorts.delete(client);
     removeAwarenessStates(this.awareness, [client], this);
-    // Awareness would otherwise ignore the same state when it is read again after an outage.
+    // Also forget the client's counter. Awareness would otherwise ignore the same state when it is read again after an
+    // outage.
     this.awareness.meta.delete(client);
   }
 }

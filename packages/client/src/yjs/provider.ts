@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-/** Keeps a Y.Doc and its stored updates in step, through any outage, until it is destroyed. */
+/** Keeps a Y.Doc in sync with its stored updates, across any outage, until the provider is destroyed. */
 import { KvorumError, type Kvorum } from "@kvorum/client";
 import { Awareness } from "y-protocols/awareness";
 import type * as Y from "yjs";
@@ -14,25 +14,29 @@ import { applyAll } from "./updates.js";
 import { Waiters } from "./waiters.js";
 
 export interface ProviderOptions {
-  /** An awareness that the program already has. The provider does not destroy it. */
+  /** An `Awareness` that your program has already created. The provider does not destroy it. */
   readonly awareness?: Awareness | undefined;
   /** With `false`, the provider starts disconnected, and loads the document after `connect()`. */
   readonly connect?: boolean | undefined;
-  /** The provider writes nothing: neither changes nor the user's cursor. */
+  /** With `true`, the provider writes nothing: neither changes nor the user's cursor. */
   readonly readOnly?: boolean | undefined;
 }
 
 type ChoreName = "follow" | "publish" | "compact";
 
-/** For each chore: the least and the most time before it begins, and the longest pause after a failure. */
+/**
+ * The timing of each background job, in milliseconds: the least and the most delay before it runs, and the longest
+ * pause after a failure. `follow` watches the document, `publish` writes the user's cursor, and `compact` merges the
+ * stored updates.
+ */
 const TIMES_MS: Record<ChoreName, readonly [number, number, number]> = {
   follow: [0, 0, 4_000],
   publish: [100, 100, 60_000],
-  // At a random time, so that the typists of one document seldom compact at once.
+  // The delay is random, so that the users of one document seldom compact it at the same time.
   compact: [500, 1_500, 300_000],
 };
 
-/** In a page. */
+/** The browser's window. Its methods are missing in other runtimes. */
 const page = globalThis as Partial<Pick<EventTarget, "addEventListener" | "removeEventListener">>;
 
 /** Stores a Yjs document under one key of an ordered bucket, and shares its changes and cursors with all who have it open (docs/guide/yjs.md). */
@@ -50,9 +54,9 @@ export class KvorumProvider implements AsyncDisposable {
   readonly #presence: Presence;
   readonly #saver: Saver;
   readonly #chores: Record<ChoreName, Chore>;
-  /** Ends all but the saver. */
+  /** Aborted when the provider stops. That ends all its work except saving the remaining changes. */
   readonly #stopped = new AbortController();
-  /** Ends the saver, which after `destroy` may still wait for the end of an outage. */
+  /** Aborted when saving ends too. After `destroy`, that may have to wait for the end of an outage. */
   readonly #ended = new AbortController();
   readonly #events = new Events();
   readonly #waiters = new Waiters();
@@ -61,11 +65,14 @@ export class KvorumProvider implements AsyncDisposable {
   #status: ProviderStatus = "disconnected";
   #isSynced = false;
   #hasLoaded = false;
-  /** As in the last event `saved`. */
+  /** The value that the last `saved` event has reported. */
   #wasSaved = false;
   #destroyed: Promise<void> | undefined;
 
-  /** Starts to load the document. An empty bucket is made ordered, if the token may configure it. */
+  /**
+   * Starts to load the document. If the bucket is empty and not ordered, the provider makes it ordered, provided that
+   * the token may configure it.
+   */
   constructor(kv: Kvorum<boolean>, bucket: string, key: string, doc: Y.Doc, options: ProviderOptions = {}) {
     checkDoc(doc);
     this.doc = doc;
@@ -83,7 +90,7 @@ export class KvorumProvider implements AsyncDisposable {
       signal: this.#ended.signal,
       onChange: () => this.#onSaverChange(),
       onWritten: () => {
-        // Only after a write, so that a reader without the permission never tries.
+        // Compact only after a successful write, so that a user who may only read never tries to.
         this.#chores.compact.ask();
         this.#chores.publish.permitted();
       },
@@ -105,34 +112,41 @@ export class KvorumProvider implements AsyncDisposable {
     doc.on("destroy", this.#onDocDestroyed);
     this.awareness.on("update", this.#onAwareness);
     page.addEventListener?.("pagehide", this.#onPageHide);
-    // A program's own wrapper may have only the public methods. Its user then destroys the provider before closing it.
+    // `kv` may be a program's own wrapper, which lacks the internal `noteOpen`. The program must then destroy the
+    // provider before it closes the client.
     this.#leaveClient = (kv as Partial<Kvorum<boolean>>).noteOpen?.({
       isUnsaved: () => this.#saver.isOwing,
       saveNow: () => this.#saver.saveAtOnce(),
       end: () => this.#close(),
     });
-    // By then, the program has added its listener.
+    // Check the version of Yjs in a microtask, so that the program can first add its `error` listener.
     void Promise.resolve().then(() => checkYjs(report));
     if (options.connect === false) this.#saver.outbox.dueNumber = 0;
     else this.connect();
   }
 
-  /** As in the last `status` event. */
+  /** The state of the connection, as the last `status` event has reported it. */
   get status(): ProviderStatus {
     return this.#status;
   }
 
-  /** Whether the stored updates are applied, and new ones arrive. It is false during an outage. */
+  /** Whether the stored updates have been applied, and new ones are arriving. It is false during an outage. */
   get synced(): boolean {
     return this.#isSynced;
   }
 
-  /** Resolves once the stored updates have been applied for the first time. It waits through an outage, and rejects with an error that waiting does not fix. */
+  /**
+   * Resolves once the stored updates have been applied for the first time. During an outage it keeps waiting. It
+   * rejects with any error that is not temporary.
+   */
   get whenSynced(): Promise<void> {
     return this.#waiters.until(() => this.#hasLoaded, true, this.#stopped.signal.reason as Error | undefined);
   }
 
-  /** Whether a new reader would get all changes of the document. It is false until the first load, and after the stored document was deleted or restored. */
+  /**
+   * Whether a client that loads the document now would get all its changes. It is false until the first load, and after
+   * the stored document was deleted or restored from a backup.
+   */
   get saved(): boolean {
     return this.#saver.isSaved;
   }
@@ -157,7 +171,10 @@ export class KvorumProvider implements AsyncDisposable {
     this.#saver.resume();
   }
 
-  /** Stops receiving changes, and removes the user's cursor. The changes so far are still stored. Later ones wait for `connect` or `destroy`. */
+  /**
+   * Stops receiving changes, and removes the user's cursor. The changes made so far are still saved. Later ones are
+   * saved only after `connect` or `destroy`.
+   */
   disconnect(): void {
     if (this.#destroyed !== undefined || !this.#saver.isFollowed) return;
     this.#saver.pause();
@@ -168,8 +185,9 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   /**
-   * Resolves when all changes that the document has now are stored. It waits through an outage, and for `connect`. It rejects with an error that
-   * waiting does not fix, and the provider still keeps the changes.
+   * Resolves when all changes that the document has now are stored. It keeps waiting during an outage, and after
+   * `disconnect` until you call `connect`. It rejects with any error that is not temporary, and the provider still
+   * keeps the changes.
    */
   flush(): Promise<void> {
     if (this.#destroyed !== undefined) return this.#destroyed;
@@ -178,13 +196,15 @@ export class KvorumProvider implements AsyncDisposable {
   }
 
   /**
-   * Stores the remaining changes, removes the user's cursor, and stops. It does not wait through an outage, but rejects if an attempt fails.
-   * The provider then stores the changes when the outage ends, unless the client is closed before.
+   * Saves the remaining changes, removes the user's cursor, and stops the provider. During an outage it does not wait,
+   * but rejects when an attempt to save fails. The provider then still saves the changes when the outage ends, unless
+   * the client is closed first.
    */
   destroy(): Promise<void> {
     if (this.#destroyed === undefined) {
       this.#destroyed = this.#destroy();
-      // Cleanup functions do not await it.
+      // Avoid an unhandled rejection, since cleanup functions, such as those of React's effects, do not await the
+      // result.
       this.#destroyed.catch(() => {});
     }
     return this.#destroyed;
@@ -205,7 +225,8 @@ export class KvorumProvider implements AsyncDisposable {
     try {
       this.#hurryFirstLoad();
       await this.#saver.finish(false);
-      // Otherwise a document that only short scripts change would never be compacted.
+      // Run a pending compaction now. Otherwise a document that only short-lived scripts change would never be
+      // compacted.
       await compact.hurry();
     } catch (error) {
       isOutage = isTemporary(error);
@@ -218,7 +239,7 @@ export class KvorumProvider implements AsyncDisposable {
     }
   }
 
-  /** The client is being closed, so this is the last attempt. */
+  /** Makes one last attempt to save, and ends the provider, because its client is being closed. */
   async #close(): Promise<void> {
     try {
       await (this.#stopped.signal.aborted ? this.#saver.finish(false) : this.destroy());
@@ -234,14 +255,16 @@ export class KvorumProvider implements AsyncDisposable {
     if (!this.#hasLoaded && this.#saver.isOwing) void this.#chores.follow.hurry();
   }
 
-  /** One connection, from its start to its failure or to `disconnect`. */
+  /** Loads and watches the document, until that fails or `disconnect` is called. */
   async #follow(): Promise<void> {
     if (!this.#saver.isFollowed) return;
     const connection = (this.#connection = new AbortController());
     const { signal } = connection;
     this.#setStatus("connecting");
     try {
-      // Open pages must not bring back a bucket that was deleted, and their puts do not take a TTL that was set later.
+      // Only the first load may configure the bucket, so that an open page does not bring back one that was deleted.
+      // And only the first load rejects a TTL: one that was set later is harmless, because the provider's puts override
+      // it.
       await this.#stored.check({ mayCreate: !this.#hasLoaded, mayExpire: this.#hasLoaded, signal });
       await Promise.race([this.#watch(signal), this.#noticeOutage(signal)]);
     } catch (error) {
@@ -252,7 +275,10 @@ export class KvorumProvider implements AsyncDisposable {
     }
   }
 
-  /** A watch waits through an outage in silence, but `live` reports it. No item has this prefix, so it carries no values. */
+  /**
+   * Throws when the cluster becomes unreachable. `watch` retries silently during an outage, but a live query reports
+   * it. This one uses a prefix that no item has, so it transfers no values.
+   */
   async #noticeOutage(signal: AbortSignal): Promise<void> {
     for await (const { error } of this.#stored.items.live(() => true, { prefix: "-/", signal })) if (error) throw error;
   }
@@ -266,25 +292,28 @@ export class KvorumProvider implements AsyncDisposable {
         const { sort = "" } = event;
         this.#receive(sort, event.deleted ? undefined : { sort, value: event.value, context: event.context });
       }
-      // Only the last event of a page has a new cursor.
+      // Only the last event of each response from the watch has a new cursor, so this runs once for each response.
       if (event.cursor !== cursor) this.#saver.review();
       cursor = event.cursor;
     }
   }
 
-  /** `item` is undefined if it was deleted. */
+  /**
+   * Applies an item that the watch has reported, which is an update or another user's cursor. `item` is undefined if it
+   * was deleted.
+   */
   #receive(sort: string, item: Item | undefined): void {
     if (!sort.startsWith(PRESENCE)) this.#apply([this.#saver.noteItem(sort, item) ?? []].flat());
     else if (item === undefined) this.#presence.delete(sort);
     else this.#presence.add(item);
   }
 
-  /** The watch has begun, so it reports what this read misses. */
+  /** Reads the whole document. The watch is already running, so it reports any change that this read misses. */
   #load(signal: AbortSignal): Promise<void> {
     this.#saver.unwatch();
     return this.#saver.read(signal, (entries, present) => {
       this.#apply(entries.updates);
-      // An observer may have called `disconnect`.
+      // One of the program's observers may have called `disconnect` while the updates were applied.
       if (!signal.aborted) this.#connected(entries, present);
     });
   }
@@ -298,7 +327,8 @@ export class KvorumProvider implements AsyncDisposable {
     this.#hasLoaded = true;
     const { follow, publish } = this.#chores;
     follow.recovered();
-    // Awareness ignores a state whose number it has seen, and the first one.
+    // Set the local state again to advance its counter. Other clients ignore an awareness state whose counter is 0, or
+    // one that they have seen already.
     if (this.#destroyed === undefined) this.awareness.setLocalState(this.awareness.getLocalState());
     void publish.hurry();
     this.#setStatus("connected");
@@ -322,16 +352,17 @@ export class KvorumProvider implements AsyncDisposable {
 
   async #compact(): Promise<void> {
     if (this.#saver.entries?.needCompaction !== true) return;
-    // Compactions that have raced leave a copy of the document each.
+    // Check again afterwards, because concurrent compactions each leave a full copy of the document.
     if (await this.#stored.compact(this.doc.gc, this.#stopped.signal)) this.#chores.compact.ask();
   }
 
   #failed(work: ChoreName | "save", error: Error, isNew: boolean): void {
     const code = codeOf(error);
-    // A user who may only read has no cursor for the others to see. A program may close its client once everything is stored.
+    // Two errors are not reported. A user who may only read cannot publish a cursor, and a program may close its client
+    // once everything is saved.
     const isHarmless =
       code === "closed" ? this.#hasLoaded && !this.#saver.isOwing : code === "forbidden" && work === "publish";
-    // Writes that are over a grant's limit only come later.
+    // A write that exceeds a grant's rate limit is not reported either, because it is only delayed.
     const isSlowed = isOverShare(error) && work !== "follow";
     if (isNew && !isHarmless && !isSlowed) this.#events.emit("error", error);
     if (code === "closed" || (this.#stopped.signal.aborted && !isTemporary(error))) return this.#end(error);
@@ -358,7 +389,7 @@ export class KvorumProvider implements AsyncDisposable {
     void this.#presence.withdraw();
   };
 
-  /** Only the saver goes on. */
+  /** Stops everything except the saver, which may still have changes to store. */
   #stop(reason: Error): void {
     if (this.#stopped.signal.aborted) return;
     this.#stopped.abort(reason);
@@ -371,7 +402,10 @@ export class KvorumProvider implements AsyncDisposable {
     this.#saver.waiters.settle(reason);
   }
 
-  /** After `destroy`, or when the client is closed. No timer is left, so the process can end. */
+  /**
+   * Stops everything, including the saver, after `destroy` or when the client is closed. No timer is left, so the
+   * process can exit.
+   */
   #end(reason: Error): void {
     this.#ended.abort(reason);
     this.#leaveClient?.();

@@ -1,6 +1,10 @@
 /**
- * Stores a document's changes, and knows whether a new reader would get all that the document has (docs/decisions/0101-yjs-deletes.md).
- * An acknowledged put does not prove that: an update is readable only together with the earlier ones, which a delete or a restore may have removed.
+ * Saves the changes of a Y.Doc, and tracks whether a new reader would get everything that the document has
+ * (docs/decisions/0101-yjs-deletes.md).
+ *
+ * An acknowledged put does not prove that. A Yjs update is readable only together with the earlier ones, which a delete
+ * or a restore may have removed. So a write counts as *confirmed* only when the watch or a read has returned it. If the
+ * cluster turns out to lack earlier content, that is called a *loss*.
  */
 import { KvorumError } from "@kvorum/client";
 import * as Y from "yjs";
@@ -13,20 +17,25 @@ import type { StoredDoc } from "./stored-doc.js";
 import { missingIn } from "./updates.js";
 import { Waiters } from "./waiters.js";
 
-/** A compaction's deletes can arrive shortly before its result, which is no loss. */
+/**
+ * How long the cluster must lack content before that is reported as an error. The deletes of a compaction can arrive
+ * shortly before the update that replaces them.
+ */
 const LOSS_REPORTED_AFTER_MS = 2_000;
-/** A batch that the watch has not reported after one to two of these periods is confirmed by a read. */
+/**
+ * If the watch has not reported a write after one to two of these periods, the document is read to confirm the write.
+ */
 const WATCH_PATIENCE_MS = 3_000;
 
 interface SaverPlan {
   readonly doc: Y.Doc;
   readonly stored: StoredDoc;
-  /** That of the transactions which apply stored updates. */
+  /** The origin of the Yjs transactions in which the provider applies stored updates. Their changes need no saving. */
   readonly origin: unknown;
   readonly isReadOnly: boolean;
   /** Aborting ends the saver. */
   readonly signal: AbortSignal;
-  /** `isSaved` or `isOwing` may have changed. */
+  /** Called when `isSaved` or `isOwing` may have changed. */
   readonly onChange: () => void;
   readonly onWritten: () => void;
   readonly onFailure: (error: Error, isNew: boolean) => void;
@@ -35,17 +44,26 @@ interface SaverPlan {
 export class Saver {
   readonly outbox: Outbox;
   readonly waiters = new Waiters();
-  /** Whether the provider follows the document or tries to. It then also does the first load. */
+  /**
+   * Whether the provider is watching the document, or trying to. If so, the provider does the first load, and otherwise
+   * the saver must.
+   */
   isFollowed = false;
   /** The stored updates, as far as the watch has reported them. Undefined while there is no watch. */
   entries: Entries | undefined;
   readonly #sending: Chore;
   readonly #confirming: Chore;
-  /** While the cluster lacks what it once had. `error` is set once that has been reported. */
+  /**
+   * Set while the cluster lacks content that it once had, as after a delete or a restore. `cancel` stops the timer that
+   * reports this, and `error` is set once it has been reported.
+   */
   #loss: { readonly cancel: () => void; error?: Error } | undefined;
-  /** The watch has reported something that may begin or end a loss. */
+  /**
+   * Whether the stored updates must be compared with the document, because the watch has reported an item that may
+   * begin or end a loss of content.
+   */
   #mustCompare = false;
-  /** The last change that the cluster has refused for lack of the permission. */
+  /** The number of the last change that the cluster has rejected because the user may not write. */
   #refusedNumber = 0;
   #hasWarned = false;
 
@@ -66,14 +84,20 @@ export class Saver {
     return !this.outbox.isWaiting && this.#loss === undefined && this.#hasStored(Infinity);
   }
 
-  /** Whether changes would be lost if the saver ended now. Until the first load, the cluster may lack anything that the document has. */
+  /**
+   * Whether changes would be lost if the saver ended now. Until the first load, any content of the document counts,
+   * because the cluster may lack it.
+   */
   get isOwing(): boolean {
     const { doc, isReadOnly } = this.plan;
     if (isReadOnly) return false;
     return !this.#hasStored(Infinity) || (this.outbox.isWaiting && doc.store.clients.size > 0);
   }
 
-  /** Resolves when the changes so far are stored. It is not concerned with what the cluster has lost since, nor with a read-only document. */
+  /**
+   * Saves at once, and resolves when the changes so far are stored. Unlike `flush`, it ignores content that the cluster
+   * has lost since, and the changes of a read-only provider. With `isPatient`, it keeps waiting during an outage.
+   */
   async finish(isPatient: boolean): Promise<void> {
     const { outbox } = this;
     if (!this.isOwing) return;
@@ -83,14 +107,17 @@ export class Saver {
     await this.#until(() => this.#hasStored(lastNumber), isPatient);
   }
 
-  /** The same, but it rejects unless a reader gets those changes. */
+  /**
+   * Like {@link finish}, but it rejects if a new reader would not get the changes, because the provider is read-only or
+   * the cluster has lost content.
+   */
   async flush(): Promise<void> {
     if (this.plan.isReadOnly && !this.#hasStored(Infinity)) throw new KvorumError("forbidden", this.#readOnlyProblem);
     await this.finish(true);
     await this.waiters.until(() => this.#loss === undefined, true, this.#loss?.error ?? this.#endReason);
   }
 
-  /** Skips all waits. */
+  /** Sends and confirms the unsaved changes now, without the usual delays. */
   saveNow(): void {
     void this.#sending.hurry();
     this.confirmByRead();
@@ -103,16 +130,16 @@ export class Saver {
     void this.#confirming.hurry();
   }
 
-  /** For a page that may end at any moment. */
+  /** Sends all changes now, even if an earlier put is still in flight, because the page may unload at any moment. */
   saveAtOnce(): void {
     void this.#sending.hurry();
     if (this.#hasDue) this.outbox.sendRest(this.plan.stored, this.plan.signal);
   }
 
-  /** The changes so far are still stored. Later ones wait for `resume`. */
+  /** Holds back later changes until `resume`. The changes made so far are still saved. */
   pause(): void {
     const { outbox } = this;
-    // Before the first load, those changes have no numbers yet.
+    // Before the first load, the changes so far are not numbered yet. `read` then calls this method again.
     if (!(outbox.isWaiting && this.isOwing)) outbox.dueNumber = Math.min(outbox.dueNumber, outbox.lastNumber);
     this.isFollowed = false;
     this.saveNow();
@@ -123,13 +150,17 @@ export class Saver {
     this.#advance();
   }
 
-  /** Reads the stored updates, and compares them with the document. `use` gets them before the result shows in `isSaved`. */
+  /**
+   * Reads the stored updates, and compares them with the document. The first read queues whatever the cluster lacks,
+   * and later ones confirm writes or detect lost content. `use` gets the updates and the users' cursors before
+   * `isSaved` changes.
+   */
   async read(signal: AbortSignal, use?: (entries: Entries, present: Item[]) => void): Promise<void> {
     const { outbox } = this;
     const { doc, stored } = this.plan;
     const isFirst = outbox.isWaiting;
     const written = [...outbox.written];
-    // What is stored during the read may be missing from its result.
+    // Changes that are saved during the read may be missing from its result, and must not count as lost.
     const recent = outbox.unsent.map(({ update }) => update);
     const note = (update: Uint8Array): void => void recent.push(update);
     if (!isFirst) doc.on("update", note);
@@ -139,7 +170,8 @@ export class Saver {
     const missing = missingIn([...entries.updates, ...recent, ...outbox.unsent.map(({ update }) => update)], doc);
     outbox.isWaiting = false;
     if (isFirst) outbox.add(missing);
-    // A running watch knows more than this read, unless the user's edit is at stake.
+    // While a watch is running, it decides whether content is lost, because it is more current than this read. The
+    // exception is content that is missing while the user has an unconfirmed edit.
     else if (this.entries === undefined || (missing.length > 0 && this.#hasEdit)) this.#setLoss(missing.length > 0);
     if (isFirst && !this.isFollowed) this.pause();
     use?.(entries, present);
@@ -147,17 +179,20 @@ export class Saver {
     this.saveNow();
   }
 
-  /** The watch has ended, or has missed changes. */
+  /** Call it when the watch has ended, or has missed changes. The writes so far must then be confirmed by a read. */
   unwatch(): void {
     this.entries = undefined;
     for (const batch of this.outbox.batches) batch.isWatched = false;
   }
 
-  /** Takes an event of the watch, with `item` undefined for a delete. Returns the update that the item completes. */
+  /**
+   * Processes an item that the watch has reported, with `item` undefined for a delete. Returns the item's update, or
+   * undefined while pieces of that are missing.
+   */
   noteItem(sort: string, item: Item | undefined): Uint8Array | undefined {
     const isOwn = this.outbox.batches.some(({ unseen }) => unseen.delete(sort));
     if (item === undefined) {
-      // A watch may skip an item's put, and report only its delete.
+      // The watch may skip the put of one of this saver's own items, and report only its delete.
       const mayBeLoss = this.entries?.delete(sort) === "unreplaced" || isOwn;
       this.#mustCompare ||= mayBeLoss && this.#loss === undefined;
       return undefined;
@@ -167,7 +202,10 @@ export class Saver {
     return update;
   }
 
-  /** After a page of the watch. A batch that it has reported is confirmed, because the watch has then reported the earlier deletes too. */
+  /**
+   * Call it after each response of the watch. It checks for lost content if necessary, and confirms each batch that the
+   * watch has reported. That is safe because the watch has then reported all earlier deletes too.
+   */
   review(): void {
     const { outbox, entries } = this;
     if (entries === undefined) return;
@@ -176,13 +214,14 @@ export class Saver {
       const unseen = outbox.written.flatMap((batch) => (seen.includes(batch) ? [] : batch.changes));
       const coming = [...unseen, ...outbox.unsent].map(({ update }) => update);
       this.#setLoss(missingIn([...entries.updates, ...coming], this.plan.doc).length > 0);
-      // The delete may have hit a batch that was counted as coming.
+      // A batch that the watch has not reported yet was counted as present, but may have been deleted too. So compare
+      // again next time.
       this.#mustCompare = outbox.batches.length > seen.length;
     }
     this.#advance(seen);
   }
 
-  /** The bucket is gone, and the document with it. */
+  /** Call it when the bucket no longer exists, which means that the document's content is lost. */
   noteNoBucket(): void {
     if (this.outbox.isWaiting || this.plan.doc.store.clients.size === 0) return;
     this.#setLoss(true);
@@ -193,7 +232,10 @@ export class Saver {
     return this.outbox.find(({ isEdit }) => isEdit) !== undefined;
   }
 
-  /** Tidying must not write to a document that was deleted. */
+  /**
+   * Whether there are changes to send now. There are none while the cluster has lost content, so that an automatic
+   * change (see tidying.ts) does not write to a deleted document.
+   */
   get #hasDue(): boolean {
     const { isWaiting, unsent, dueNumber } = this.outbox;
     if (this.plan.isReadOnly || isWaiting || this.#loss !== undefined) return false;
@@ -214,7 +256,10 @@ export class Saver {
     return `the changes of ${this.plan.stored.name} are not stored, because its provider has the option readOnly`;
   }
 
-  /** Tidying counts as stored if it cannot be: each reader tidies up for itself. */
+  /**
+   * Whether all changes up to `lastNumber` are confirmed. Automatic changes (see tidying.ts) that cannot be saved are
+   * ignored, because each reader makes them again for itself.
+   */
   #hasStored(lastNumber: number): boolean {
     const excusedNumber = this.plan.isReadOnly || this.#loss !== undefined ? Infinity : this.#refusedNumber;
     return !this.outbox.find(({ number, isEdit }) => number <= lastNumber && (isEdit || number > excusedNumber));
@@ -224,7 +269,10 @@ export class Saver {
     return this.waiters.until(isDone, isPatient, this.#endReason);
   }
 
-  /** Takes the next steps after any change of state. `confirmed`: batches that a reader has got. */
+  /**
+   * Call it after any change of state. It schedules the next write, and notifies the provider and waiting calls.
+   * `confirmed` are the batches that the watch or a read has just returned.
+   */
   #advance(confirmed: readonly Batch[] = []): void {
     const { outbox, plan } = this;
     if (this.#loss !== undefined && !plan.isReadOnly && this.#hasEdit) this.#storeAgain();
@@ -238,10 +286,14 @@ export class Saver {
     this.waiters.settle();
   }
 
-  /** An edit wins over a delete. The whole document is stored, because the delete may still be removing further items. */
+  /**
+   * Queues the whole document for saving, because the user has edited it after the cluster lost content, and an edit
+   * wins over a delete. Saving only what is missing would not do, since the delete may still be removing items.
+   */
   #storeAgain(): void {
     const { outbox } = this;
-    // With the number of the first edit, `flush` waits for it if it waits for that edit.
+    // The update takes the number of the first unconfirmed edit, so that a `flush` which waits for that edit waits for
+    // this update too.
     const number = outbox.find(({ isEdit }) => isEdit)?.number ?? 0;
     outbox.unsent.push({ update: Y.encodeStateAsUpdate(this.plan.doc), isEdit: true, number });
     this.#setLoss(false);

@@ -1,9 +1,15 @@
-/** Which insertions and deletions an update has. Comparing these is much cheaper than building a document from the updates. */
+/**
+ * Describes an update by the ranges that it inserts and deletes. Comparing these is much cheaper than building a
+ * document from the updates.
+ */
 import * as Y from "yjs";
 
 type Span = [from: number, to: number];
 
-/** Ranges of clocks. The key is Yjs's client ID, after `+` for insertions and `-` for deletions. */
+/**
+ * The ranges of Yjs clock values in an update. The key is a Yjs client ID, with the prefix `+` for insertions and `-`
+ * for deletions.
+ */
 export type Spans = ReadonlyMap<string, readonly Span[]>;
 
 export function spansOf(update: Uint8Array): Spans {
@@ -16,7 +22,7 @@ export function spansOf(update: Uint8Array): Spans {
     spans.set(name, list);
   };
   const { structs, ds } = Y.decodeUpdate(update);
-  // The third kind of struct stands for a gap.
+  // Yjs has a third kind of struct, `Skip`, which only marks a gap.
   for (const struct of structs)
     if (struct instanceof Y.Item || struct instanceof Y.GC) add(`+${struct.id.client}`, struct.id.clock, struct.length);
   for (const [client, ranges] of ds.clients) for (const { clock, len } of ranges) add(`-${client}`, clock, len);

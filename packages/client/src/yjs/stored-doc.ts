@@ -1,5 +1,6 @@
 /** Reads, writes and compacts the collection that holds one Yjs document (docs/decisions/0095-yjs.md). */
-// By the package's name, so that the errors have the classes of the copy of the client that the program uses.
+// The client is imported by its package name, so that errors are instances of the classes that the program itself
+// imports.
 import { KvorumError, ValidationError, type Collection, type Kvorum, type PutOptions } from "@kvorum/client";
 import * as Y from "yjs";
 import { codeOf, isTemporary } from "./chore.js";
@@ -7,24 +8,33 @@ import { Entries, putsOf, startOf, UPDATES, type Entry, type Item } from "./item
 import { PRESENCE } from "./presence.js";
 import { applyAll, covers, isYjsTooOld, missingIn } from "./updates.js";
 
-/** Well below the default limit of a value, so that one piece does not occupy a slow connection for long. */
+/**
+ * The largest item that is written. It is well below the default limit of a value, so that one piece of an update does
+ * not occupy a slow connection for long.
+ */
 const PIECE_BYTES_MAX = 256 * 1024;
 const PIECE_BYTES_MIN = 256;
-/** Few enough that the user's keystrokes do not queue behind them. */
+/**
+ * How many deletes run concurrently. They are few enough that the writes of the user's keystrokes do not queue behind
+ * them.
+ */
 const DELETES_AT_ONCE = 32;
 
 /** The puts of one update. */
 export interface Writing {
   /** Stores the update. After a failure, the next call continues with the piece that failed. */
   readonly write: () => Promise<void>;
-  /** The sort keys of the puts that have begun. A watcher removes those that it has seen. */
+  /** The sort keys of the puts that have started. The saver removes each when the watch reports it. */
   readonly unseen: Set<string>;
 }
 
 export class StoredDoc {
-  /** A value is the list of its siblings' bytes. The client's default resolver does not apply. */
+  /**
+   * The document's collection. Each value is read as the list of its siblings' bytes, whatever the client's default
+   * resolver is.
+   */
   readonly items: Collection<readonly Uint8Array[]>;
-  /** For messages. */
+  /** The bucket and the key, for error messages. */
   readonly name: string;
   #pieceBytes = PIECE_BYTES_MAX;
   readonly #reported = new Set<string>();
@@ -46,11 +56,14 @@ export class StoredDoc {
       })
       .collection(key);
     this.name = `${bucket}/${key}`;
-    // A program's own wrapper may have only the public methods.
+    // `kv` may be a program's own wrapper, which lacks this internal method.
     (kv as Partial<Kvorum<boolean>>).noteYjsBucket?.(bucket);
   }
 
-  /** `mayCreate`: an empty bucket is made ordered, as by the option `ordered`. `mayExpire`: a TTL is no error. */
+  /**
+   * Throws unless the bucket can hold Yjs documents: it must be eventually consistent and ordered, and have no TTL.
+   * With `mayCreate`, an empty bucket is made ordered, as by the option `ordered`. With `mayExpire`, a TTL is allowed.
+   */
   async check(use: { mayCreate: boolean; mayExpire: boolean; signal: AbortSignal | undefined }): Promise<void> {
     const { kv, bucket } = this;
     const { signal } = use;
@@ -68,7 +81,7 @@ export class StoredDoc {
     });
   }
 
-  /** Reports each item once. */
+  /** Reports an item that is not a valid update, once for each sort key. */
   readonly invalid = (sort: string): void => {
     if (this.#reported.size === this.#reported.add(sort).size) return;
     const item = `the item ${JSON.stringify(sort)} of ${this.name}`;
@@ -78,8 +91,10 @@ export class StoredDoc {
   };
 
   /**
-   * A range is no snapshot. But a compacted update sorts behind those that it replaces, so a reader that comes too late for these
-   * still has it ahead. The replicas of the last page may have answered before it was written, so the end is read again.
+   * Reads all stored updates. A range query is not a snapshot, so a compaction may delete items before the query
+   * reaches them. But its result sorts after the items that it replaces, so the query still finds that. The replicas
+   * may have served the last page before the result was written, so the end of the range is read again until no newer
+   * generation appears.
    */
   async read(signal: AbortSignal | undefined, onPresence?: (item: Item) => void): Promise<Entries> {
     const entries = new Entries(this.invalid);
@@ -103,11 +118,11 @@ export class StoredDoc {
         const [sort, value] = put;
         unseen.add(sort);
         try {
-          // The bucket may have got a TTL since it was checked.
+          // Set `ttl: 0`, because the bucket may have been given a TTL since it was checked.
           await this.items.put(sort, [value], { ...options, ttl: 0 });
           puts.shift();
         } catch (error) {
-          // The cluster or the user's grant has a lower limit.
+          // If the cluster or the user's grant has a lower size limit, start again with smaller pieces.
           if (codeOf(error) !== "too-large" || value.length <= PIECE_BYTES_MIN) throw error;
           unseen.clear();
           this.#pieceBytes = Math.ceil(value.length / 2);
@@ -119,9 +134,9 @@ export class StoredDoc {
   }
 
   /**
-   * Replaces the stored updates with one. It is made only from the items that were read, and only those are deleted, after it is stored.
-   * So any number of clients may compact at once, or stop at any point (I1306). `gc`: whether deleted content is dropped.
-   * Returns whether it has replaced them.
+   * Replaces the stored updates with a single one, and returns whether it did. The new update is built only from the
+   * items that were read. Only those are deleted, and only after it is stored. So any number of clients may compact
+   * concurrently, or stop at any point (I1306). `gc` says whether deleted content is dropped.
    */
   async compact(gc: boolean, signal: AbortSignal): Promise<boolean> {
     const entries = await this.read(signal);
@@ -129,13 +144,15 @@ export class StoredDoc {
     const doc = new Y.Doc({ gc });
     const failure = applyAll(doc, entries.updates);
     if (failure !== undefined) throw failure;
-    // Yjs includes the changes that still wait for others. A fallback must not count, because ranges do not ask it.
+    // The encoded state also includes changes whose dependencies are still missing, so none is lost. The write needs a
+    // strict quorum, because range queries do not read from fallbacks.
     const options = { signal, w: "quorum", sloppy: false } as const;
     const { write, unseen: result } = this.writing(Y.encodeStateAsUpdate(doc), nextGeneration(entries), options);
     await write();
     if (await this.#withdrawIfOutdated(result, entries, doc, signal)) return false;
 
-    // The missing pieces of a set may still be on their way, so only its summary can show that it is not needed (I1308).
+    // An update with missing pieces may still be in the middle of being written. So it is deleted only if its summary
+    // shows that the compacted document has all its content (I1308).
     const replaced = entries.all.filter(
       ({ update, isInvalid, items }) =>
         !isInvalid && (update !== undefined || items.get(0)?.value.every((summary) => covers(doc, summary))),
@@ -144,13 +161,17 @@ export class StoredDoc {
     return true;
   }
 
-  /** Deletes each item of the collection, and what a compaction makes of them in the meantime. Later changes of a user stay. */
+  /**
+   * Deletes every item of the collection, and the result of any compaction that runs meanwhile. Changes that a user
+   * writes later stay.
+   */
   async deleteAll(signal: AbortSignal | undefined): Promise<void> {
     const all = await this.items.range({ signal }).toArray();
     const isOwn = ({ sort }: Item): boolean => sort.startsWith(UPDATES) || sort.startsWith(PRESENCE);
     if (all.length > 0 && !all.some(isOwn))
       throw new ValidationError("bad-parameter", `${this.name} is not deleted: none of its items is of a Yjs document`);
-    // Foreign items go first, so that the call can be repeated after a failure.
+    // Delete the items that are not Yjs's first. If only those were left after a failure, a retry would refuse to
+    // delete them.
     await this.#delete(
       all.filter((item) => !isOwn(item)),
       signal,
@@ -162,8 +183,9 @@ export class StoredDoc {
   }
 
   /**
-   * A compaction must not bring back what a delete or a restore has removed since its read. Its result, whose sort keys are `result`, is then
-   * deleted. That is always safe, because the compaction has deleted nothing yet.
+   * Deletes a compaction's own result, whose sort keys are `result`, if it would bring back content that a delete or a
+   * restore has removed since the compaction's `read`. Returns whether it did. That is always safe, because the
+   * compaction has not deleted anything else yet.
    */
   async #withdrawIfOutdated(result: Set<string>, read: Entries, doc: Y.Doc, signal: AbortSignal): Promise<boolean> {
     const { all } = await this.read(signal);
@@ -177,7 +199,10 @@ export class StoredDoc {
     return true;
   }
 
-  /** The summaries go last. */
+  /**
+   * Deletes the items of these updates. The summaries go last, so that a later compaction can still remove the pieces
+   * if this is interrupted.
+   */
   async #deleteEntries(entries: readonly Entry[], signal: AbortSignal): Promise<void> {
     await this.#delete(
       entries.flatMap(({ items }) => [...items].flatMap(([number, item]) => (number > 0 ? item : []))),

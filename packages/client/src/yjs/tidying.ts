@@ -1,17 +1,24 @@
-/** Tells a user's edit from what Yjs and editors change on their own, which they also do for a user who only reads (I1315). */
+/**
+ * Tells a user's edits from *tidying*: the changes that Yjs and rich-text editors make automatically, even for a user
+ * who only reads (I1315).
+ */
 import * as Y from "yjs";
 
-/** One transaction of a document. */
+/** The update of one Yjs transaction. */
 export interface Change {
   readonly update: Uint8Array;
-  /** False for tidying. */
+  /** True for an edit by the user, and false for a change that Yjs or the editor has made automatically. */
   readonly isEdit: boolean;
 }
 
 /**
- * Whether the transaction only adds empty paragraphs, as Tiptap does behind a heading and Lexical in an empty document, or joins Lexical's
- * text nodes. Call it in `afterTransaction`, because Yjs then drops the deleted content.
- * `isCopy`: the transaction applies a local copy. There, formatting marks that Yjs has removed as redundant cannot be told by their time.
+ * Whether a transaction has only changes that editors make automatically. Those are adding empty paragraphs, as Tiptap
+ * does after a heading and Lexical in an empty document, and joining Lexical's text nodes. Call it in
+ * `afterTransaction`, because Yjs drops the deleted content after that.
+ *
+ * `isCopy` says that the transaction applies a local copy of the document. Removed formatting marks then count as
+ * automatic too. Yjs removes redundant ones by itself, which is otherwise recognized by when it happens, and a copy
+ * does not tell that.
  */
 export function isTidying(transaction: Y.Transaction, isCopy: boolean): boolean {
   const { doc, beforeState, afterState, deleteSet } = transaction;
@@ -34,13 +41,19 @@ export function isTidying(transaction: Y.Transaction, isCopy: boolean): boolean 
   return isTidy;
 }
 
-/** Lexical begins each text node with a map of its properties. The characters are not in that map. */
+/**
+ * Whether an item is, or belongs to, the map of properties with which Lexical begins each text node. The characters are
+ * not in that map, so deleting it loses no text.
+ */
 function isTextMarker(item: Y.Item): boolean {
   const map = item.parentSub === null ? item : parentOf(item);
   return map !== null && typeOf(map) instanceof Y.Map && kindOf(map) === "text";
 }
 
-/** The name of the editor's node: ProseMirror's is that of the element, and Lexical's is a property. Yjs's getters hide a deleted one. */
+/**
+ * The type of the editor's node that an item holds. ProseMirror stores it as the element's name, and Lexical as the
+ * property `__type`. That is read from Yjs's internals, because its getters hide a deleted property.
+ */
 function kindOf(item: Y.Item): unknown {
   const type = typeOf(item);
   return type instanceof Y.XmlElement ? type.nodeName : type?._map.get("__type")?.content.getContent()[0];

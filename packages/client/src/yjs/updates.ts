@@ -1,10 +1,13 @@
-/** What the provider computes from Yjs's updates. Nothing here knows how they are stored. */
+/** Functions that merge, validate and compare Yjs updates. None of them depends on how the updates are stored. */
 import * as Y from "yjs";
 import { isTidying, type Change } from "./tidying.js";
 
-/** The time of `Y.mergeUpdates` grows with the square of the number of updates. */
+/** The most updates that are passed to one call of `Y.mergeUpdates`, whose time is quadratic in their number. */
 const MERGED_AT_ONCE = 16;
-/** Up to here, merging is better than encoding from the document, which repeats all deletions of its history. */
+/**
+ * A batch of up to this many updates is merged. A larger one is encoded from the document, which is more compact but
+ * repeats all deletions in the document's history.
+ */
 const MERGED_KEYSTROKES_MAX = 500;
 
 export function merged(updates: readonly Uint8Array[]): Uint8Array {
@@ -13,7 +16,10 @@ export function merged(updates: readonly Uint8Array[]): Uint8Array {
   return Y.mergeUpdates([merged(updates.slice(0, half)), merged(updates.slice(half))]);
 }
 
-/** One update with these changes of `doc`. Merging keeps each keystroke apart, which for very many takes ten times the size of their text. */
+/**
+ * Combines updates of `doc` into one. Very many are encoded from the document instead of merged, because merging keeps
+ * each keystroke separate, which takes ten times the size of their text.
+ */
 export function batchOf(updates: readonly Uint8Array[], doc: Y.Doc): Uint8Array {
   if (updates.length <= MERGED_KEYSTROKES_MAX) return merged(updates);
   const before = Y.decodeStateVector(Y.encodeStateVector(doc));
@@ -24,8 +30,8 @@ export function batchOf(updates: readonly Uint8Array[], doc: Y.Doc): Uint8Array 
 }
 
 /**
- * Returns how many characters or elements the update deletes, or undefined if it is no valid update. Yjs itself would notice some
- * mistakes only after it has applied a part, or while it applies a later update.
+ * Validates an update, and returns how many characters or elements it deletes, or undefined if it is invalid. Yjs
+ * itself would notice some defects only after it has applied a part of the update, or while it applies a later one.
  */
 export function deletedBy(update: Uint8Array): number | undefined {
   try {
@@ -49,7 +55,10 @@ function isSound(struct: Y.AbstractStruct, before: Y.AbstractStruct | undefined)
   return struct.length > 0 && isInOrder && !needsItself;
 }
 
-/** Applies the updates in one transaction. If Yjs or an observer throws, each update gets a try of its own, and the first error is returned. */
+/**
+ * Applies the updates in one transaction. If Yjs or an observer throws, it applies them again one by one, so that a bad
+ * update does not block the others, and returns the first error.
+ */
 export function applyAll(doc: Y.Doc, updates: readonly Uint8Array[], origin?: unknown): Error | undefined {
   try {
     if (updates.length > 0) Y.applyUpdate(doc, merged(updates), origin);
@@ -60,7 +69,7 @@ export function applyAll(doc: Y.Doc, updates: readonly Uint8Array[], origin?: un
   }
 }
 
-/** What `doc` has and `updates` lack, deletions included. */
+/** The changes, including deletions, that `doc` has and `updates` lack. */
 export function missingIn(updates: readonly Uint8Array[], doc: Y.Doc): Change[] {
   if (doc.store.clients.size === 0) return [];
   const known = new Y.Doc({ gc: doc.gc });
@@ -68,35 +77,42 @@ export function missingIn(updates: readonly Uint8Array[], doc: Y.Doc): Change[] 
   let isEdit = true;
   applyAll(known, updates);
   known.on("afterTransaction", (transaction: Y.Transaction) => (isEdit = !isTidying(transaction, true)));
-  // The difference by state vectors always has all deletions. The event has only those that are new.
+  // A diff by state vectors always includes all of the document's deletions. So apply it to `known`, whose `update`
+  // event has only what is really new.
   known.on("update", (update: Uint8Array) => missing.push({ update, isEdit }));
   applyAll(known, [Y.encodeStateAsUpdate(doc, Y.encodeStateVector(known))]);
   return missing;
 }
 
-/** The changes that `doc` holds back until the ones that they depend on arrive. Yjs emits no event for them. */
+/**
+ * The changes that Yjs has received for the document but not applied, because changes that they depend on are missing.
+ * Yjs emits no event for them.
+ */
 export function heldBackIn({ store }: Y.Doc): Uint8Array[] {
   return [store.pendingStructs?.update, store.pendingDs].flatMap((each) =>
     each ? [Y.convertUpdateFormatV2ToV1(each)] : [],
   );
 }
 
-/** Names the insertions and deletions of an update, without their content. */
+/** Encodes which insertions and deletions an update has, without their content. */
 export function summaryOf(update: Uint8Array): Uint8Array {
   return Y.encodeSnapshot(Y.createSnapshot(Y.decodeUpdate(update).ds, Y.parseUpdateMeta(update).to));
 }
 
-/** `covers` needs a function that Yjs exports since 13.6.16. */
+/** Whether the installed Yjs lacks `mergeDeleteSets`, which {@link covers} needs. Yjs exports it since 13.6.16. */
 export function isYjsTooOld(): boolean {
   return typeof Y.mergeDeleteSets !== "function";
 }
 
-/** Whether `doc` has everything that the summary names. False if the bytes are no summary. */
+/**
+ * Whether `doc` has all insertions and deletions that a summary from {@link summaryOf} lists. False if the bytes are
+ * not a valid summary.
+ */
 export function covers(doc: Y.Doc, summary: Uint8Array): boolean {
   try {
     const { sv, ds } = Y.decodeSnapshot(summary);
     const has = Y.snapshot(doc);
-    // Merging changes the ranges of its first argument, so that gets a snapshot of its own.
+    // `mergeDeleteSets` modifies the ranges of the first set, so pass it a fresh snapshot instead of `has`.
     const both = Y.mergeDeleteSets([Y.snapshot(doc).ds, ds]);
     return [...sv].every(([client, clock]) => clock <= (has.sv.get(client) ?? 0)) && Y.equalDeleteSets(both, has.ds);
   } catch {

@@ -1,10 +1,16 @@
-/** The promises of `whenSynced`, `flush` and `destroy`, which wait for a condition and end with a failure. */
+/**
+ * The pending promises of `whenSynced`, `flush` and `destroy`. Each resolves when its condition holds, or rejects on an
+ * error.
+ */
 import { isTemporary } from "./chore.js";
 
 export class Waiters {
   readonly #waiting = new Set<(error?: Error) => void>();
 
-  /** `isPatient`: an outage does not reject it. `failure`: what has gone wrong already. */
+  /**
+   * Resolves when `isDone` returns true, and rejects with an error that is passed to `settle` before that. With
+   * `isPatient`, temporary errors are ignored. `failure` is an error that has occurred already.
+   */
   until(isDone: () => boolean, isPatient: boolean, failure: Error | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiter = (error?: Error): void => {
@@ -18,7 +24,10 @@ export class Waiters {
     });
   }
 
-  /** Call it after each success and failure. */
+  /**
+   * Checks the condition of each waiting promise again. Call it after each success, and with the error after each
+   * failure.
+   */
   settle(error?: Error): void {
     for (const waiter of this.#waiting) waiter(error);
   }
