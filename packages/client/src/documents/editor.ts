@@ -30,12 +30,14 @@ import { isPageEnding, unlessPageEnds } from "../platform/page-end.js";
 import { contextText } from "../results/context-text.js";
 import type { ReadResult } from "../results/read-result.js";
 import { onAbort } from "../waits/aborts.js";
-import { Age, wakeAfter } from "../waits/time.js";
+import { Age } from "../waits/time.js";
 import { isRepeatable, isUnchanged, namesSave } from "./doubt.js";
 import { baseAfter, EditorBases, type Base, type Latest, type Save } from "./editor-bases.js";
+import { FlushWaiters } from "./flush-waiters.js";
 import { Following, missingState } from "./following.js";
 import { noteOpen, type HeldSaves, type StoredSave } from "./open-editors.js";
 import type { Document } from "./options.js";
+import { SaveTimer } from "./save-timer.js";
 import type { DocumentSteps, Edited } from "./steps.js";
 
 export interface EditorOptions {
@@ -80,13 +82,6 @@ interface Pending {
   sent?: Promise<Edited> | undefined;
   /** A later save that was sent early, as an edit of this one. */
   next?: Pending;
-}
-
-/** A call of `flush` or `close`. It waits until the editor's count of saved changes has reached `changes`. */
-interface Waiter {
-  readonly changes: number;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
 }
 
 const DELAY_MS = 300;
@@ -175,9 +170,8 @@ export class Editor<T> {
    */
   #mayRevive = false;
   #failures = 0;
-  #isDue = false;
-  #cancelTimer: (() => void) | undefined;
-  #waiters: Waiter[] = [];
+  readonly #timer = new SaveTimer(() => this.#wake?.());
+  readonly #waiters = new FlushWaiters();
   /**
    * True once the client is closing. The editor then makes one more attempt to save, and does not wait for an outage to
    * end.
@@ -311,7 +305,7 @@ export class Editor<T> {
     this.#changes++;
     void this.#keeper?.keep();
     if (isPageEnding()) this.#saveNow();
-    else if (this.#cancelTimer === undefined && !this.#isDue) this.#saveIn(this.#delayMs);
+    else if (!this.#timer.isRunning && !this.#timer.isDue) this.#timer.dueIn(this.#delayMs);
     this.#tell();
   }
 
@@ -322,8 +316,8 @@ export class Editor<T> {
   flush(): Promise<void> {
     if (!this.#isUnsaved) return Promise.resolve();
     if (this.#question !== undefined || this.#hasEnded) return Promise.reject(this.error);
-    this.#saveIn(0);
-    return new Promise((resolve, reject) => this.#waiters.push({ changes: this.#changes, resolve, reject }));
+    this.#timer.dueIn(0);
+    return this.#waiters.until(this.#changes);
   }
 
   /**
@@ -335,7 +329,7 @@ export class Editor<T> {
     this.#question = this.#pending = this.#removal = this.#looked = undefined;
     this.#isInDoubt = false;
     this.#mayRevive = true;
-    this.#saveIn(0);
+    this.#timer.dueIn(0);
     this.#tell();
   }
 
@@ -430,7 +424,7 @@ export class Editor<T> {
     if (!this.#isRemoved) this.#value = await this.#bases.restored(base, adopted, pending?.save);
     this.#base = base;
     if (!this.isKept) void keeper.keep();
-    this.#saveIn(0);
+    this.#timer.dueIn(0);
     adopted.onFlush?.(this.flush());
   }
 
@@ -467,11 +461,7 @@ export class Editor<T> {
     // If the changes could not be written to the device, `close` keeps waiting until the new editor has saved them.
     const keeper = this.#keeper as Keeper;
     void keeper.keep().then(() => (this.isKept || !keeper.isActive) && this.#leave());
-    const waiters = this.#takeWaiters(Infinity);
-    return (flushed) => {
-      flushed.catch(() => {});
-      for (const { resolve, reject } of waiters) flushed.then(resolve, reject);
-    };
+    return this.#waiters.handOver();
   }
 
   async #run(): Promise<void> {
@@ -490,13 +480,13 @@ export class Editor<T> {
     if (this.#base !== undefined || this.#keeper !== undefined) this.#tell();
     if (!this.#isAttached) void this.#following.run(this.#closing.signal);
     while (!client.aborted && !this.#isOver) {
-      if (!this.#hasNews && !this.#isDue) await new Promise<void>((wake) => (this.#wake = wake));
+      if (!this.#hasNews && !this.#timer.isDue) await new Promise<void>((wake) => (this.#wake = wake));
       if (this.#hasNews && !this.#hasEnded) await this.#look();
-      if (this.#isDue) await (this.#attempt = this.#save());
+      if (this.#timer.isDue) await (this.#attempt = this.#save());
     }
     if (this.#isUnsaved && client.aborted) this.#fail(new ClosedError({ effect: this.#pending ? "unknown" : "none" }));
     this.#hasEnded = true;
-    this.#cancelTimer?.();
+    this.#timer.stop();
     forgetClient?.();
     forget();
   }
@@ -507,7 +497,7 @@ export class Editor<T> {
    */
   get #isOver(): boolean {
     const isDelivering = this.#isUnsaved && this.#keeper?.isActive === true;
-    return this.#hasEnded || (this.#closing.signal.aborted && this.#waiters.length === 0 && !isDelivering);
+    return this.#hasEnded || (this.#closing.signal.aborted && this.#waiters.isEmpty && !isDelivering);
   }
 
   /**
@@ -516,7 +506,7 @@ export class Editor<T> {
    */
   #end(): Promise<void> {
     this.#isLastTry = true;
-    this.#saveIn(0);
+    this.#timer.dueIn(0);
     const closed = this.close();
     if (this.#keeper === undefined) return closed;
     closed.catch(() => {});
@@ -613,7 +603,7 @@ export class Editor<T> {
 
   /** Makes one attempt to save. If changes remain, or the attempt fails, it schedules the next one. */
   async #save(): Promise<void> {
-    this.#isDue = false;
+    this.#timer.isDue = false;
     if (!this.#isUnsaved || this.#question !== undefined || this.#deletes > 0 || this.#hasEnded) return;
     const isLastTry = this.#isLastTry;
     const changes = this.#changes;
@@ -621,8 +611,8 @@ export class Editor<T> {
       await this.#nextStep();
       this.#saveError = undefined;
       this.#failures = 0;
-      const isAwaited = this.#waiters.length > 0 || this.#cancelTimer === undefined;
-      if (this.#isUnsaved && isAwaited) this.#saveIn(0);
+      const isAwaited = !this.#waiters.isEmpty || !this.#timer.isRunning;
+      if (this.#isUnsaved && isAwaited) this.#timer.dueIn(0);
     } catch (error) {
       if (!this.#isUnsaved || this.#hasEnded) return;
       // An invalid value is not retried, because it would be rejected again. If the user has set a newer value
@@ -631,7 +621,7 @@ export class Editor<T> {
       if (isTemporary(error) && !isLastTry) this.#saveError = this.#located(error);
       else this.#fail(error, isOfValue ? changes : Infinity);
       if (isOfValue ? changes < this.#changes : this.#question === undefined && this.#isLastTry === isLastTry)
-        this.#saveIn(isOfValue ? 0 : retryPauseMs(error, ++this.#failures));
+        this.#timer.dueIn(isOfValue ? 0 : retryPauseMs(error, ++this.#failures));
     }
     this.#tell();
   }
@@ -754,7 +744,7 @@ export class Editor<T> {
 
   #saveNow(): void {
     if (!this.#isUnsaved) return;
-    this.#saveIn(0);
+    this.#timer.dueIn(0);
     if (this.#isSending) void this.#sendAhead();
   }
 
@@ -875,7 +865,7 @@ export class Editor<T> {
       release: (isGone) => {
         this.#deletes--;
         if (isGone && changes === this.#changes) this.discard();
-        if (this.#isUnsaved) this.#saveIn(0);
+        if (this.#isUnsaved) this.#timer.dueIn(0);
       },
     };
   }
@@ -891,7 +881,7 @@ export class Editor<T> {
     if (changes >= RESTORED.all) this.#bases.hidden = undefined;
     if (!this.#isUnsaved) this.#isRemoved = false;
     void this.#keeper?.keep();
-    for (const { resolve } of this.#takeWaiters(changes)) resolve();
+    this.#waiters.resolve(changes);
   }
 
   /**
@@ -903,30 +893,11 @@ export class Editor<T> {
     this.#saveError = error === this.#question ? undefined : located;
     if (this.#closing.signal.aborted && !this.#isLastTry && !(error instanceof ClosedError))
       this.#keeper?.warn(located);
-    for (const { reject } of this.#takeWaiters(changes)) reject(located);
-  }
-
-  #takeWaiters(changes: number): Waiter[] {
-    const taken = this.#waiters.filter((each) => each.changes <= changes);
-    this.#waiters = this.#waiters.filter((each) => each.changes > changes);
-    return taken;
+    this.#waiters.reject(changes, located);
   }
 
   #located(error: unknown): Error {
     return errorAt(shownKey(this.#steps.name, this.#key), error) as Error;
-  }
-
-  /** Schedules the next save in `ms` milliseconds, and cancels any earlier schedule. */
-  #saveIn(ms: number): void {
-    const due = (): void => {
-      this.#isDue = true;
-      this.#cancelTimer = undefined;
-      this.#wake?.();
-    };
-    this.#cancelTimer?.();
-    this.#isDue = false;
-    if (ms === 0) due();
-    else this.#cancelTimer = wakeAfter(ms, due);
   }
 
   #tell(): void {
