@@ -2,7 +2,7 @@
 
 /** What a codec may know about stored bytes. */
 export interface StoredForm {
-  /** The content type of the write. Another program may have used another codec. */
+  /** The content type that the value was written with. Another program may have used another codec. */
   readonly contentType: string;
   /**
    * The causal context of the read. A codec that wraps `json()` should pass this whole object on, so that a later write

@@ -41,7 +41,10 @@ import { SaveTimer } from "./save-timer.js";
 import type { DocumentSteps, Edited } from "./steps.js";
 
 export interface EditorOptions {
-  /** Called when a property of the editor may have changed. Show a new `value` before the user's next input, which would otherwise undo it. */
+  /**
+   * Called when a property of the editor may have changed. Render a new `value` before the user's next input. Otherwise
+   * that input is based on the old value, and undoes the change.
+   */
   readonly onChange?: (() => void) | undefined;
   /** How long changes are collected before they are saved (default 300 ms). */
   readonly delay?: Duration | undefined;
@@ -250,7 +253,10 @@ export class Editor<T> {
     new Editor(steps, key, {}, { following, copies, from: owned }).close().catch(() => {});
   }
 
-  /** What to show: the document with this editor's changes. For a missing document it is `initial`. Undefined while loading. */
+  /**
+   * The value to show: the document with this editor's changes. For a missing document it is `initial`. Undefined while
+   * loading.
+   */
   get value(): T | undefined {
     return this.#value;
   }

@@ -37,7 +37,7 @@ export class ListEditor<T> {
   readonly #onChange: (() => void) | undefined;
   readonly #unreadable: UnreadableRecords | undefined;
   readonly #rows = new Map<string, Row<T>>();
-  /** Ends the watch. */
+  /** Aborting this ends the list's watch. */
   readonly #stopping = new AbortController();
   /** `#sorted` and `#items` are caches. Each is undefined when it must be computed again. */
   #sorted: readonly Row<T>[] | undefined;
@@ -93,7 +93,10 @@ export class ListEditor<T> {
     return this.#editors.every(({ isKept }) => isKept);
   }
 
-  /** Why reading fails, or else the error of the first item that has one. `outcome-unknown` and errors of the device come first. */
+  /**
+   * The error of reading the collection, or else that of the first item that has one. The code `outcome-unknown` and
+   * errors of the offline store take precedence.
+   */
   get error(): (Error & { readonly code?: KvorumError["code"] }) | undefined {
     const { copies, watching } = this.#list;
     const ofItems = [...this.#rows.values()].flatMap(({ error }) => error ?? []) as KvorumError[];

@@ -73,7 +73,7 @@ export class Row<T> {
     return this.unreadable ?? (this.editor ? this.editor.error : this.#decoded?.error);
   }
 
-  /** Undefined if the document is missing or unreadable. */
+  /** The item as the list shows it. Undefined if the document is missing or cannot be read. */
   get item(): ListItem<T> | undefined {
     const { editor, error, sort } = this;
     const stored = editor?.stored ?? this.#decoded?.stored;

@@ -26,7 +26,7 @@ import type { Document } from "./options.js";
 /** A document whose versions are merged, but whose value is still bytes that the codec has not decoded. */
 export interface View extends Held {
   readonly questions: readonly UnmergedPath[];
-  /** Set if the schema refuses the merged value: the dot of the version that is shown instead. */
+  /** Set if the schema rejects the merged value. It is the dot of the single version that is shown instead. */
   readonly only?: string;
 }
 

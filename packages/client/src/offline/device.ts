@@ -15,7 +15,7 @@ import { ENTRIES, RELEASE, type Entry, type OfflineStore, type OwnStore } from "
 /** What is shared by all clients of a process that have the same value for the option `offline`. */
 interface Shared {
   readonly store: OwnStore;
-  /** Undefined in a page without Web Locks. */
+  /** The locks on records of unsent changes. Undefined in a page that has no Web Locks. */
   readonly locks: Locks | undefined;
   readonly callsMax: number;
   clients: number;

@@ -17,7 +17,7 @@ import { namesOf } from "./records.js";
 export interface Snapshot {
   /** The editor's count of changes (calls of `set` or `remove`) at that moment. */
   readonly changes: number;
-  /** Rejects if the value is not JSON. */
+  /** The contents of the record to store. The promise rejects if the editor's value cannot be encoded as JSON. */
   readonly record: Promise<Omit<Adopted, "key" | "user" | "trust">>;
 }
 
@@ -64,7 +64,7 @@ export class Keeper implements RecordEditor {
     this.#generation = local.device.generation;
   }
 
-  /** False after the store was erased. */
+  /** False once the store has been erased. This keeper then writes nothing more. */
   get isActive(): boolean {
     return this.#generation === this.local.device.generation;
   }
