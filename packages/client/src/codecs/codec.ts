@@ -1,4 +1,7 @@
-/** Converts values to bytes and back. The cluster stores the bytes with a content type and never interprets them. */
+/**
+ * The interface of a codec, which converts values to bytes and back. The cluster stores those bytes together with a
+ * content type.
+ */
 
 /** What a codec may know about stored bytes. */
 export interface StoredForm {
