@@ -1,6 +1,6 @@
 /** Copies the part of a built package that users get. Each file takes a block of the disk and some of npm's time, and most of a build's files are never read. */
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 
 /** Also finds a module's name in `new URL` or in a constant. */
 const RELATIVE_MODULE = /(?<=")\.\.?\/[^"\n]+(?=\.js")/g;
@@ -39,12 +39,30 @@ export async function copyShipped(workspace, to) {
     writeFileSync(join(to, file), readFileSync(join(folder, file), "utf8").replace(MAP_COMMENT, ""));
   }
   const places = { absWorkingDir: folder, outbase: ".", outdir: to };
-  await buildWithoutComments({ ...places, minifySyntax: true, entryPoints: reached(workspace, ".js") });
+  if (workspace.manifest.private) await writeNodeAsOneFile(workspace, places);
+  else await buildWithoutComments({ ...places, minifySyntax: true, entryPoints: reached(workspace, ".js") });
   if (!existsSync(join(folder, "bin"))) return;
   // The command runs from its bundle.
   for (const part of ["bin", "dist/bundle", "dist/console"])
     cpSync(join(folder, part), join(to, part), { recursive: true });
   await build({ ...places, ...COMPACT, entryPoints: ["dist/bundle/*.js"] });
+}
+
+/**
+ * For the core and the store. The modules that the client needs stay apart, so that a page's bundler can leave out unused ones.
+ * The main entry point is the node, which needs all of its modules, so those become one file.
+ */
+async function writeNodeAsOneFile({ folder, manifest }, places) {
+  const { ".": main, ...others } = manifest.exports;
+  const apart = reached({ folder, manifest: { exports: others } }, ".js");
+  await buildWithoutComments({ ...places, minifySyntax: true, entryPoints: apart });
+  const keepApart = ({ path, resolveDir }) => {
+    const file = relative(folder, join(resolveDir, path));
+    return apart.includes(file) ? { path: `./${relative(dirname(main.default), file)}`, external: true } : undefined;
+  };
+  const plugins = [{ name: "keep-apart", setup: ({ onResolve }) => onResolve({ filter: /^\./ }, keepApart) }];
+  const bundling = { bundle: true, format: "esm", packages: "external", plugins };
+  await build({ ...places, ...COMPACT, ...bundling, entryPoints: [main.default] });
 }
 
 /** The files with this extension that the package's entry points lead to. */

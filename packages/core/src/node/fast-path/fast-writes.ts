@@ -92,6 +92,7 @@ export class FastWrites {
     if (extend !== undefined && extension === undefined) return undefined;
     const writer = this.#writer;
     writer.reset();
+    // This call creates the write's dot: the next counter of this node's actor.
     const vector = before.write(writer, {
       instance: actors.instance,
       lifetime,

@@ -64,7 +64,10 @@ export interface PutOrder {
   readonly w: QuorumArg;
   /** Whether a fallback that stores the state for an owner counts toward W. */
   readonly sloppy: boolean;
-  /** Whether the write succeeds with a single copy on disk, if W are out of reach or still missing after `quorumWaitMs` (I470). */
+  /**
+   * Whether the write succeeds with a single copy on disk, if W are out of reach or still missing after `quorumWaitMs` (I470).
+   * Only functions that ask for less than a quorum set this, such as the writes of an eventually consistent DynamoDB table.
+   */
   readonly isOneEnough?: boolean;
   /** Called when the driver finishes, with whether every owner has confirmed the state itself. */
   readonly onSpread?: ((isOnAllOwners: boolean) => void) | undefined;
@@ -385,7 +388,10 @@ export class PutDriver<T> implements StoreListener {
 
   // Responding: acknowledge the write at W copies, or fail it.
 
-  /** The write is acknowledged here, as soon as the accumulator has counted W members with the state on disk. */
+  /**
+   * The write is acknowledged here, as soon as the accumulator has counted W members with the state on disk. Only a write with
+   * `isOneEnough` can be acknowledged with fewer, and no put, patch or document has that.
+   */
   #respondIfDecided(): void {
     if (this.#hasResponded) return;
     const { progress } = this.#accumulator;

@@ -1,6 +1,6 @@
 /**
  * Finds out whether a write to an eventually consistent key was already applied, by searching for its deduplication
- * records (receipts), so that a retry does not create a second version (I13). A retry asks all owners. A first attempt
+ * records (receipts), so that a retry whose first attempt is found creates no second version (I13). A retry asks all owners. A first attempt
  * searches only on this node.
  */
 import { equalBytes, low32 } from "../../base/bytes.js";

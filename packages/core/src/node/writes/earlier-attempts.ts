@@ -4,6 +4,11 @@
  *
  * A retry that finds such a receipt creates no second version. It *adopts* the first attempt's version instead, and replicates
  * the key's state again, because the first attempt may have reached fewer than W disks.
+ *
+ * A retry that finds none creates a version with a dot of its own, even if it could not ask enough owners to be sure: the
+ * store must stay writable. If the first attempt surfaces later, the put has two dots. That does no harm, because both versions
+ * have the same operation id: readers are shown only one (versions/key-state.ts), and a write that replaces either removes
+ * both (versions/retries.ts).
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import { wait, waitFor, type Task } from "../../base/task.js";
@@ -37,7 +42,8 @@ export class EarlierAttempts {
     const { dotSearch } = this.node;
     const { request, plan } = put;
     const { operation } = plan;
-    // If the key has no state, no earlier attempt has made a version. One may still have ended without effect.
+    // A receipt counts only if the key's state covers its dot, so a search is pointless if the read has found no state.
+    // The exception is the receipt of an attempt that ended without effect, which has no version.
     const mayHaveHadNoEffect = plan.ifAbsent || plan.touch !== undefined || plan.isBlindDelete;
     if (operation === undefined || (read.merged === undefined && !mayHaveHadNoEffect)) return;
     if (this.#find(put, read.state).kind === "done") return;
@@ -50,7 +56,7 @@ export class EarlierAttempts {
 
   /**
    * Returns the put's outcome if an earlier attempt decides it, or if too few owners could be searched for a strict put.
-   * Otherwise the put goes on: as a new write, or with `stateWithFirstAttempt` to {@link adopt} its first attempt.
+   * Otherwise the put goes on: to {@link adopt} its first attempt if `stateWithFirstAttempt` is set, and else to create a version.
    */
   judge(put: Put, read: QuorumRead): Outcome<PutDone> | undefined {
     const earlier = this.#find(put, read.state);
@@ -61,6 +67,7 @@ export class EarlierAttempts {
       return undefined;
     }
     if (put.searched?.failure !== undefined && !put.plan.sloppy) return put.searched.failure;
+    // No earlier attempt was found, but too few owners could vouch for that. The put goes on, and may get a second dot.
     if (earlier.kind === "unknown") this.node.dotSearch.uncertainRetries++;
     return undefined;
   }

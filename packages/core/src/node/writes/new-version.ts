@@ -1,6 +1,7 @@
 /**
  * Creates a write's version in the coordinator's copy of its key (Dynamo §4.4). This is where a write gets its dot: the next
- * counter of this node's actor. versions/write.ts has the rule; this file supplies the actor, the timestamp and the expiry.
+ * counter of this node's actor. This file supplies the actor, the timestamp and the expiry. versions/write.ts computes the dot
+ * and the new state for any key; for most writes, versions/plain/plain-state.ts computes the same on the fast path.
  */
 import { fail, ok, type Outcome } from "../../base/failure.js";
 import type { Stamp } from "../../base/hlc.js";

@@ -1,6 +1,6 @@
 /**
  * A PUT or DELETE of an eventually consistent key at its coordinator, from top to bottom (Dynamo §4.5). The coordinator
- * alone creates the new version and its dot (I6). It then replicates the key's resulting state, and acknowledges the
+ * creates the new version and its dot (I6), and the other owners only store it. It then replicates the key's resulting state, and acknowledges the
  * write when W members have that state on disk. A delete is a put whose version is a tombstone.
  */
 import { ok, type Outcome } from "../../base/failure.js";
@@ -15,7 +15,7 @@ import { EarlierAttempts, FIRST_ATTEMPT_HAD_NO_EFFECT } from "./earlier-attempts
 import { FirstRead, mayNeedRead } from "./first-read.js";
 import { fetchMissingVersions, mayLackVersions } from "./missing-versions.js";
 import { NewVersions } from "./new-version.js";
-import { recordChanges } from "./version-metadata.js";
+import { recordLargeChanges } from "./version-metadata.js";
 import { Put, responseOf, type WriteOrder, type Written } from "./write-order.js";
 
 export class Writes {
@@ -33,7 +33,7 @@ export class Writes {
     this.#firstRead = new FirstRead(node, read);
   }
 
-  /** Most puts have nothing to wait for before they replicate, so they take the fast path and need no task. */
+  /** Most puts have nothing to wait for: the fast path creates their version and dot at once, and they need no task. */
   start(order: WriteOrder, reply: Reply<PutDone>): void {
     const fast = mayNeedRead(order.plan) ? undefined : this.versions.createFast(order);
     if (fast !== undefined) this.replicateFast(quorumOf(order), fast, reply);
@@ -67,8 +67,8 @@ export class Writes {
       if (fast !== undefined) return yield* waitFor(undefined, (done) => this.replicateFast(quorumOf(put), fast, done));
     }
 
-    // 4. Record what the put changes in the value, so that it can be merged with concurrent writes.
-    put.plan = yield* recordChanges(this.node, put);
+    // 4. Record what the put changes, for merges, if that is so much work that a worker must do it. Step 5 does the rest.
+    put.plan = yield* recordLargeChanges(this.node, put);
 
     // 5. Create the version and its dot, unless an earlier attempt has. The driver calls this with the record locked.
     const decide: Decide<Written> = (held) => {

@@ -38,7 +38,7 @@ export function hasExtension({ plan }: Extended): boolean {
  * depends only on the put's context, so it can be computed before the key is locked. Short work is left to {@link extensionOf}.
  * After three quarters of its remaining time, the put goes on without a change record.
  */
-export function* recordChanges(node: WriteParts, put: Put): Task<PutPlan> {
+export function* recordLargeChanges(node: WriteParts, put: Put): Task<PutPlan> {
   const { request, plan } = put;
   const { clock, putting, replica, states } = node;
   if (states.primitives.offload === undefined || plan.changes !== "compare") return plan;
@@ -66,7 +66,7 @@ export function* recordChanges(node: WriteParts, put: Put): Task<PutPlan> {
 
 /**
  * Computes the change record and the touch mark of a write that {@link hasExtension}. `held` returns this node's state
- * of the key before the write. Returns undefined if the change record takes so long that {@link recordChanges} must
+ * of the key before the write. Returns undefined if the change record takes so long that {@link recordLargeChanges} must
  * have a worker compute it.
  */
 export function extensionOf(node: ExtensionParts, write: Extended, held: () => KeyState): Extension | undefined {

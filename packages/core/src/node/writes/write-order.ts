@@ -33,7 +33,7 @@ export interface Fetched {
 export class Put implements WriteOrder {
   readonly request: Request;
   readonly copies: number;
-  /** `recordChanges` replaces the plan by one that contains the finished change record. */
+  /** `recordLargeChanges` replaces the plan by one that contains the finished change record. */
   plan: PutPlan;
   /** If the put replaces whatever the key holds, the quorum read widens this context to all that it has found. */
   context: CausalContext;
