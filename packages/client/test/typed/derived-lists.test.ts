@@ -167,6 +167,7 @@ describe("what cannot be matched is one conflict with both lists:", () => {
   test("only some elements get random ids", async () => {
     const poll = ofOptions((options) => options.map((each, at) => (at < 2 ? { ...each, id: each.text } : each)))(POLL);
     const read = await (await holding("documents", drawnIds, { poll })).saved(vote("soup"), vote("rice"));
+    expect(read.conflicts).toEqual(["/options"]);
     expect(lists(read)).toEqual([": soup0 rice1 figs0", ": soup1 rice0 figs0"]);
   });
 

@@ -21,6 +21,7 @@ import {
 } from "@kvorum/core";
 import type { RangeOptions, RootDatabase } from "lmdb";
 import { Group, type KeyedWrite, PAGE_BYTES, writesBetween } from "./group.js";
+import { LMDB_DATA_FILE } from "./data-folder/format-file.js";
 import { hasMoved, pin, type Pinned } from "./data-folder/pinned.js";
 import { keepOwner, makePrivateFolder } from "./data-folder/owner.js";
 import { syncFolder } from "./data-folder/sync-folder.js";
@@ -46,7 +47,6 @@ export interface LmdbOptions {
 
 type Settle = (error: StorageError | undefined) => void;
 
-export const LMDB_DATA_FILE = "data.mdb";
 const ABSENT: ReadOutcome = { kind: "absent" };
 const DAMAGED: ReadOutcome = { kind: "damaged" };
 

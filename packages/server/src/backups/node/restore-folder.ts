@@ -24,11 +24,17 @@ import type { Engine } from "../../config/engine.js";
 import { openDataFolder } from "../../storage/data-folder/data-folder.js";
 import { deniedIn } from "../../storage/data-folder/denied.js";
 import { DataFolderError } from "../../storage/data-folder/errors.js";
-import { FORMAT, FORMAT_FILE, markMigrating, readFormat } from "../../storage/data-folder/format-file.js";
+import {
+  FORMAT,
+  FORMAT_FILE,
+  LMDB_DATA_FILE,
+  markMigrating,
+  readFormat,
+} from "../../storage/data-folder/format-file.js";
 import { holderOf } from "../../storage/data-folder/holder.js";
 import { lockFile } from "../../storage/data-folder/kernel-lock.js";
 import { keepOwner, makePrivateFolder } from "../../storage/data-folder/owner.js";
-import { LMDB_DATA_FILE, openLmdb } from "../../storage/lmdb-storage.js";
+import { openLmdb } from "../../storage/lmdb-storage.js";
 import { migrateFolder } from "../../storage/migration/migrate-folder.js";
 import { openLogStorage } from "../../storage/open-log-storage.js";
 import { loadEngine } from "../../storage/open-storage.js";

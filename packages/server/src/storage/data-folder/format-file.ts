@@ -12,6 +12,8 @@ import { PRIVATE_FILE } from "./private.js";
 import { syncFolder } from "./sync-folder.js";
 
 export const FORMAT_FILE = "FORMAT";
+/** The file in the folder `lmdb` that holds the data of a node with that engine. */
+export const LMDB_DATA_FILE = "data.mdb";
 const TEMPORARY = `${FORMAT_FILE}.tmp`;
 
 /** Whether this is a temporary file of a process that was killed while it created FORMAT. */
@@ -84,7 +86,7 @@ export async function readFormat(folder: string): Promise<Format | undefined> {
 
 /** The storage engine whose files are in the folder. */
 function engineIn(folder: string): string | undefined {
-  if (existsSync(join(folder, "lmdb", "data.mdb"))) return "lmdb";
+  if (existsSync(join(folder, "lmdb", LMDB_DATA_FILE))) return "lmdb";
   return ["MANIFEST", "LOCK"].some((name) => existsSync(join(folder, "log", name))) ? "log" : undefined;
 }
 
