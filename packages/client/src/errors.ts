@@ -14,10 +14,18 @@ import type { PartlyMerged, Question, UnmergedPath } from "./results/question.js
 import type { Sibling } from "./results/sibling.js";
 
 /**
- * The cluster's codes, and those of the client: `timeout`, `unreachable`, `closed`, `protocol` (an answer that the client does not
- * understand), `conflict` (the resolver left the choice to a person), `unresolved` (the program read siblings as if they were one
- * value), `bad-value` (the codec rejected the value), `resolver-failed`, `session-not-met` (no reachable replica has everything that
- * this session has seen), `cluster-changed` (only members of another cluster answer, as after a restore: connect again), `lock-lost` (the reason of a lock's signal, or its ttl was too short to take it).
+ * The error codes of the cluster, and these codes of the client:
+ * - `timeout`: the call's timeout has passed.
+ * - `unreachable`: no node accepted the request, or responded to it.
+ * - `closed`: the client is closed.
+ * - `protocol`: the client received a response that it does not understand.
+ * - `conflict`: the resolver left the choice to a person.
+ * - `unresolved`: the program read siblings as if they were one value.
+ * - `bad-value`: the codec rejected the value.
+ * - `resolver-failed`: the resolver threw an error, or returned no value.
+ * - `session-not-met`: no reachable replica has everything that this session has seen.
+ * - `cluster-changed`: only nodes of another cluster respond, as after a restore. Connect again.
+ * - `lock-lost`: a lock was lost (this is the reason of its `signal`), or its `ttl` was too short to acquire it.
  */
 export type KvorumErrorCode =
   | FailureCode
@@ -35,19 +43,19 @@ export type KvorumErrorCode =
 
 export interface KvorumErrorDetails {
   /**
-   * For a write. `none`: no replica was asked to store it. `unknown`: it may still appear, and only a retry with the same idempotency
-   * key is safe.
+   * Whether a failed write may have taken effect. `none`: no replica was asked to store it. `unknown`: the value may
+   * still appear, and only a retry with the same idempotency key is safe.
    */
   readonly effect?: Effect;
   readonly cause?: unknown;
-  /** Where the request was to be explained and the cluster answered. */
+  /** The trace of the request, if the call had the option `explain` and a node responded. */
   readonly trace?: Trace | undefined;
 }
 
-/** An item that a list has left out. `error` is what `get` throws for it. */
+/** An item that a list has skipped because it could not be decoded or resolved. `error` is what `get` throws for it. */
 export interface Unreadable {
   readonly key: string;
-  /** In an ordered bucket. */
+  /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
   readonly error: KvorumError;
 }
@@ -57,11 +65,17 @@ export class KvorumError extends Error {
   override readonly name: string = "KvorumError";
   readonly code: KvorumErrorCode;
   readonly effect: Effect;
-  /** The path of the request, if the call had `explain: true` and a member answered. */
+  /** The trace of the request, if the call had `explain: true` and a node responded. */
   declare readonly trace?: Trace;
-  /** If a list throws this after its last readable item: the first 100 items that it has left out. It is not enumerable. */
+  /**
+   * The first 100 items that a list has skipped because they could not be decoded or resolved. It is set on the error
+   * that the list throws after its last readable item, and is not enumerable.
+   */
   declare readonly unreadable?: readonly Unreadable[];
-  /** If `kv.bucket` cannot decode or resolve the versions of a key: a `put` with this context replaces exactly those. */
+  /**
+   * Set if a bucket from `kv.bucket` cannot decode or resolve the versions of a key. A `put` with this context replaces
+   * exactly those versions.
+   */
   declare readonly context?: string | undefined;
 
   constructor(code: KvorumErrorCode, message: string, details: KvorumErrorDetails = {}) {
@@ -72,17 +86,23 @@ export class KvorumError extends Error {
   }
 }
 
-/** Fewer than R or W replicas answered in time; or R or W exceeds the number of members, and then no replica was asked. */
+/**
+ * Fewer than R or W replicas responded in time. It is also thrown, without asking any replica, if R or W exceeds the
+ * number of nodes.
+ */
 export class QuorumNotMetError extends KvorumError {
   override readonly name = "QuorumNotMetError";
 
-  /** `needed` and `received` count replies of different replicas. */
+  /** `needed` and `received` count responses from different replicas. */
   constructor(
     message: string,
     readonly needed: number,
     readonly received: number,
     details: KvorumErrorDetails = {},
-    /** The number of members, if R or W exceeds it. The call then fails immediately, and will do so until members are added. */
+    /**
+     * The number of nodes in the cluster, if R or W exceeds it. The call then fails immediately, and will do so until
+     * nodes are added.
+     */
     readonly members?: number | undefined,
   ) {
     super("quorum-not-met", message, details);
@@ -90,8 +110,8 @@ export class QuorumNotMetError extends KvorumError {
 }
 
 /**
- * What a call can be waiting for when its time ends: the cluster's answer to a read or write, earlier updates of the same key in this
- * process, or the program's own `change` function or codec.
+ * What a call can be waiting for when it times out: the cluster's response (`read`, `write`), earlier updates of the
+ * same key in this process (`turn`), or the program's own `change` function or `codec`.
  */
 export type Wait = "read" | "write" | "turn" | "change" | "codec";
 
@@ -111,10 +131,13 @@ const isWait = (text: string): text is Wait => Object.hasOwn(waits, text);
 export class TimeoutError extends KvorumError {
   override readonly name = "TimeoutError";
 
-  /** What the call was waiting for at that moment. */
+  /** What the call was waiting for when it timed out. */
   readonly waitedFor: Wait;
 
-  /** `wait`: what the call was waiting for, or a message of the program's own. With a message, `waitedFor` follows from the effect. */
+  /**
+   * `wait` is either what the call was waiting for, or a custom message. With a message, `waitedFor` is `write` if the
+   * `effect` is `unknown`, and otherwise `read`.
+   */
   constructor(
     wait: Wait | (string & {}),
     /** Timeout of the whole call. */
@@ -144,7 +167,10 @@ export class ValidationError extends KvorumError {
   override readonly name = "ValidationError";
 }
 
-/** The `ifVersion` or `ifAbsent` of a write to a consistent bucket did not hold. Nothing was written, and no attempt of this write ever will be. */
+/**
+ * The condition (`ifVersion` or `ifAbsent`) of a write to a strongly consistent bucket did not hold. Nothing was
+ * written, and no attempt of this write will take effect later.
+ */
 export class ConditionFailedError extends KvorumError {
   override readonly name = "ConditionFailedError";
 
@@ -153,15 +179,15 @@ export class ConditionFailedError extends KvorumError {
   }
 }
 
-/** The key of an error and its siblings, so that the program can recover the values. */
+/** The key that an error is about, and its siblings, so that the program can recover the values. */
 export interface KeyTrouble<T> {
   readonly bucket: string;
   readonly key: string;
-  /** Of an item in an ordered bucket. */
+  /** The item's sort key, if the bucket is ordered. */
   readonly sort?: string | undefined;
   /** All versions that were read. */
   readonly siblings: readonly Sibling<T>[];
-  /** Covers those versions: a `put` with it replaces exactly them. */
+  /** The causal context of `siblings`. A `put` with it replaces exactly those versions. */
   readonly context: string;
 }
 
@@ -190,11 +216,14 @@ abstract class SiblingsError<T> extends KvorumError implements KeyTrouble<T> {
 
 export type { UnmergedPath };
 
-/** How far a merge has come. */
+/** The partial result of a merge that has left conflicts: the paths in conflict, and the rest of the value. */
 export interface Unmerged {
-  /** Empty if the resolver did not try to merge. */
+  /** The paths that could not be merged. It is empty if the resolver did not try to merge. */
   readonly paths: readonly UnmergedPath[];
-  /** The merged value without `paths`, which no schema has checked. Undefined if nothing was merged. */
+  /**
+   * The merged value, without the parts that are listed in `paths`. No schema has checked it. It is undefined if
+   * nothing was merged.
+   */
   readonly merged: unknown;
 }
 
@@ -223,7 +252,7 @@ export class ResolverError<T = unknown> extends SiblingsError<T> {
   }
 }
 
-/** No member accepted the request. */
+/** No node accepted the request, or the connection was lost before the response arrived. */
 export class UnreachableError extends KvorumError {
   override readonly name = "UnreachableError";
 
@@ -232,7 +261,7 @@ export class UnreachableError extends KvorumError {
   }
 }
 
-/** The client was closed before an answer arrived. */
+/** The client was closed before a response arrived. */
 export class ClosedError extends KvorumError {
   override readonly name = "ClosedError";
 
@@ -245,12 +274,15 @@ export function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** For a patch or an update with `ifExists`. */
+/** Creates the error for a patch or an update with `ifExists` whose key has no value. */
 export function noValueError(trace?: Trace): KvorumError {
   return errorOf({ ...NO_VALUE.failure, ...(trace && { trace }) });
 }
 
-/** Advice in terms of this client's functions. The node's own message is written for all interfaces. */
+/**
+ * Advice that is appended to a node's error message, and names this client's functions and options. The node's own
+ * message cannot name them, because it is written for all APIs.
+ */
 const advice: Partial<Record<FailureCode, string>> = {
   "too-many-siblings": "resolve them with `update`, or `put` the result with the `context` of a `get`",
   exists: "`ifAbsent` allows only creating it",
@@ -259,7 +291,9 @@ const advice: Partial<Record<FailureCode, string>> = {
 /** Converts a node's error. Codes without a class of their own become a plain {@link KvorumError}. */
 export function errorOf(failure: Failure): KvorumError {
   const { code, effect, trace } = failure;
-  // That is the only such condition which a typed client sends for an available key.
+  // `needs-versions` means that the node takes a write's condition only for strongly consistent keys. On an eventually
+  // consistent key, the only such condition that this client sends is `ifExists`, so the node's release must be too old
+  // for it.
   const isOld = failure.reason === "needs-versions";
   const words = isOld ? "`ifExists` needs every member to run release 0.5 or later" : advice[code];
   const detail = words === undefined ? failure.detail : `${failure.detail}; ${words}`;
@@ -288,7 +322,10 @@ export function errorOf(failure: Failure): KvorumError {
   }
 }
 
-/** The reasons are for this client's own decisions, so they are no field that programs could come to rely on. */
+/**
+ * The detailed reason that a node gave for each error. The client uses it for its own decisions. It is not a field of
+ * the error, so that programs cannot come to rely on it.
+ */
 const reasons = new WeakMap<object, FailureReason>();
 
 function withReason(error: KvorumError, { reason }: Failure): KvorumError {

@@ -7,9 +7,12 @@ import type { AdapterOptions } from "./adapters/client-source.js";
 import { strictText } from "./codecs/utf8.js";
 
 export interface KvorumStoreOptions extends AdapterOptions {
-  /** Stands before each session's id, so that several applications can share a bucket. Default: `sess:`. */
+  /** The prefix of each session's key, so that several applications can share a bucket. Default: `sess:`. */
   readonly prefix?: string | undefined;
-  /** Seconds for which a session is kept after its last request, if its cookie has no expiry; 0 for ever. Default: one day. */
+  /**
+   * Seconds for which a session is kept after its last request, if its cookie has no expiry. With 0 it never expires.
+   * Default: one day.
+   */
   readonly ttl?: number | undefined;
 }
 
@@ -17,7 +20,7 @@ type Callback<T = void> = (error: unknown, result?: T) => void;
 
 const DAY_SECONDS = 86_400;
 
-/** `session({ store: new KvorumStore({ client }), … })`. */
+/** A session store for express-session. Use it as `session({ store: new KvorumStore({ client }), … })`. */
 export class KvorumStore extends session.Store {
   readonly #store: PlainStore;
   readonly #prefix: string;
@@ -42,13 +45,17 @@ export class KvorumStore extends session.Store {
     answer(callback, async () => sessionIn(await this.#store.get(this.#prefix + id)) ?? null);
   }
 
-  /** A request that began before a logout does not bring the session back by saving it. */
+  /**
+   * Saves a session. If the session was loaded from the store and has been destroyed since, nothing is written, so a
+   * request that began before a logout cannot bring the session back.
+   */
   set(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
       const key = this.#prefix + id;
       const isLoaded = this.#loaded.has(data) && (data as Partial<session.Session>).id === id;
       const expires = expiryOf(data);
-      // Other requests may have extended the session since this one has loaded it.
+      // This request has not changed the cookie's expiry. Keep the stored expiry, because other requests may have
+      // extended the session in the meantime.
       if (isLoaded && expires !== undefined && expires === this.#loaded.get(data)) {
         const stored = storedOf(data);
         return this.#store.write(key, (old) => old && { ...stored, ttl: old.ttl, expires: old.expires });
@@ -58,7 +65,10 @@ export class KvorumStore extends session.Store {
     });
   }
 
-  /** Stores the cookie, and leaves the rest. A request that changes only `cookie.maxAge` ends with a touch. */
+  /**
+   * Stores the session's cookie and expiry, and leaves its other data unchanged. express-session calls this at the end
+   * of a request that has changed nothing, or only `cookie.maxAge`.
+   */
   override touch(id: string, data: SessionData, callback?: Callback): void {
     answer(callback, () => {
       const cookie = JSON.parse(JSON.stringify(data.cookie ?? {})) as session.Cookie;
@@ -105,7 +115,7 @@ export class KvorumStore extends session.Store {
     }
   }
 
-  /** Undefined if the cookie has expired. */
+  /** Returns what to store for a session: its bytes and its expiry. Returns undefined if the cookie has expired. */
   #draftOf(data: SessionData): Draft | undefined {
     if (hasExpired(data)) return undefined;
     const expires = expiryOf(data);
@@ -117,7 +127,10 @@ function hasExpired(data: SessionData): boolean {
   return (expiryOf(data) ?? Infinity) <= Date.now();
 }
 
-/** A `maxAge` of Infinity makes an invalid date, which counts as none. */
+/**
+ * Returns when the session's cookie expires, or undefined if it has no expiry. A `maxAge` of Infinity makes an invalid
+ * date, which counts as no expiry.
+ */
 function expiryOf({ cookie }: SessionData): number | undefined {
   const ms = cookie?.expires ? new Date(cookie.expires).getTime() : NaN;
   return Number.isNaN(ms) ? undefined : ms;
@@ -127,23 +140,28 @@ function storedOf(data: SessionData): Stored {
   return { value: utf8(JSON.stringify(data)), contentType: "application/json" };
 }
 
-/** Undefined if there is none, or it has expired. */
+/** Decodes a stored session. Returns undefined if nothing is stored, or if the session has expired. */
 function sessionIn(stored: Stored | undefined): SessionData | undefined {
   if (stored === undefined) return undefined;
   const data = JSON.parse(strictText.decode(stored.value)) as SessionData;
-  // The key's expiry counts. The cookie is behind it after the save of a slow request, or a touch by release 0.2.
+  // The expiry of the key is authoritative. The stored cookie can have an earlier one, after a slow request has saved
+  // the session, or after a client of release 0.2 has touched it.
   if (stored.expires !== undefined && stored.expires > (expiryOf(data) ?? Infinity))
     Object.assign(data.cookie, { expires: new Date(stored.expires).toISOString() });
   return hasExpired(data) ? undefined : data;
 }
 
-/** The callback runs outside the promise, so that an exception in it is not taken for one of the store. */
+/**
+ * Runs `work`, and passes its result or error to a Node-style callback. The callback runs outside the promise chain, so
+ * that an exception in it is not mistaken for a failure of the store.
+ */
 function answer<T>(callback: Callback<T> | undefined, work: () => Promise<T>): void {
   new Promise<T>((resolve) => resolve(work())).then(
     (result) => callback && nextTick(() => callback(null, result)),
     (error: NodeJS.ErrnoException | undefined) => {
       if (!callback) return warn("KVORUM_UNHEARD_ERROR", `a call of the session store has failed: ${String(error)}`);
-      // express-session takes this code for "no such session". Here it is a file that is missing, such as a certificate.
+      // express-session treats the code ENOENT as "no such session". Here it means a missing file, such as a
+      // certificate, so the error is wrapped in one without that code.
       nextTick(() => callback(error?.code === "ENOENT" ? new Error(error.message, { cause: error }) : error));
     },
   );

@@ -9,29 +9,34 @@ import { draftOf, valueIn } from "./adapters/keyv-values.js";
 export type { AdapterOptions };
 
 export interface KeyvKvorumOptions extends AdapterOptions {
-  /** For Keyv 6: stands between namespace and key. Default: `::`, as in its own store. With `:` it finds the keys of Keyv 5. */
+  /**
+   * For Keyv 6: the text between the namespace and the key. Default: `::`, as in Keyv's own store. With `:`, the store
+   * finds the keys that Keyv 5 has written.
+   */
   readonly namespaceSeparator?: string | undefined;
 }
 
-/** Where the two versions declare types that no other one satisfies together. */
+/** Stands in wherever Keyv 5 and Keyv 6 declare types that no single type satisfies. */
 // oxlint-disable-next-line typescript/no-explicit-any
 type OfEither = any;
 
 interface KeyvEntry {
   readonly key: string;
   readonly value: unknown;
-  /** Keyv 5: milliseconds from now. */
+  /** From Keyv 5: the time to live, in milliseconds. */
   readonly ttl?: number | undefined;
-  /** Keyv 6: milliseconds since the epoch. */
+  /** From Keyv 6: the expiry, in milliseconds since the epoch. */
   readonly expires?: number | undefined;
 }
 
 /**
- * `new Keyv(new KeyvKvorum({ client }))`. Each Keyv needs a store of its own, because it sets the store's namespace. If several
- * share one, the store refuses the writes whose namespace it cannot tell.
+ * A store for Keyv. Use it as `new Keyv(new KeyvKvorum({ client }))`. Each Keyv instance needs a store of its own,
+ * because it sets the store's namespace. If several share one, the store rejects the writes whose namespace it cannot
+ * determine.
  *
- * The versions call the same methods with other meanings, and a project may have both. The store tells them apart by what a Keyv reads when it gets its
- * store: 5 reads `opts`, and 6 `capabilities`.
+ * Keyv 5 and 6 call the same methods with different meanings, and a project may have both. The store detects the
+ * version by the property that Keyv reads when it is given the store: Keyv 5 reads `opts`, and Keyv 6 reads
+ * `capabilities`.
  */
 export class KeyvKvorum extends EventEmitter {
   readonly #refusals = new Refusals();
@@ -43,11 +48,15 @@ export class KeyvKvorum extends EventEmitter {
   /** Whether keys have come without their namespace, as with `useKeyPrefix: false` of Keyv 5. Undefined before the first key. */
   #hasBareKeys: boolean | undefined;
   #namespace: string | undefined;
-  /** Keyv 5 sets the namespace and then reads `opts`. Until that read, the change may be the first Keyv's own. */
+  /**
+   * The previous namespace, from the moment when the namespace is set until `opts` is read. Keyv 5 does these two steps
+   * when it is given a store, so the pair shows that a Keyv instance has attached. The first step alone may only mean
+   * that the existing instance has changed its namespace.
+   */
   #change: { readonly from: string | undefined } | undefined;
-  /** How many Keyv have taken this store. */
+  /** How many Keyv instances use this store. */
   #users = 0;
-  /** Their namespaces, if there is more than one Keyv. */
+  /** The namespaces of the Keyv instances that share this store. It is empty while there is only one instance. */
   readonly #shared = new Set<string | undefined>();
 
   constructor(options: KeyvKvorumOptions) {
@@ -74,7 +83,8 @@ export class KeyvKvorum extends EventEmitter {
     this.#version ??= 5;
     if (this.#change && ++this.#users > 1) this.#shared.add(this.#change.from).add(this.#namespace);
     this.#change = undefined;
-    // Keyv 5 skips its hooks for a store with this method, and up to 5.5.0 also the namespace. Its single calls are paced just the same.
+    // Hide `setMany` from Keyv 5. If a store has that method, Keyv 5 skips its hooks, and up to 5.5.0 also the
+    // namespace. It makes single calls instead, which this store throttles in the same way.
     if (this.#version === 5) Object.assign(this, { setMany: undefined });
     return this.#opts;
   }
@@ -89,7 +99,7 @@ export class KeyvKvorum extends EventEmitter {
     try {
       return await this.#get(key);
     } catch (error) {
-      // Keyv 5 would take it for a miss, and tell no listener.
+      // Keyv 5 would treat the error as a cache miss, and would not report it to any listener.
       if (this.#version !== 6) this.emit("error", error);
       throw error;
     }
@@ -107,22 +117,25 @@ export class KeyvKvorum extends EventEmitter {
     return this.#store.each(keys, async (key) => (await this.#get(key)) !== undefined);
   }
 
-  /** `time`: the `ttl` of Keyv 5, or the `expires` of Keyv 6. */
+  /** Stores a value. `time` is a time to live for Keyv 5, and an expiration time for Keyv 6, both in milliseconds. */
   async set(key: string, value: unknown, time?: number): Promise<OfEither> {
     return this.#set(this.#version === 6 ? { key, value, expires: time } : { key, value, ttl: time });
   }
 
-  /** Rejects unless all are stored. */
+  /** Stores all entries. It rejects if any of them could not be stored. */
   async setMany(entries: readonly KeyvEntry[]): Promise<OfEither> {
     return this.#store.each(entries, this.#set);
   }
 
-  /** Whether the key had a value. */
+  /** Deletes a key, and returns whether it had a value. */
   async delete(key: string): Promise<boolean> {
     return this.#delete(key);
   }
 
-  /** For Keyv 5, whether all had a value; for Keyv 6, whether each had. */
+  /**
+   * Deletes the keys. For Keyv 5 it returns whether all of them had a value. For Keyv 6 it returns one boolean for each
+   * key.
+   */
   async deleteMany(keys: readonly string[]): Promise<OfEither> {
     const had = await this.#store.each(keys, this.#delete);
     return this.#version === 6 ? had : had.every(Boolean);
@@ -135,7 +148,8 @@ export class KeyvKvorum extends EventEmitter {
   }
 
   async *iterator(namespace = this.namespace): AsyncGenerator<OfEither[], void> {
-    // Keyv's own test suite lists a shared store through its newest Keyv, whose namespace this is.
+    // Only warn if the store is shared, instead of throwing as `clear` does. Keyv's own test suite iterates over a
+    // shared store through its newest Keyv instance, and the store has that instance's namespace.
     if (this.#shared.size > 1) this.#refusals.warn("KVORUM_KEYV_SHARED");
     const hidden = this.#version === 6 ? this.#prefixOf(namespace).length : 0;
     for await (const [key, stored] of this.#entries(namespace)) {
@@ -158,7 +172,8 @@ export class KeyvKvorum extends EventEmitter {
   readonly #set = async ({ key, value, ttl, expires }: KeyvEntry): Promise<true> => {
     const ttlMs = typeof expires === "number" ? expires - Date.now() : Number(ttl) || undefined;
     const { name, namespace, isBare } = this.#placeOf(key);
-    // The keys of the namespace `a:b` begin like those of `a`.
+    // The keys of the namespace `a:b` begin with the prefix of the namespace `a`. So the values of such a nested
+    // namespace are tagged with it in their content type, as are those whose key has no prefix.
     const isNested = namespace?.includes(this.#ownSeparator) === true;
     const draft = draftOf(value, ttlMs, isBare || isNested ? markOf(namespace) : "");
     const unlessTaken = (old: Stored | undefined): typeof draft => {
@@ -190,12 +205,18 @@ export class KeyvKvorum extends EventEmitter {
         yield [key, stored];
   }
 
-  /** A Keyv without a namespace covers the whole bucket. */
+  /**
+   * Whether a stored value belongs to a namespace other than `namespace`. This is never so for a Keyv without a
+   * namespace, which covers the whole bucket.
+   */
   #isForeign(name: string, stored: Stored | undefined, namespace: string | undefined): boolean {
     return stored !== undefined && !!namespace && isForeign(name, stored, namespace, this.#prefixOf(namespace));
   }
 
-  /** The stored key and its namespace. Keyv 5 adds the namespace itself, unless it has `useKeyPrefix: false`. */
+  /**
+   * Returns the key under which a Keyv key is stored (`name`), and its namespace. Keyv 5 adds the namespace prefix
+   * itself, unless it has `useKeyPrefix: false`. `isBare` means that the stored key lacks the prefix.
+   */
   #placeOf(key: string): { name: string; namespace: string | undefined; isBare: boolean } {
     if (this.#shared.size > 1) {
       const fitting = [...this.#shared].filter((each) => key.startsWith(this.#prefixOf(each)));

@@ -66,25 +66,38 @@ import { Deadline } from "./waits/deadline.js";
 import { keptAlive } from "./waits/keep-alive.js";
 
 export interface ConnectOptions extends ClientDefaults {
-  /** Names this program: 1-64 characters, stored with each version that it writes (`origin.writer`) and shown where versions are compared. With a grant, its user is stored instead. */
+  /**
+   * A name for this program, of 1-64 characters. It is stored with each version that the client writes
+   * (`origin.writer`), and shown where versions are compared. With a grant, the grant's user is stored instead.
+   */
   readonly name?: string | undefined;
   /**
-   * A token or a grant, if the cluster asks for one: `kvorum token create` gives it. A function is asked at the start, and again when its
-   * token has expired, or its grant lacks a right; calls and watches then go on with the new one. A grant of another user is refused.
+   * An access token (from `kvorum token create`) or a grant, if the cluster requires one.
+   *
+   * You can also pass a function that returns one. It is called at the start, and again when the token has expired or
+   * the grant lacks a permission. Calls and watches then continue with the new token. A grant for a different user than
+   * the first is rejected.
    */
   readonly token?: Token | undefined;
-  /** For a cluster that uses TLS. */
+  /** The certificates for a cluster that uses TLS. */
   readonly tls?: TlsOptions | undefined;
   /**
-   * Lets editors work without a network (docs/guide/browsers.md#work-offline). It is the name of a database in IndexedDB, or a store such as
-   * `fileStore(directory)`, and must be another one for each user. `connect` then does not wait for the cluster.
+   * Lets editors work without a network (docs/guide/browsers.md#work-offline). Pass the name of an IndexedDB database,
+   * or a store such as `fileStore(directory)`. Each user needs a separate one. With this option, `connect` does not
+   * wait for the cluster.
    */
   readonly offline?: string | OfflineStore | undefined;
-  /** Aborting ends `connect`, which rejects with the signal's reason. It does not concern the client that `connect` returned. */
+  /**
+   * Aborts `connect`, which then rejects with the signal's reason. It has no effect on the client once `connect` has
+   * returned it.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** `Resolving` is true if the client has a default resolver. */
+/**
+ * What a read returns if its bucket has no resolver of its own: one value if the client has a default resolver
+ * (`Resolving` is true), and otherwise the siblings.
+ */
 type Default<T, Resolving extends boolean> = Resolving extends true ? Resolved<T> : Siblings<T>;
 
 export class Kvorum<Resolving extends boolean = false> implements AsyncDisposable {
@@ -93,7 +106,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   readonly #transport: Transport;
-  /** For available buckets with the option `ordered`. */
+  /** Makes an eventually consistent bucket ordered at its first use, if it was opened with the option `ordered`. */
   readonly #orders: OrderedKinds;
   readonly #declarations: Declarations;
   readonly #defaults: ClientDefaults;
@@ -123,12 +136,15 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     this.#defaults = defaults;
   }
 
-  /** @internal Adds request tracing and retries to `transport`. */
+  /** @internal Creates a client on `transport`, wrapped in the layers of `stackOver`, such as tracing and retries. */
   static over(transport: Transport, defaults: ClientDefaults): Kvorum {
     return new Kvorum(stackOver(transport, msOf(defaults.timeout)), defaults, new LwwAdvice(transport));
   }
 
-  /** Returns the JSON documents of an available bucket, which any number of programs may change at once (docs/guide/documents.md). */
+  /**
+   * Opens an eventually consistent bucket of JSON documents, which any number of programs may change concurrently
+   * (docs/guide/documents.md).
+   */
   documents<T, In = unknown, Index extends string = string>(
     name: string,
     options: DocumentsOptions<T, In, Index> & {
@@ -136,12 +152,15 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
       readonly initial: NoInfer<T | InputOf<In, T>>;
     },
   ): Documents<T, never, InputOf<In, T>, Index>;
-  /** Without a schema, `initial` determines `T`. */
+  /** Opens a bucket of JSON documents without a schema. The option `initial` determines the type `T`. */
   documents<T, Index extends string = string>(
     name: string,
     options: DocumentsOptions<T, unknown, Index> & { readonly schema?: undefined; readonly initial: T },
   ): Documents<T, never, never, Index>;
-  /** Without `initial`, an update of a missing key gets undefined. */
+  /**
+   * Opens a bucket of JSON documents without the option `initial`. The function of an `update` gets undefined if the
+   * key has no value.
+   */
   documents<T, In = unknown, Index extends string = string>(
     name: string,
     options?: DocumentsOptions<T, In, Index>,
@@ -156,7 +175,7 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     return new Documents(bucket, steps, this.#lines);
   }
 
-  /** What the option `offline` keeps on this device. */
+  /** Gives access to the data that the option `offline` keeps on this device. */
   get offline(): Offline {
     return offlineOf(this.#transport);
   }
@@ -186,14 +205,16 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Returns a typed bucket in which only one of several writers can win (docs/guide/consistency.md). Its first call makes the bucket consistent, if
-   * it is empty and the token may configure it. The calls reject with `kind-fixed` if the bucket is available and has keys.
+   * Opens a strongly consistent bucket, in which only one of several concurrent conditional writes can succeed
+   * (docs/guide/consistency.md). The first call on it makes the bucket strongly consistent, if it is empty and the
+   * token has the `configure` permission. Calls reject with `kind-fixed` if the bucket is eventually consistent and
+   * already has keys.
    */
   consistentBucket<T, In = never, Index extends string = string>(
     name: string,
     options: ConsistentBucketOptions<T, In, Index>,
   ): ConsistentBucket<T, In, Index>;
-  /** The same with a schema in place of the codec. */
+  /** Opens a strongly consistent bucket of JSON values, with a schema in place of the codec. */
   consistentBucket<T, In = unknown, Index extends string = string>(
     name: string,
     options: ConsistentSchemaOptions<T, In, Index>,
@@ -215,7 +236,11 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     return new ConsistentBucket(registers, this.#lines);
   }
 
-  /** Its requests wait until the bucket has what the options declare. A consistent bucket's own calls see to its kind. */
+  /**
+   * Returns the transport for one bucket object. Its requests first make sure that the bucket has the merge rules and
+   * indexes that the options declare, and is ordered if they say so. A strongly consistent bucket is made consistent
+   * and ordered by its own calls instead (`ConsistentKinds`).
+   */
   #transportFor(
     name: string,
     { ordered, merge, indexes }: BucketDefaults & BucketModel,
@@ -249,9 +274,9 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Runs `work` as if no other client ran at the same time, and resolves with its result (docs/guide/consistency.md). All its writes take effect
-   * at one moment, or none does. If another client changes a key that it has read, `work` runs again, so it must have no other effects. If it throws,
-   * nothing is written.
+   * Runs `work` as a serializable transaction, and resolves with its result (docs/guide/consistency.md). All its writes
+   * take effect atomically, or none does. If another client changes a key that `work` has read, `work` runs again, so
+   * it must have no side effects. If it throws, nothing is written.
    */
   async transaction<R>(work: (tx: Transaction) => R | Promise<R>, options: TransactionOptions = {}): Promise<R> {
     checkOptions(taken("transaction", options));
@@ -259,20 +284,26 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Waits until the lock is free, and takes it. It is renewed until it is released: `await using lock = await kv.lock("report")`. A holder can lose it
-   * at any moment, so protect what matters with its `token`.
-   * @throws TimeoutError if another holder still has it after `timeout`, or the cluster has not answered by then.
+   * Waits until the lock is free, and acquires it. The client renews the lock until you release it, as in `await using
+   * lock = await kv.lock("report")`. A holder can lose the lock at any moment, so protect critical writes with its
+   * fencing `token`.
+   * @throws TimeoutError if another holder still has the lock after `timeout`, or the cluster has not responded by
+   * then.
    */
   async lock(name: string, options: LockWaitOptions = {}, ...more: []): Promise<Lock> {
     return at("lock", waitForLock(this.#locks(options, more), name, taken("lock", options)));
   }
 
-  /** Like {@link lock}, but resolves with undefined if another holder has it. */
+  /** Like {@link lock}, but does not wait: it resolves with undefined if another holder has the lock. */
   async tryLock(name: string, options: LockOptions = {}, ...more: []): Promise<Lock | undefined> {
     return at("tryLock", tryLock(this.#locks(options, more), name, taken("tryLock", options)));
   }
 
-  /** Other libraries take a function to run under the lock, or a time. Ignored, the function would never run, and the lock never be released. */
+  /**
+   * Returns the requests for locks in the bucket that `options` names. It first rejects the arguments that other lock
+   * libraries take: a function to run under the lock, or a number in place of the options. If such a function were
+   * ignored, it would never run, and the lock would never be released.
+   */
   #locks(options: LockOptions, more: readonly unknown[]): LockKeys {
     if (typeof options !== "object" || more.some((each) => typeof each === "function"))
       throw new ValidationError(
@@ -291,8 +322,8 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * A client of the same cluster that sees everything it has read or written before, even if other members answer (read your writes,
-   * monotonic reads; Terry et al. 1994). docs/guide/quorums.md tells what this costs.
+   * Returns a client of the same cluster whose reads include everything that it has read or written before, whichever
+   * nodes respond (read your writes and monotonic reads; Terry et al. 1994). docs/guide/quorums.md describes the cost.
    */
   session(): Kvorum<Resolving> {
     return new Kvorum(
@@ -319,10 +350,12 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
   }
 
   /**
-   * Changes a bucket's configuration for all programs: default quorums, whether the cluster keeps siblings or only the newest write
-   * (`lww`), the rules for merging, the indexes, and for an empty bucket whether it is consistent or ordered. Only the settings that `change` names are changed; `merge` replaces all rules, and `indexes` all indexes.
-   * Resolves when a majority of the members has the change on disk, and
-   * those that are up apply it.
+   * Changes a bucket's settings for all programs: the default quorums, whether the cluster keeps siblings or only the
+   * newest write (`lww`), the merge rules, the indexes, and for an empty bucket whether it is strongly consistent or
+   * ordered.
+   *
+   * Only the settings that `change` names are changed. `merge` replaces all rules, and `indexes` replaces all indexes.
+   * The call resolves when a majority of the nodes has the change on disk, and the nodes that are up apply it.
    */
   async configure(bucket: string, change: BucketChange, options: CallOptions = {}): Promise<BucketConfig> {
     checkOptions(taken("configure", options));
@@ -363,24 +396,32 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
     this.#declarations.forget(bucket, true);
   }
 
-  /** @internal Lets `close` end a Yjs provider as it ends an editor. An installed `kvorum/yjs` shares no module with its client. */
+  /**
+   * @internal Registers a Yjs provider, so that `close` saves and closes it like an editor. This is a method because
+   * the installed entry point `kvorum/yjs` shares no module with the client, and so cannot import the registry.
+   */
   noteOpen(editor: Omit<OpenEditor, "client">): () => void {
     return noteOpen({ ...editor, client: this.#transport.closed });
   }
 
-  /** @internal From now on, deleting a key of this bucket gives a warning that names `deleteDoc`. */
+  /**
+   * @internal Records that the bucket holds Yjs documents. From now on, deleting one of its keys gives a warning that
+   * points to `deleteDoc`.
+   */
   noteYjsBucket(bucket: string): void {
     noteYjsBucket(this.#transport.closed, bucket);
   }
 
   /**
-   * Closes the open editors and Yjs providers, which save their changes, and then all connections. Calls that still wait reject with a ClosedError, whose
-   * `effect` is "unknown" if their write was sent. If one of them cannot save in one more attempt, the client is closed and this rejects,
-   * unless its changes are kept on the device.
+   * Closes the open editors and Yjs providers, which first save their changes, and then closes all connections. Pending
+   * calls reject with a ClosedError, whose `effect` is "unknown" if their write was sent.
+   *
+   * If an editor or provider cannot save in one more attempt, the client is still closed, but this call rejects, unless
+   * the changes are kept on the device (option `offline`).
    */
   close(): Promise<void> {
     const transport = this.#transport;
-    // A session shares the connections and editors of its client.
+    // A session shares the connections and editors of its client, so closing the session leaves them open.
     if (transport instanceof SessionTransport) return transport.close();
     return closeWithEditors(transport.closed, async () => {
       await transport.close();
@@ -394,23 +435,29 @@ export class Kvorum<Resolving extends boolean = false> implements AsyncDisposabl
 }
 
 /**
- * Adds to a transport what all clients have: the tracking of live queries and tracing outside, then the memory of their own writes,
- * the check of merge rules, and retries inside.
+ * Wraps a transport in the layers that every client has. From the outside in, they track the reads of live queries,
+ * publish traces, remember the contexts of the client's own writes, warn of merge rules that do not apply, and retry.
  */
 export function stackOver(transport: Transport, timeoutMs?: number): Transport {
   const inner = new OwnWritesTransport(new RuleWarningsTransport(new RetryingTransport(transport, timeoutMs)));
   return new TrackingTransport(new TracedTransport(inner));
 }
 
-/** @internal For each error of `connect`, how to try again. An adapter may have nothing but the rejected promise. */
+/**
+ * @internal Maps each error of `connect` to a function that repeats that `connect`. An adapter may have been given only
+ * the promise, and uses this to connect again after it has rejected.
+ */
 export const reconnects = new WeakMap<object, () => Promise<Kvorum>>();
 
 /**
- * Connects to a cluster. `seeds` are peer addresses (`host:port`) of some members; the more, the better. Or they are URLs of HTTP ports or
- * of a proxy, as a page needs them: then all requests go over a WebSocket (docs/guide/browsers.md). Resolves when a member has answered,
- * and retries those that cannot be reached until `timeout` (default 5,000 ms, or 15,000 while a URL is opening) passes. A waiting call keeps the process alive, an idle
+ * Connects to a cluster. `seeds` are the peer addresses (`host:port`) of some nodes; the more, the better. In a
+ * browser, pass the URLs of HTTP ports or of a proxy instead. All requests then go over a WebSocket
+ * (docs/guide/browsers.md).
+ *
+ * The call resolves when a node has responded. It retries unreachable seeds until `timeout` has passed (default 5,000
+ * ms, or 15,000 while the connection to a URL is still opening). A pending call keeps the process alive, but an idle
  * client does not, so a program may end without calling `close`.
- * @throws UnreachableError if no member can be reached, TimeoutError if none answers in time.
+ * @throws UnreachableError if no node can be reached, TimeoutError if none responds in time.
  */
 export function connect(
   seeds: string | readonly string[],
@@ -437,7 +484,10 @@ export async function connect(
   }
 }
 
-/** @internal Applies the option `offline`, and binds the client to the user of that store. If that fails, the client is closed. */
+/**
+ * @internal Opens the local store that the option `offline` names. If that store belongs to a user, the client accepts
+ * only that user's grants from then on. If anything fails, the client is closed.
+ */
 export async function keepOnDevice(raw: RawClient, { offline, signal }: ConnectOptions): Promise<void> {
   if (offline === undefined) return;
   try {
@@ -460,7 +510,8 @@ export function clientOptionsOf(options: ConnectOptions): ClientOptions {
   return {
     ...(name !== undefined && { name }),
     ...(token !== undefined && { token: typeof token === "function" ? token : token.trim() }),
-    // A program for b8fd16d may pass its own `tls: false`.
+    // The first release (commit b8fd16d) had no option `tls`, so a program written for it may pass a `tls: false` of
+    // its own.
     ...(tls !== undefined && (tls as unknown) !== false && { tls }),
     ...(timeout !== undefined && { timeoutMs: msOf(timeout) }),
     ...(signal !== undefined && { signal }),

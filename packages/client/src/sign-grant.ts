@@ -18,24 +18,33 @@ import { ValidationError } from "./errors.js";
 
 /** What {@link signGrant} signs. */
 export interface GrantOptions {
-  /** The user's id. It is the writer of the user's writes, appears in the audit log, and keeps the idempotency keys of users apart. */
+  /**
+   * The user's ID. It is recorded as the writer of the user's writes, appears in the audit log, and keeps the
+   * idempotency keys of different users apart.
+   */
   readonly user: string;
   /** Seconds until the grant expires, or a duration such as `"15m"`; at most a day. */
   readonly ttl: Duration;
-  /** What the user may do. Each request also needs its right in the token that the grant key belongs to. */
+  /**
+   * What the user may do. A request is allowed only if the token that the grant key belongs to also has the permission.
+   */
   readonly allow: readonly GrantEntry[];
   /** How often and how much the user may write. */
   readonly limits?: GrantLimits | undefined;
 }
 
-/** {@link GrantOptions} whose entries may have lists. */
+/** Like {@link GrantOptions}, but each entry of `allow` may list several buckets, keys or prefixes. */
 export interface GrantListOptions extends Omit<GrantOptions, "allow"> {
   /** What the user may do. */
   readonly allow: readonly GrantListEntry[];
 }
 
 const OPTIONS: readonly string[] = ["user", "ttl", "allow", "limits"];
-/** With its signature, a grant of this length is the longest that release 0.4 accepts. Up to it, entries get no lists. */
+/**
+ * The longest grant that release 0.4 accepts (3,000 characters), less the signature. A grant up to this length keeps
+ * its entries as they were given. A longer one is shortened by combining entries into lists, which release 0.4 cannot
+ * read.
+ */
 const AS_GIVEN_CHARS_MAX = 3_000 - 44;
 
 /**
@@ -78,13 +87,19 @@ export async function signGrant(grantKey: string, options: GrantListOptions): Pr
   return grant;
 }
 
-/** Release 0.4 would ignore `limits`, but it refuses a list. So a grant with limits gets one (I1281). */
+/**
+ * Returns equivalent entries of which at least one has a list, such as `buckets: [name]`. It is used for grants with
+ * `limits`: a node of release 0.4 would silently ignore the limits, but it rejects a grant that has a list (I1281).
+ */
 function withList(allow: readonly GrantListEntry[]): readonly GrantListEntry[] {
   if (allow.some(hasList)) return allow;
   return allow.map(({ bucket, ...entry }) => ({ ...entry, buckets: [bucket] }) as GrantListEntry);
 }
 
-/** Entries that cover the same: one for all keys, and one for all prefixes, that have the same rights in the same buckets (I1282). */
+/**
+ * Returns fewer entries that allow the same requests, to make a grant shorter. All keys that have the same permissions
+ * in the same buckets are listed in one entry, and likewise all prefixes (I1282).
+ */
 function joinedEntries(allow: readonly GrantListEntry[]): readonly GrantListEntry[] {
   return (["keys", "prefixes"] as const).flatMap((field) => {
     const named = allow.map(coverageOf).flatMap(({ buckets, rights, [field]: names }) => {

@@ -20,11 +20,11 @@ interface Item {
 
 const contentType = "application/octet-stream";
 
-/** `createStorage({ driver: kvorumDriver({ client }) })`. */
+/** Creates a driver for unstorage. Use it as `createStorage({ driver: kvorumDriver({ client }) })`. */
 export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverOptions> {
   const store = new PlainStore(options, "unstorage");
   const prefix = options.base ? `${options.base.replace(/:$/, "")}:` : "";
-  // Against its types, unstorage passes no base for a whole mount.
+  // unstorage passes undefined as the base when it means a whole mount, although its types say that it passes a string.
   const under = (base: string | undefined): string => prefix + (base ?? "");
   const get = async (key: string): Promise<Buffer | null> => {
     const found = await store.get(prefix + key);
@@ -66,7 +66,10 @@ export function kvorumDriver(options: KvorumDriverOptions): Driver<KvorumDriverO
   };
 }
 
-/** A copy, because the program may use its memory again while the write waits. */
+/**
+ * Converts a value to bytes. They are always a copy, because the program may reuse its buffer while the write is still
+ * waiting.
+ */
 function bytesOf(value: unknown): Uint8Array {
   if (typeof value === "string") return utf8(value);
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();

@@ -8,7 +8,10 @@ export function isAddress(text: string): boolean {
   return port >= 1 && port <= 65_535;
 }
 
-/** The port must be from 1 to 65,535. @throws ValidationError if `address` is not `host:port`. */
+/**
+ * Splits `host:port` into its parts. The port must be from 1 to 65,535.
+ * @throws ValidationError if `address` has another form.
+ */
 export function parseAddress(address: string): { readonly host: string; readonly port: number } {
   const match = ADDRESS.exec(address);
   const port = Number(match?.[3]);

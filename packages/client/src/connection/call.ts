@@ -1,6 +1,6 @@
 /**
- * One call of a client. It asks one member after another until one answers, the deadline passes, or a repetition might apply a write
- * twice.
+ * One request of a client, across all its attempts. It is sent to one member after another, until one responds, the
+ * deadline passes, or sending it again might apply a write twice.
  */
 import {
   isGrant,
@@ -30,33 +30,45 @@ import { eitherOfTwo, type Settle } from "./settle.js";
 import type { Tokens } from "./tokens.js";
 import type { RequestTrace } from "../transports/trace.js";
 
-/** The request to send, and how to recognise its answer. */
+/** The message to send, where to route it, and how to recognize its response. */
 export interface CallRequest<T> {
   readonly message: Message;
   /** The owners of this partition are asked first. */
   readonly partition: number;
-  /** For a write, a hash of its key. */
+  /**
+   * For a put or delete of an eventually consistent key: a hash of the key. Overlapping writes with the same hash go to
+   * the same member (`OverlappingWrites`).
+   */
   readonly writtenKey?: number | undefined;
-  /** Whether it should go to the partition's proposer: a write of a register, or the read before one. */
+  /**
+   * Whether the request should go to the partition's first owner, which is usually its proposer, however busy that
+   * owner is. Writes of registers set this, and so do the reads that begin an update.
+   */
   readonly isForProposer?: boolean;
-  /** Whether it should go to the first owner that works. */
+  /** Whether the request reads or writes a document. It then goes to the first owner that is connected and not slow. */
   readonly isOfDocument?: boolean | undefined;
   /**
    * Whether the request may be sent again although an earlier attempt may have arrived: true for reads, and for writes with an
    * idempotency key (SPEC, I72).
    */
   readonly isRepeatable: boolean;
-  /** Returns undefined if `message` is not an answer to this question. */
+  /**
+   * Converts the response into the call's result. Returns undefined if `message` is not a valid response to this
+   * request.
+   */
   accept(message: Message): T | undefined;
 }
 
-/** A question with its timeout and the trace that records which members were asked. */
+/** A request (`question`) with its options, and the trace that records which members it was sent to. */
 export interface Asked<T> {
   readonly question: CallRequest<T>;
   readonly timeoutMs: number;
-  /** See the option of this name. */
+  /** The longest that the call may take, if a slow network makes `timeoutMs` grow. See `CallOptions.limitMs`. */
   readonly limitMs?: number | undefined;
-  /** After this time a read goes to a second member too. Without it, it does so when the first falls behind the others. */
+  /**
+   * If a read has had no response for this long, it is also sent to a second member (a hedged read). Without this
+   * option, a read is hedged when its member is found to be slower than the others.
+   */
   readonly hedgeMs?: number | undefined;
   readonly isImpatient?: boolean | undefined;
   readonly isUrgent?: boolean | undefined;
@@ -72,25 +84,34 @@ export interface Dispatcher {
   nowMs(): number;
   next(question: CallRequest<unknown>, tried: readonly Member[]): Member | undefined;
   after(delayMs: number, run: () => void): () => void;
-  /** Starts a call that asks none of `tried`. */
+  /** Starts a new call, which is not sent to any member in `tried`. */
   start<T>(asked: Asked<T>, settle: Settle<T>, tried: readonly Member[]): Call<T>;
-  /** The call begins. Returns false if it must wait until it is resumed. */
+  /**
+   * Reports that a call begins. Returns false if it must not be sent yet, because earlier writes of its key are pending
+   * at a slow member. The call's `resume` is called when they have ended.
+   */
   begun(call: Call<unknown>): boolean;
-  /** The member has taken its request. */
+  /** Reports that the request was handed to the connection to `member`. */
   taken(question: CallRequest<unknown>, member: Member): void;
   ended(call: Call<unknown>): void;
-  /** Reports that a member could not answer or does not own the partition any more. The client then requests a new ring. */
+  /**
+   * Reports that a member could not respond, or no longer owns the partition. The client's ring may be outdated, so it
+   * soon requests a new one.
+   */
   doubtRing(): void;
-  /** Gives up the token and the connections that have it. The next request connects with a new one. */
+  /**
+   * Discards the current token, and stops using the connections that were opened with it. The next request connects
+   * with a new token.
+   */
   renewToken(): void;
 }
 
 /**
- * A member reports a passed deadline with a reason, which is more useful than our own timeout. So the client waits this much longer for
- * it.
+ * How long the client waits for a response beyond the request's deadline. When the deadline passes, the member responds
+ * with an error that gives the cause, and that is more useful than the client's own timeout error.
  */
 const GRACE_MS = 100;
-/** A shorter wait says nothing against the member. */
+/** A timeout or a late response counts against a member only if the request has waited there for at least this long. */
 const FAIR_WAIT_MS = 500;
 const SIGNED_OUT =
   'the user is signed out: the token function returned "", and this cluster requires a token or a grant';
@@ -101,11 +122,18 @@ export class Call<T> implements Waiter {
   readonly latestMs: number;
   readonly #begunMs: number;
   #deadlineMs: number;
-  /** The generation of the token when the request was last sent, and whether this call has had it renewed. */
+  /**
+   * The value of `Tokens.generation` when the request was last sent. It shows whether the token has been replaced
+   * since.
+   */
   #generation = 0;
+  /** Whether this call has already been repeated with a new token. */
   #hasRenewed = false;
-  /** How often the token function had been asked when the call began, and whether the call has needed a grant with other rights. */
+  /**
+   * The value of `Tokens.asks` when the call began. It shows whether a grant was fetched before or after that moment.
+   */
   readonly #asks: number;
+  /** Whether the call has been repeated with a new grant after a `forbidden` error. */
   #isReviewed = false;
   #message: Message;
   #member: Member | undefined;
@@ -115,19 +143,27 @@ export class Call<T> implements Waiter {
   #reasons = "";
   /** Whether every member that was asked speaks another protocol. */
   #isForeign = true;
-  /** Why a member has refused this client's token, and its certificate. */
+  /** The reason that a member gave for rejecting this client's token. */
   #disbelief: string | undefined;
+  /** The reason that a member gave for rejecting this client's TLS certificate. */
   #distrust: string | undefined;
-  /** Set if a member was left out because its release does not know the request. */
+  /**
+   * Set if a member was skipped because its release does not support the request. This is the call's error if no other
+   * member serves it.
+   */
   #refusal: Pick<Failure, "code" | "detail"> | undefined;
-  /** Whether a member of another cluster has refused the request, and whether one of ours has answered. */
+  /** Whether a member of another cluster has rejected the connection. */
   #metOther = false;
+  /** Whether a member of the client's own cluster has responded with an error. */
   #metOwn = false;
   #settled = false;
   #settle: Settle<T>;
-  /** Whether it is a read that may go to a second member, and has not done so. */
+  /** Whether this is a read that may also be sent to a second member (hedged), and has not been so far. */
   isHedged: boolean;
-  /** Ends the timer of `hedgeMs`, or the second attempt. */
+  /**
+   * Cancels the timer for `hedgeMs`. Once the read has been sent to a second member, it ends that second attempt
+   * instead.
+   */
   #stopHedge: ((reason: unknown) => void) | undefined;
 
   /** Members in `tried` are not asked. */
@@ -165,7 +201,7 @@ export class Call<T> implements Waiter {
     if (isBetter && this.dispatcher.slowPeers.takeHedge()) this.#hedge();
   }
 
-  /** Sends the read to a second member too. The first answer counts (Dean and Barroso 2013). */
+  /** Sends the read to a second member too. The first response is used (a hedged request; Dean and Barroso 2013). */
   #hedge(): void {
     const { asked, dispatcher } = this;
     const spentMs = dispatcher.nowMs() - this.#begunMs;
@@ -174,7 +210,7 @@ export class Call<T> implements Waiter {
     if (this.#settled || timeoutMs < 1 || this.#member === undefined) return;
     if (asked.trace !== undefined) asked.trace.hedged = true;
     const limitMs = asked.limitMs && asked.limitMs - spentMs;
-    // The attempt that has lost must not be repeated at a third member.
+    // When either attempt succeeds, end the other, or it might be retried at a third member.
     this.#settle = eitherOfTwo(this.#settle, () => this.abort(undefined));
     const second = dispatcher.start({ ...asked, timeoutMs, limitMs }, this.#settle, [this.#member]);
     this.#stopHedge = (reason) => second.fail(reason);
@@ -196,12 +232,20 @@ export class Call<T> implements Waiter {
     return this.isHedged ? this.#takesTurn : !this.isWatch;
   }
 
-  /** The read of an update takes its turn at the owner that will write, so it is hedged only when that role moves. */
+  /**
+   * Whether this is the read that begins an update. Such a read queues behind other updates of the key, at the owner
+   * that will do the write. So it is not hedged for a short delay, but only once that owner counts as slow and the
+   * writes move to another owner too.
+   */
   get #takesTurn(): boolean {
     return this.#message.kind === "get" && this.#message.lostForMs !== undefined;
   }
 
-  /** Only once, so that a request which is slow at every member still ends. The puts of a batch are repeated one by one. */
+  /**
+   * Whether the request may be sent to another member if its current member stops responding. That is allowed only
+   * once, so that a request which is slow at every member still ends. A batch of puts is not repeatable, but counts
+   * too: it fails, and its puts are then retried one by one.
+   */
   get isMovable(): boolean {
     return !this.#mayHaveArrived && (this.asked.question.isRepeatable || this.#message.kind === "client-puts");
   }
@@ -209,7 +253,9 @@ export class Call<T> implements Waiter {
   answered(message: Message): void {
     if (message.kind === "failed") return this.#failed(message.failure);
     if (message.kind === "send-again") return this.#sendAgain();
-    // An owner that has just been cut off waits for the others at each step, before it asks a fallback.
+    // A slow response for a document that needed fallbacks suggests that this owner has just been cut off by a network
+    // partition. It would wait for the other owners at each step before it uses a fallback, so mark it as slow, and
+    // prefer another owner.
     const hasFallbacks = this.asked.question.isOfDocument === true && "fallbacks" in message && message.fallbacks !== 0;
     if (hasFallbacks && this.dispatcher.nowMs() - this.sentMs >= FAIR_WAIT_MS) this.#member?.blame();
     const value = this.asked.question.accept(message);
@@ -230,7 +276,10 @@ export class Call<T> implements Waiter {
     this.#askElsewhere(reason, sent, () => this.#unreachable());
   }
 
-  /** The wait for a connection is not the member's delay. So the member gets its whole time, as far as the limit allows. */
+  /**
+   * Sends the request after it has been held back in the client, for example while a connection was opening. That wait
+   * was not the member's fault, so the timeout starts anew, but it ends no later than `latestMs`.
+   */
   resume(): void {
     if (this.#settled) return;
     const nowMs = this.dispatcher.nowMs();
@@ -251,11 +300,15 @@ export class Call<T> implements Waiter {
     this.fail(new TimeoutError(wait, timeoutMs, { effect: this.#effect() }));
   }
 
-  /** The caller has aborted. A member drops a change of a bucket that it has not made yet when the connection closes (I1140). */
+  /**
+   * Ends the call because its caller has aborted it. If the call changes or deletes a bucket, this also closes the
+   * connection, which makes the member drop the change unless it has already made it (I1140).
+   */
   abort(reason: unknown): void {
     const { kind } = this.#message;
     const isChange = !this.#settled && (kind === "client-set-bucket" || kind === "client-delete-bucket");
-    // Otherwise the watch would count towards its user's share until its wait is over (I1268).
+    // Tell the member to end the watch now. Otherwise it would count towards the user's limit of watches until its long
+    // poll times out (I1268).
     if (!this.#settled && this.#message.kind === "client-watch" && isGrant(this.dispatcher.tokens.current ?? ""))
       this.#member?.tell({ ...this.#message, waitMs: 0 });
     this.fail(reason);
@@ -263,7 +316,7 @@ export class Call<T> implements Waiter {
     if (isChange) this.#member?.close("a change of a bucket was aborted");
   }
 
-  /** Ends the call with an error, or with the caller's abort reason. Later answers are ignored. */
+  /** Ends the call with an error, or with the caller's abort reason. Later responses are ignored. */
   fail(reason: unknown): void {
     if (this.#settled) return;
     this.#end();
@@ -294,7 +347,9 @@ export class Call<T> implements Waiter {
       }
       const result = this.#isTooEarly(member) ? "skipped" : member.request(this.#message, leftMs, this, isUrgent);
       if (result === "taken") {
-        // Only now, or each of the calls that one greeting has failed would give up the token that the one before asked for.
+        // Record the token's generation only once a connection has taken the request. If a rejected token fails many
+        // calls at once, the first of them discards it and asks for a new one. The others must still see that they used
+        // the old token, or each would discard the new one again.
         this.#generation = generation;
         this.dispatcher.taken(this.asked.question, member);
         if (trace !== undefined) trace.target = member.address;
@@ -310,7 +365,11 @@ export class Call<T> implements Waiter {
     }
   }
 
-  /** The member has done nothing, and wants proof that this call still waits. Only that member accepts it. */
+  /**
+   * Handles a `send-again` response. The member has not executed the request, because it was delayed for so long that
+   * the client might have given up on it. The connection has already confirmed to that member that the call is still
+   * waiting, and the confirmation is valid only there, so the request is repeated at the same member.
+   */
   #sendAgain(): void {
     if (this.#settled) return;
     this.sentMs = this.dispatcher.nowMs();
@@ -331,8 +390,9 @@ export class Call<T> implements Waiter {
   #failed(failure: Failure): void {
     this.#isForeign = false;
     this.#metOwn = true;
-    // A conflict says nothing against the member, and only there does the retry keep its place in line.
-    // A user who went from node to node would get the share of each (I1273).
+    // Prefer other members after a temporary error, with two exceptions. A transaction conflict is not the member's
+    // fault, and a retry keeps its place in the queue only at the same member. And a user who has exceeded a limit
+    // could multiply it by moving from node to node (I1273).
     if (isPassing(failure) && failure.code !== "transaction-conflict" && failure.reason !== "user-share") {
       this.#member?.refused();
       if (failure.code === "overloaded") this.#member?.leave(this.sentMs);
@@ -357,7 +417,12 @@ export class Call<T> implements Waiter {
     this.#askElsewhere(`${this.#member?.address}: ${failure.detail}`, sent, error);
   }
 
-  /** Release 0.2 takes every write of a document for one with a bad context. Only the program's own context can really be bad. */
+  /**
+   * Handles `bad-context` for a write of a document, by trying another member. A member of release 0.2 does not know
+   * documents, and responds to every such write with that error. If the context is empty or comes from an update's own
+   * read, it cannot be bad, so the old release must be the cause. If the program passed the context, the final error
+   * names both possible causes.
+   */
   #passEarlierRelease({ context, document }: PutCommand, failure: Failure): void {
     const need = "documents need every member to run a release later than 0.2";
     const isCertain = context.length === 0 || document?.action === "update";
@@ -369,8 +434,9 @@ export class Call<T> implements Waiter {
   }
 
   /**
-   * After the token was refused: repeats the request with a new one, if the program can give one. A call has the token renewed once.
-   * Only a watch waits long enough for a second token to expire.
+   * Handles a rejected token: repeats the request with a new token, if the program gave a token function. Returns
+   * whether it did so. A call asks for a new token only once, unless it is a watch, which can last long enough for the
+   * second token to expire too.
    */
   #renew(): boolean {
     const { dispatcher } = this;
@@ -387,7 +453,10 @@ export class Call<T> implements Waiter {
     return true;
   }
 
-  /** After `forbidden`: repeats the request if the program gives a grant with other rights. */
+  /**
+   * Handles a `forbidden` error: asks the token function for a new grant, and repeats the request if that grant has
+   * different permissions. Otherwise the call fails with `error`.
+   */
   #review(error: () => KvorumError): void {
     const { tokens, review } = this.dispatcher;
     const done = (): void => {
@@ -399,7 +468,8 @@ export class Call<T> implements Waiter {
       this.resume();
     };
     if (!tokens.isRenewable || this.#settled || tokens.generation !== this.#generation) return done();
-    // Some writes begin with a read that they can do without. If the function hangs, they still need time after that.
+    // Wait for at most three quarters of the remaining time. Some writes begin with a read that they can do without,
+    // and if the token function hangs during that read, they still need time for the write itself.
     const untilMs = this.latestMs - (this.latestMs - this.dispatcher.nowMs()) / 4;
     review.wait({ asks: this.#asks, isPatient: this.isWatch, untilMs, done });
   }
@@ -446,14 +516,15 @@ export class Call<T> implements Waiter {
         `no member was found at this address${reasons}. \`kvorum members\` shows the peer ports`,
       );
     }
-    // A client stays with its cluster: the contexts and values that the program holds mean nothing in another.
+    // A client never switches to another cluster, because the contexts and values that the program holds mean nothing
+    // there.
     if (this.#metOther && !this.#metOwn) {
       const message = `the cluster was restored or replaced: connect again, and read again${reasons}`;
       return new KvorumError("cluster-changed", message, { effect: this.#effect() });
     }
     if ((this.#distrust ?? this.#disbelief) !== undefined) {
       const { current = "", isRenewable, user, otherUser } = this.dispatcher.tokens;
-      // Only of a grant do members tell what is wrong with it.
+      // Members explain what is wrong with a grant, but not what is wrong with an ordinary token.
       const why = this.#distrust ?? (isGrant(current) ? this.#disbelief : undefined);
       const signedOut = otherUser === undefined ? SIGNED_OUT : otherUserText(user, otherUser);
       const usual = isRenewable && current === "" ? signedOut : refusalTexts.unauthorized;
@@ -482,7 +553,10 @@ function otherUserText(user: string | undefined, other: string): string {
   return `the token function returned a grant for another user: its sub is ${given}, and this client belongs to ${own}; sign in as ${own} again, or close the client and connect anew`;
 }
 
-/** Marks a write as a possible repetition, so that the coordinator looks for an earlier attempt of the same operation. */
+/**
+ * Marks a write as a possible retry, so that the coordinator checks whether an earlier attempt was applied. It also
+ * adds `afterMs` to the write's age, if that is known.
+ */
 function repeated(message: Message, afterMs: number): Message {
   if (message.kind !== "put" || message.operation === undefined) return message;
   const { maybeRetry, ageMs: before = maybeRetry ? undefined : 0 } = message.operation;

@@ -1,6 +1,7 @@
 /**
- * Connects calls with members: chooses the member, watches the deadlines, and keeps the ring up to date. One timer serves all deadlines;
- * it runs only while a call or connection waits.
+ * The connections of one client to its cluster. It chooses the member for each call, enforces the deadlines, and keeps
+ * the ring up to date. One timer, the *sweep*, checks all deadlines. It runs only while a call is pending or a
+ * connection is opening.
  */
 import {
   messagesOfClients,
@@ -36,11 +37,13 @@ import { KeepAlive } from "../waits/keep-alive.js";
 import { now, realNow } from "../waits/time.js";
 
 export interface ClientOptions {
-  /** Sent to the members in the greeting, and stored with each version that is written. */
+  /**
+   * The client's name. It is sent to the members in the handshake, and stored with each version that the client writes.
+   */
   readonly name?: string | undefined;
-  /** Proves who this client is, where the cluster asks for it. */
+  /** The client's access token or grant, if the cluster requires one. */
   readonly token?: Token | undefined;
-  /** Undefined for connections without TLS. */
+  /** The certificates for TLS. Without them, connections are not encrypted. */
   readonly tls?: TlsOptions | undefined;
   /** Timeout of calls that set none. */
   readonly timeoutMs?: number;
@@ -53,19 +56,31 @@ export interface ClientOptions {
 }
 
 const SWEEP_INTERVAL_MS = 50;
-/** While only watches wait, which a page may do all day. */
+/**
+ * The interval between checks of the deadlines while only watches are pending. It is longer, because a web page may
+ * watch all day.
+ */
 const WATCHING_SWEEP_INTERVAL_MS = 500;
 const RING_MAX_AGE_MS = 5_000;
 /** The client requests the ring at most this often, however many calls fail. */
 const RING_MIN_AGE_MS = 100;
-/** Short, so that one unresponsive member does not keep the client from asking another one for the ring. */
+/**
+ * The timeout of a request for the ring. It is short, so that one unresponsive member does not keep the client from
+ * asking another.
+ */
 const RING_TIMEOUT_MS = 1_000;
 
-/** Over a URL, the default timeout grows by this many round trips: enough to connect anew, and to read and write a large value. */
+/**
+ * Over a URL, the default timeout is extended by this many network round trips. That is enough to reconnect, and to
+ * read and write a large value.
+ */
 const TIMEOUT_ROUND_TRIPS = 40;
 const TIMEOUT_GROWN_MAX_MS = 60_000;
 
-/** A new client waits at most this long for greetings, checks at this interval, and connects to this many members. */
+/**
+ * A new client connects to up to `WARM_UP_MEMBERS` members in advance. It waits at most this long for their handshakes,
+ * and checks for them every `WARM_UP_LOOK_MS`.
+ */
 const WARM_UP_MS = 100;
 const WARM_UP_LOOK_MS = 2;
 const WARM_UP_MEMBERS = 16;
@@ -82,7 +97,9 @@ const askRing: CallRequest<RingCache> = {
 export class ClientSession implements Dispatcher {
   readonly #clock: Clock;
   readonly #router: Router;
-  /** Stored with each version that is written; undefined where the program gave no name. */
+  /**
+   * The client's name, which is stored with each version that it writes. It is undefined if the program gave no name.
+   */
   readonly writer: string | undefined;
   readonly tokens: Tokens;
   readonly review: GrantReview;
@@ -95,7 +112,7 @@ export class ClientSession implements Dispatcher {
   #ringAskedMs = 0;
   #askingRing = false;
   #ringDoubted = false;
-  /** The calls that wait, other than watches. */
+  /** The number of pending calls, not counting watches. */
   #calls = 0;
   #nextSweep: { readonly intervalMs: number; readonly cancel: () => void } | undefined;
   readonly #end = new AbortController();
@@ -112,7 +129,9 @@ export class ClientSession implements Dispatcher {
     this.tokens = new Tokens(options.token, this.#clock);
     this.review = new GrantReview(this.tokens, () => this.#retireAll());
     this.#ringMaxAgeMs = options.ringMaxAgeMs ?? RING_MAX_AGE_MS;
-    // By this number a node lets the client renew its grant although its user may open no further connection (I1267).
+    // A random ID by which a node recognizes a further connection of this same client. To renew its grant, the client
+    // must open a new connection, and the node allows that even if the user has reached the limit of connections
+    // (I1267).
     const instance = this.tokens.isRenewable ? 1 + Math.floor(Math.random() * 2 ** 47) : 0;
     this.slowPeers = new SlowPeers({
       clock: this.#clock,
@@ -140,7 +159,9 @@ export class ClientSession implements Dispatcher {
       : [];
   }
 
-  /** That of calls, if neither they nor the client have one. */
+  /**
+   * The timeout for calls if neither the call nor the client sets one. Over a URL, it grows with the round-trip time.
+   */
   get defaultTimeoutMs(): number {
     const grownMs = this.dialer.hasUrls ? Math.round(TIMEOUT_ROUND_TRIPS * this.#router.peer.roundTripMs) : 0;
     return Math.min(TIMEOUT_GROWN_MAX_MS, sharedLimits.requestTimeoutMs + grownMs);
@@ -156,7 +177,10 @@ export class ClientSession implements Dispatcher {
     await new Promise<void>((resolve, reject) => this.#askRing(resolve, reject));
   }
 
-  /** Connects to members and waits briefly for their greetings. A member that has not greeted by then gets no request until it does. */
+  /**
+   * Connects to the members in advance, and waits briefly for their handshakes. The router avoids a member whose
+   * handshake is still missing after that.
+   */
   async warmUp(): Promise<void> {
     if (this.dialer.hasUrls) return;
     const members = this.#router.members.slice(0, WARM_UP_MEMBERS);
@@ -168,7 +192,10 @@ export class ClientSession implements Dispatcher {
     }
   }
 
-  /** Rejects if the call fails. @throws ValidationError for an invalid timeout. */
+  /**
+   * Sends a request, and resolves with its result. Rejects if the call fails.
+   * @throws ValidationError for an invalid timeout.
+   */
   ask<T>(question: CallRequest<T>, options: HedgeOptions): Promise<T> {
     const timeoutMs =
       options.timeoutMs === undefined ? (this.#timeoutMs ?? this.defaultTimeoutMs) : checkTimeout(options.timeoutMs);
@@ -180,8 +207,8 @@ export class ClientSession implements Dispatcher {
       const nowMs = this.nowMs();
       if (signal === undefined) this.start(asked, { resolve, reject }, NOBODY, nowMs);
       else this.#startAbortable(signal, asked, { resolve, reject });
-      // A page that only watches needs no ring. Asking for it would double the requests, and its short timeout would make
-      // all pages of a busy member connect anew.
+      // A web page that only watches needs no ring. Refreshing the ring would double its requests. Also, that request
+      // has a short timeout, so all pages that are connected to a busy member would time out and reconnect.
       if (!this.dialer.hasUrls || question.message.kind !== "client-watch") this.#keepRingFresh(nowMs);
     });
   }
@@ -204,12 +231,12 @@ export class ClientSession implements Dispatcher {
     return this.#end.signal;
   }
 
-  /** {@link NO_CLUSTER} until the first member has greeted. */
+  /** The ID of the client's cluster. It is {@link NO_CLUSTER} until the first handshake has completed. */
   get clusterId(): bigint {
     return this.#router.peer.clusterId;
   }
 
-  /** Replaces the listener for connections that end before a greeting. */
+  /** Sets the function that is told of each connection that ends before its handshake has completed. */
   watchUnmet(listener: ClientPeer["onUnmet"]): void {
     this.#router.peer.onUnmet = listener;
   }
@@ -227,7 +254,8 @@ export class ClientSession implements Dispatcher {
     const favourite = writtenKey === undefined ? undefined : this.#writes.memberOf(writtenKey);
     if (hasUrls) return router.chooseUrl(tried, favourite);
     if (isOfDocument === true || isForProposer === true) return router.chooseFirst(partition, tried);
-    // Beside writes, a key is best read where it is written: the other owners are often a moment behind.
+    // While this client has writes pending, reads choose their owner in the same way as writes. The owner that
+    // coordinates a key's writes is the best to read from, because the others are often a moment behind.
     return this.#writes.isEmpty ? router.chooseReader(partition, tried) : router.choose(partition, tried, favourite);
   }
 
@@ -262,11 +290,14 @@ export class ClientSession implements Dispatcher {
 
   #retireAll(): void {
     for (const member of this.#router.members) member.retire();
-    // A sweep closes them, also if no call waits any more.
+    // The sweep closes the retired connections, so schedule one even if no call is pending.
     this.#sweepIn(SWEEP_INTERVAL_MS);
   }
 
-  /** The network has returned, or the tab is shown: a client without a connection dials at once (I1288). */
+  /**
+   * Called when the browser is online again, or its tab is shown. A client without a connection then reconnects at
+   * once, instead of waiting for its backoff (I1288).
+   */
   #wake(isNewNetwork: boolean): void {
     const { members } = this.#router;
     if (members.some(({ ready }) => ready)) return;
@@ -275,7 +306,10 @@ export class ClientSession implements Dispatcher {
     this.#sweepIn(SWEEP_INTERVAL_MS);
   }
 
-  /** The page may end, so requests wait neither for a ping nor for the next task (I1490). */
+  /**
+   * Sends all queued requests now, because the web page is being hidden or unloaded and may run no further task.
+   * Requests no longer wait for the response to a ping, or for the end of the event loop's turn (I1490).
+   */
   #sendAll(): void {
     const { members, peer } = this.#router;
     for (const member of members) member.releaseUnchecked();
@@ -340,7 +374,7 @@ export class ClientSession implements Dispatcher {
     const now = this.nowMs();
     const { members } = this.#router;
     for (const member of members) member.check(now);
-    // The URL that has opened first serves all requests.
+    // Once any URL is connected, move the requests that are still waiting for another URL to open over to it.
     if (this.dialer.hasUrls && members.some(({ ready }) => ready)) for (const member of members) member.resumeHeld();
     this.#nextSweep = undefined;
     if (this.#calls > 0 || members.some(({ dialling }) => dialling)) this.#sweepIn(SWEEP_INTERVAL_MS);

@@ -1,4 +1,7 @@
-/** Turns calls into commands, and answers into results. The same for a member over TCP and a node in this process. */
+/**
+ * Converts calls into commands, and responses into results. Both the transport to remote members and the one to a node
+ * in this process use these functions.
+ */
 import {
   expiresProblem,
   operationTag,
@@ -60,7 +63,10 @@ export function kindOf(options: KindOptions | undefined): KeyKind {
 
 const NO_RECORD = new Uint8Array();
 
-/** `writer`: the client's name. @throws ValidationError for an invalid idempotency key. */
+/**
+ * Builds the command for a put, a patch or a delete. `writer` is the client's name.
+ * @throws ValidationError for an invalid idempotency key.
+ */
 export function putCommandOf(
   primitives: Primitives,
   id: Uint8Array,
@@ -72,7 +78,8 @@ export function putCommandOf(
   const { value, contentType, ttlSeconds, expiresAtMs, context } = write;
   const { document } = options;
   const ifMatch = ifVersion === undefined ? undefined : ifMatchOf(ifVersion);
-  // Without any record, the member would take this for the first update of a client of 0.2.
+  // A blind write is a plain put with an empty context. It is sent with an empty change record, because the member
+  // would take one that has no record at all for the first update of a key by a client of release 0.2.
   const isBlind = value !== undefined && context.length === 0 && !(own ?? patch ?? document ?? options.consistent);
   const named = { id, value, contentType, ttlSeconds, expiresAtMs, context, ifMatch, keepsValue, document };
   return {
@@ -100,7 +107,10 @@ export function putCommandOf(
   };
 }
 
-/** A program may have its version from an `ETag`, in quotes. */
+/**
+ * Converts the option `ifVersion` into the command's condition. The version may be in quotes, if the program took it
+ * from an `ETag` header.
+ */
 function ifMatchOf(version: string): PutCommand["ifMatch"] {
   return version === "*" ? "any" : [versionOfTag(version)];
 }
@@ -124,7 +134,10 @@ export function writeResult(done: PutDone): WriteResult {
   return trace === undefined ? result : { ...result, trace };
 }
 
-/** @throws ValidationError for an invalid `ttl` or `expires`, and for both together. */
+/**
+ * Converts the options `ttl` and `expires` into the command's fields.
+ * @throws ValidationError if one of them is invalid, or both are given.
+ */
 export function expiryOf({ ttl, expires }: PutOptions): Pick<PutCommand, "ttlSeconds" | "expiresAtMs"> {
   const problem =
     ttl !== undefined && expires !== undefined
@@ -138,7 +151,11 @@ export function expiryOf({ ttl, expires }: PutOptions): Pick<PutCommand, "ttlSec
   return { ttlSeconds: ttl, expiresAtMs: expires };
 }
 
-/** Identifies a write by its idempotency key or operation id. Undefined if it has neither; then it must not be repeated. */
+/**
+ * Returns the tag by which members recognize a retry of this write. It is derived from the program's idempotency key,
+ * or from the ID that the client has generated. If the write has neither, this returns undefined, and the write must
+ * not be retried.
+ */
 function operationOf(
   primitives: Primitives,
   write: Parameters<typeof operationTag>[2],
@@ -149,7 +166,7 @@ function operationOf(
   return operationTag(primitives, idempotencyKey, write, attempt);
 }
 
-/** @throws ValidationError for a key that nodes would refuse. */
+/** @throws ValidationError for an idempotency key that nodes would reject. */
 export function checkIdempotencyKey(idempotencyKey: string): void {
   const bytes = utf8Length(idempotencyKey);
   if (bytes > 0 && bytes <= sharedLimits.idempotencyKeyBytesMax) return;

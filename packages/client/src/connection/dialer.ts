@@ -13,12 +13,19 @@ const LOOPBACK = /^(127(\.\d+){3}|\[::1\]|(.+\.)?localhost)$/;
 
 export interface Dialer {
   readonly seeds: readonly Address[];
-  /** Whether the seeds are URLs. Any member may then be behind each, and another one at the next connection. */
+  /**
+   * Whether the seeds are URLs. A URL may belong to a load balancer, so each connection to it may reach a different
+   * member.
+   */
   readonly hasUrls: boolean;
   dial(address: Address): FrameSocket;
 }
 
-/** @throws ValidationError if a seed is invalid, or if this runtime or `tls` does not fit the seeds. */
+/**
+ * Returns the dialer for the `given` seeds.
+ * @throws ValidationError if a seed is invalid, or if the seeds cannot be used in this runtime or with the option
+ * `tls`.
+ */
 export async function dialerFor(
   given: readonly string[],
   tls: TlsOptions | undefined,
@@ -34,20 +41,24 @@ export async function dialerFor(
   if (!seeds.every(isUrl)) refuse("the seeds are either all URLs or all HOST:PORT, not some of each");
   const plain = seeds.map(socketUrlOf).filter(({ protocol }) => protocol === "ws:");
   if (tls !== undefined && plain.length > 0) refuse("with the tls option, the URL must begin with https://");
-  // As over TCP, it is the node that decides whether it can be used without TLS. But it cannot see what lies before a proxy.
+  // Only warn of an unencrypted token. As over TCP, the node decides whether it accepts connections without TLS. But a
+  // node behind a proxy cannot see whether the connection from the client to the proxy is encrypted.
   const exposed = hasToken && plain.find(({ hostname }) => !LOOPBACK.test(hostname));
   if (exposed) warn("KVORUM_PLAIN_TOKEN", `the token travels unencrypted to ${exposed.host}; use a URL with https://`);
   const open = await webSockets(tls, hasToken).catch(refuse);
   return { seeds, hasUrls: true, dial: (seed) => new UrlSocket(() => open(socketUrlOf(seed).href, CLIENT_PROTOCOL)) };
 }
 
-/** Earlier releases refused all such seeds. */
+/**
+ * Whether a seed has the form `scheme://…`. Releases without URL support rejected all such seeds, so no valid
+ * `HOST:PORT` is mistaken for a URL.
+ */
 function isUrl(seed: string): boolean {
   return /^[a-z]+:\/\//i.test(seed);
 }
 
 function socketUrlOf(seed: string): URL {
-  // Before the seed is quoted, since these parts may be secret.
+  // Check this first, because the other error quotes the seed, and these parts of a URL may contain secrets.
   if (/[@?#]/.test(seed))
     refuse("a seed URL cannot have a user, password, query or fragment; pass a token with the token option");
   try {

@@ -1,4 +1,4 @@
-/** The requests that members of earlier releases do not know. */
+/** Helps the client with requests that members of earlier releases do not support. */
 import {
   isItem,
   isRegister,
@@ -10,7 +10,10 @@ import {
 import type { Transport } from "../transports/transport.js";
 import type { CallOptions } from "./request-options.js";
 
-/** A member of release 0.1 would close the connection, and with it end the client's other calls. */
+/**
+ * The requests that release 0.1 does not support, each with its description for error messages. They must not be sent
+ * to such a member: it would close the connection, and so fail the client's other calls too.
+ */
 const features: Partial<Record<Message["kind"], string>> = {
   "client-delete-bucket": "deleting a bucket",
   "client-entries": "a list of entries",
@@ -19,24 +22,34 @@ const features: Partial<Record<Message["kind"], string>> = {
   transact: "a transaction",
 };
 
-/** Of several concurrent additions, one succeeds in each round. */
+/**
+ * The maximum number of attempts in `addAtEarlierRelease`. When several clients add rules or indexes concurrently, they
+ * overwrite each other's settings, and only one is sure to succeed in each attempt.
+ */
 const ADDITIONS_MAX = 16;
 
-/** What the request needs a later release for, if it does. */
+/** Describes the feature in `message` that release 0.1 does not support. Returns undefined if there is none. */
 export function laterFeatureOf(message: Message): string | undefined {
   if (message.kind !== "get" && message.kind !== "put") return features[message.kind];
   if (isItem(message.id)) return "a sort key";
   return isRegister(message.id) ? "a consistent bucket" : undefined;
 }
 
-/** Whether this is how releases up to 0.4 refuse a change of single rules and indexes. They send only a text. */
+/**
+ * Whether `detail` is the error text with which releases up to 0.4 reject `parts`, the field that adds single merge
+ * rules or indexes to a bucket. That error has no code of its own, so the text must be matched.
+ */
 export function knowsNoParts(detail: string): boolean {
   return detail.startsWith('a bucket has no "parts"');
 }
 
 /**
- * If no member in reach knows parts: sends the whole settings with the additions. A concurrent change may replace them, so
- * it looks again. Those members cannot tell a removal from a deletion of the bucket, so nothing is restored.
+ * Adds merge rules and indexes to a bucket when no reachable member supports the field `parts`, which adds them one by
+ * one. It reads the bucket's settings, and writes them back whole with the additions. A concurrent change may overwrite
+ * those, so it checks the result and repeats.
+ *
+ * Only the mode `add` is emulated. The mode `restore` does nothing, because these members cannot tell whether a rule is
+ * missing because an operator removed it, or because the bucket was deleted.
  */
 export async function addAtEarlierRelease(
   transport: Transport,

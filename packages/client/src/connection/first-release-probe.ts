@@ -1,12 +1,16 @@
-/** Asks a peer port whether it is one of the first release. Apart from first-release.ts, because pages have no TCP. */
+/**
+ * Tests whether the node at a peer port runs Kvorum's first release. This is separate from first-release.ts, because it
+ * needs TCP, which browsers lack.
+ */
 import { firstReleaseHello, firstReleaseIn } from "./first-release.js";
 import { dial } from "../tls/dial.js";
 
 const PROBE_MS = 2_000;
 
 /**
- * A member of the first release closes the connection without a word when it gets today's greeting. So this greets it as its own clients did,
- * and looks at the answer. It sends no token and no request. Never rejects, and does not keep the process alive.
+ * Resolves with whether the node at `target` runs the first release. Such a node closes the connection without an error
+ * message when it gets the current handshake. So this function sends the handshake of the first release's clients, and
+ * inspects the response. It sends no token and no request, never rejects, and does not keep the process alive.
  */
 export function runsFirstRelease(target: { readonly host: string; readonly port: number }): Promise<boolean> {
   return new Promise((resolve) => {

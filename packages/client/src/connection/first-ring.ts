@@ -1,4 +1,4 @@
-/** Gets the first ring of a new client from the seed that answers first. */
+/** Gets the first ring of a new client, from whichever seed responds first. */
 import { sharedLimits } from "@kvorum/core/client";
 import { runsFirstRelease } from "#platform";
 import { parseAddress } from "./address.js";
@@ -11,19 +11,25 @@ import { UnopenedError } from "./url-socket.js";
 import { onAbort } from "../waits/aborts.js";
 import { now, timeOutAfter } from "../waits/time.js";
 
-/** Time between two attempts. The next one begins although the last may still be waiting. */
+/** The time between two requests for the ring. The next request is sent even if the previous one is still pending. */
 const ASK_AGAIN_MS = 250;
 const LOOPBACK = /^(127\.|::1$)/;
-/** Only `connect` gives advice. If a client that has worked loses its members, its setup is not the cause. */
+/**
+ * Advice that is appended to the error of `connect`. Later errors have no such advice: if a client that has worked
+ * loses its connections, its setup is not the cause.
+ */
 const NO_PROCESS = ". Is a cluster running? `npx kvorum dev` starts one here";
 const NO_WEB_SOCKET =
   ". Check that the URL leads to the HTTP port of a node of release 0.4 or later, that its --cors-origin " +
   "allows this page's origin, and that each proxy forwards WebSocket upgrades of /v1/client";
 
 /**
- * Asks the seeds for the ring until one answers or the timeout passes. Seeds may still be starting, and their names may not resolve yet.
- * A seed that does not answer does not delay the next one. `plainSeeds`: those without TLS, which may be members of the first release.
- * Without `givenMs`, a URL that has not failed yet gets the time that a slow line needs to open it.
+ * Asks the seeds for the ring, until one responds or the timeout passes. It retries, because seeds may still be
+ * starting, and their names may not resolve yet. A seed that does not respond does not delay the next one.
+ *
+ * `givenMs` is the program's timeout. Without it, the wait is longer for as long as some URL has not failed yet,
+ * because a WebSocket can take long to open on a slow network. `plainSeeds` are the seeds that are reached over TCP
+ * without TLS. If one of them closes the connection, it is tested for running the incompatible first release.
  */
 export function firstRing(
   session: ClientSession,
@@ -50,7 +56,7 @@ export function firstRing(
       probed.add(seed);
       if (!(await runsFirstRelease(parseAddress(seed)))) return;
       old.add(seed);
-      // Another seed may still answer.
+      // Give up only if all seeds run the first release. Until then, another seed may still respond.
       if (plainSeeds.every((each) => old.has(each))) end(() => reject(tooOld(old)));
     };
     let hint = "";
@@ -69,7 +75,8 @@ export function firstRing(
         () => end(resolve),
         (error: unknown) => {
           failure = error;
-          // A token function that fails at the start is likely to be wrong.
+          // Stop at a permanent error, and also if the token function has failed: a failure at the very start is
+          // probably a bug in it.
           if (!(error instanceof KvorumError && isPassing(error)) || session.tokens.failure) end(() => reject(error));
         },
       );
@@ -83,7 +90,9 @@ function tooOld(seeds: ReadonlySet<string>): KvorumError {
   return new KvorumError("protocol", `${met}: ${FULL_STOP}`);
 }
 
-/** The error of the whole wait, made from that of the last attempt. */
+/**
+ * Builds the error that `connect` reports when its whole timeout has passed, from the `failure` of the last attempt.
+ */
 function afterAll(failure: unknown, timeoutMs: number, hint: string): unknown {
   if (failure instanceof TimeoutError) return new TimeoutError("read", timeoutMs);
   if (!(failure instanceof UnreachableError)) return failure;

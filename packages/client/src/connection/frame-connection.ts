@@ -1,9 +1,10 @@
 /**
- * One connection that carries frames; all sides of the peer protocol use it. Both directions have size limits. Frames that are sent
- * in the same turn of the event loop leave in one system call, which decides the speed of a node. They are encoded directly into a send
- * buffer (slab).
+ * One connection that carries frames. Both clients and members use it for the peer protocol. Both directions have size
+ * limits. Frames are encoded directly into a send buffer (a *slab*), and those from one turn of the event loop are sent
+ * in one system call, because the number of system calls decides a node's throughput.
  *
- * Delivery is at most once: frames that the kernel has not accepted when the connection ends are lost, and the sender is not informed.
+ * Delivery is at most once: frames that the kernel has not accepted when the connection ends are lost, and the sender
+ * is not informed.
  */
 import {
   encodeFrame,
@@ -32,17 +33,18 @@ export interface FrameConnectionOptions extends ProgressLimits {
   readonly messages: MessageSet<Message>;
   readonly slabs: SlabPool;
   readonly turn: SendTurn;
-  /** Maximum size of a frame in either direction, and of the queue: bytes that are encoded but not yet accepted by the kernel. */
+  /** The maximum size of a frame, in either direction. */
   readonly frameBytesMax: number;
+  /** The maximum size of the send queue: the bytes that are encoded, but not yet accepted by the kernel. */
   readonly queueBytesMax: number;
   /**
-   * Called when the handler of a frame throws anything but a MalformedError: a mistake in this program. That connection ends, and
-   * nothing else. Without this function the error is thrown again.
+   * Called when the handler of a frame throws anything but a MalformedError, which means a bug in this program. Only
+   * that connection is then closed. Without this function, the error is rethrown.
    */
   readonly onMistake?: (error: unknown) => void;
   /**
-   * Stop reading while more than this is queued. Set on the side that answers, so that a client that does not read replies cannot fill
-   * our memory.
+   * The connection stops reading while more than this many bytes wait to be sent. The serving side sets this, so that a
+   * client that does not read its responses cannot fill the server's memory.
    */
   readonly queueBytesPause?: number;
 }
@@ -50,17 +52,24 @@ export interface FrameConnectionOptions extends ProgressLimits {
 /** Counts the memory of a connection towards a limit that all connections share. */
 export interface HeldMemory {
   /**
-   * The memory has grown by `bytes`, or shrunk if negative. `movedBytes`: what the other side has sent and read since the last call.
-   * `isWaiting`: it must send or read more. Returns false if there is no memory left: then the connection must close.
+   * Reports that the connection's memory has grown by `bytes`, or shrunk if that is negative. `movedBytes` is how much
+   * was sent and received since the last report. `isWaiting` means that the memory can only be freed if the other side
+   * sends or reads more. Returns false if the shared limit is exhausted, and the connection must then close.
    */
   change(bytes: number, movedBytes: number, isWaiting: boolean): boolean;
   close(): void;
 }
 
-/** Smaller changes are not reported, so that ordinary requests cost nothing. */
+/**
+ * A connection reports its memory use to `HeldMemory` only when that has changed by this much, so that ordinary
+ * requests have no overhead.
+ */
 const REPORTED_BYTES = 32 * 1024;
 
-/** This many frames are worth a system call. They leave without waiting for the end of the turn, so that the other side can begin. */
+/**
+ * When this many frames are queued, they are worth a system call. They are sent without waiting for the end of the
+ * event loop's turn, so that the other side can start on them.
+ */
 const FRAMES_ENOUGH = 12;
 
 /** Counters that several connections may share. Bytes count when the kernel has accepted them. */
@@ -77,9 +86,11 @@ export function frameStats(): FrameStats {
 
 export class FrameConnection implements Omit<Pipe, "hold"> {
   readonly #parser: FrameParser;
-  /** The slab that frames are written into, the full ones in order, and the one that the socket is sending. */
+  /** The send buffer (slab) into which new frames are encoded. */
   #filling: Writer | undefined;
+  /** The full send buffers that wait to be sent, oldest first. */
   readonly #full: Writer[] = [];
+  /** The send buffer that the socket is writing. */
   #flying: Writer | undefined;
   #queuedBytes = 0;
   #takenBytes = 0;
@@ -93,10 +104,16 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   #error: SocketError | undefined;
   #reached = false;
   #certified: Certified | "nobody" | undefined;
-  /** Deadline of the first request sent since the last byte arrived; 0 if no reply is expected. */
+  /**
+   * The timeout, in milliseconds, of the first request that was sent since the last byte arrived. It is 0 if no
+   * response is expected.
+   */
   #awaitedMs = 0;
   readonly #watch: ProgressWatch;
-  /** Undefined if the memory of this connection has no limit that others share. */
+  /**
+   * Counts this connection's buffers towards a memory limit that all connections share. It is undefined if there is no
+   * such limit.
+   */
   memory: HeldMemory | undefined;
   #reportedBytes = 0;
   #reportedMoves = 0;
@@ -133,7 +150,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#reached;
   }
 
-  /** Known once the other side has greeted. */
+  /**
+   * Whom the other side's TLS certificate names, or undefined if it has no trusted one. Read this only after the other
+   * side's handshake message has arrived, because the first result is cached.
+   */
   get certified(): Certified | undefined {
     this.#certified ??= certifiedBy(this.socket) ?? "nobody";
     return this.#certified === "nobody" ? undefined : this.#certified;
@@ -143,22 +163,24 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#queuedBytes;
   }
 
-  /** The bytes of all frames that were given to it. */
+  /** The total size of all frames that were given to this connection, whether they are sent or still queued. */
   get streamBytes(): number {
     return this.#takenBytes + this.#queuedBytes;
   }
 
-  /** Whether it has stopped reading, because too much waits to be sent. */
+  /** Whether the connection has stopped reading, because too much is waiting to be sent. */
   protected get isPaused(): boolean {
     return this.#paused;
   }
 
-  /** Whether a part of a frame has arrived. */
+  /** Whether a frame has arrived only in part so far. */
   get isInFrame(): boolean {
     return this.#parser.heldBytes > 0;
   }
 
-  /** Changes the limit for received frames, once the greeting has told who sends them. */
+  /**
+   * Changes the size limit for received frames. The limit depends on who the other side is, which the handshake tells.
+   */
   set receivedFrameBytesMax(bytes: number) {
     this.#parser.frameBytesMax = bytes;
   }
@@ -191,7 +213,9 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     return this.#state === "open" ? "taken" : "closed";
   }
 
-  /** Whether the other side has closed or reset the connection, as it does when it cannot read the greeting. */
+  /**
+   * Whether the other side has closed or reset the connection, as it does when it cannot read the handshake message.
+   */
   get isCutOff(): boolean {
     return this.#isCutOff;
   }
@@ -217,7 +241,7 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.#close(reason);
   }
 
-  /** Closes because a frame could not be read or handled. */
+  /** Closes the connection, because reading or handling a frame has thrown `error`. */
   failed(error: unknown): void {
     if (error instanceof MalformedError) return this.#close(error.message, true);
     const { onMistake } = this.options;
@@ -227,8 +251,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
   }
 
   /**
-   * Closes the connection if it has made no progress for too long. Call it a few times a second with the monotonic clock. `lineMs`: how
-   * long after its deadline a reply may arrive.
+   * Closes the connection if it has made no progress for too long. Call this a few times a second, with the monotonic
+   * clock. `lineMs` is the allowance for network latency: how long after its deadline a response may still arrive.
    */
   check(nowMs: number, lineMs = 0): void {
     if (this.#state === "closed") return;
@@ -268,7 +292,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
       this.#close("all connections together use too much memory");
   }
 
-  /** Releases the memory that an oversized frame has allocated. */
+  /**
+   * Gives up the current send buffer, which is empty. A rejected oversized frame may have enlarged it, and that memory
+   * should be freed.
+   */
   #dropFilling(slab: Writer): void {
     this.#filling = undefined;
     this.options.slabs.giveBack(slab);
@@ -279,7 +306,10 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     this.options.turn.flush(this.#flush);
   }
 
-  /** Gives one slab to the socket. New frames collect in the next slab until the socket has sent this one. */
+  /**
+   * Passes one send buffer (slab) to the socket. New frames collect in the next buffer until the socket has sent this
+   * one.
+   */
   readonly #flush = (): void => {
     this.#flushComes = false;
     if (this.#state === "closed" || this.#flying !== undefined) return;
@@ -306,7 +336,8 @@ export class FrameConnection implements Omit<Pipe, "hold"> {
     if (this.memory !== undefined) this.#report(this.memory);
     if (this.#paused && this.#queuedBytes <= (this.options.queueBytesPause ?? Infinity) / 2) this.#resume();
     if (this.#flushComes) return;
-    // With TLS, a write ends shortly before this turn does. What is written until then leaves together.
+    // If only a partly filled buffer is waiting, send it at the end of this turn of the event loop. With TLS, a write
+    // completes shortly before the turn ends, and the frames that are added until then can share the system call.
     const isPartial = this.#state === "open" && this.#full.length === 0 && this.#queuedBytes > 0;
     if (isPartial) this.#scheduleFlush();
     else this.#flush();

@@ -11,11 +11,14 @@ export interface FrameSocket {
   on(event: "data", listener: (chunk: Uint8Array) => void): unknown;
   on(event: "error", listener: (error: SocketError) => void): unknown;
   on(event: "connect" | "secureConnect" | "close", listener: () => void): unknown;
-  /** Calls `written` when it no longer reads `bytes`, and has room for more. One write runs at a time. */
+  /**
+   * Sends `bytes`. The socket calls `written` when it no longer needs that buffer, and can take more. Only one write
+   * may run at a time.
+   */
   write(bytes: Uint8Array, written: (error?: Error | null) => void): unknown;
   end(): unknown;
   destroy(): unknown;
-  /** Only the side that answers needs these. */
+  /** Stops reading, until `resume` is called. Only the serving side of a connection needs these two methods. */
   pause?(): unknown;
   resume?(): unknown;
 }

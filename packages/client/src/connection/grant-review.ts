@@ -1,34 +1,50 @@
 /**
- * After `forbidden`, asks the token function whether the user's rights have changed (I1284). The client keeps its grant and its
- * connections meanwhile, and also afterwards, unless the new grant allows something else.
+ * After a `forbidden` error, asks the program's token function for a new grant, in case the user's permissions have
+ * changed (I1284). The client keeps its current grant and its connections, unless the new grant has different
+ * permissions.
  */
 import { isGrant } from "@kvorum/core/client";
 import { PATIENCE_MS, type Tokens } from "./tokens.js";
 
-/** The function is asked this many times in vain without a pause, and then once in each interval. */
+/**
+ * The rate limit for calls of the token function that do not help: this many may follow each other at once, and after
+ * that there is one in each `INTERVAL_MS`.
+ */
 const BURST = 3;
 const INTERVAL_MS = 1_000;
 
-/** A call that was refused. */
+/** A call that has failed with `forbidden`, and waits to learn whether there is a new grant. */
 export interface Refused {
-  /** {@link Tokens.asks} when the call began. A grant that was asked for later has the rights that the call can expect. */
+  /**
+   * The value of {@link Tokens.asks} when the call began. A grant that was requested after that moment is recent enough
+   * for the call, so there is no need to ask for another.
+   */
   readonly asks: number;
-  /** Whether it waits for the end of a pause, as a watch does, which an error would end. Other calls fail at once then. */
+  /**
+   * Whether the call keeps waiting while the rate limit delays the next call of the token function. Watches do, because
+   * the error would end them. Other calls fail at once in that case.
+   */
   readonly isPatient: boolean;
   readonly untilMs: number;
-  /** Called once. {@link Tokens.generation} tells whether there is another grant. */
+  /**
+   * Called once, when the wait is over. The call can tell from {@link Tokens.generation} whether the grant was
+   * replaced.
+   */
   readonly done: () => void;
 }
 
 export class GrantReview {
-  /** Each with the function that cancels its timer. */
+  /** The calls that are waiting for a new grant, each with the function that cancels its timeout. */
   readonly #waiting = new Map<Refused, () => void>();
-  /** When all pauses that the asks so far have earned are over. */
+  /**
+   * The state of the rate limit: the time at which the full burst is available again. Each call of the token function
+   * moves it one `INTERVAL_MS` further.
+   */
   #restedMs = 0;
-  /** Set while the function is asked, or a pause lasts. */
+  /** Whether the token function is running (`asking`), or a timer waits for the rate limit (`pausing`). */
   #busy: "asking" | "pausing" | undefined;
 
-  /** `replaced` is called when `tokens` has another grant. */
+  /** `replaced` is called when the grant in `tokens` has been replaced by a new one. */
   constructor(
     readonly tokens: Tokens,
     readonly replaced: () => void,
@@ -46,7 +62,10 @@ export class GrantReview {
     this.#proceed();
   }
 
-  /** A call has succeeded with the new grant. So a user who creates many projects in a row meets no pause. */
+  /**
+   * Resets the rate limit, because a call has succeeded with a new grant. So a user whose permissions really change
+   * often, such as one who creates many projects in a row, is not delayed.
+   */
   helped(): void {
     this.#restedMs = 0;
   }
@@ -77,7 +96,7 @@ export class GrantReview {
     const { tokens } = this;
     const { generation, asks } = tokens;
     this.#busy = "asking";
-    // If the function fails or hangs, the grant that the client has is still good for other calls.
+    // If the token function fails or hangs, keep the current grant, which is still good for other calls.
     const grant = await new Promise<string>((resolve) => {
       const cancel = tokens.clock.after(PATIENCE_MS, () => resolve(""));
       void tokens

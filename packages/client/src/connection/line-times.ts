@@ -1,23 +1,38 @@
-/** How much of a request's time the network takes on one connection. The client's timers grow by that, so that only a member's own delay counts. */
+/**
+ * Estimates how much of a request's time is spent in the network, for one connection. The client extends its timeouts
+ * by that much, so that only a member's own delay counts against it.
+ */
 import { PIECE_BYTES } from "./url-socket.js";
 
-/** A shorter round trip changes no timer noticeably, so replies are not timed any more. */
+/**
+ * A round trip of up to this long counts as 0, because it changes no timeout noticeably. Responses are then no longer
+ * timed.
+ */
 const NEGLIGIBLE_MS = 5;
-/** A greeting that took longer has waited for a process, not for the network. */
+/**
+ * The upper bound for the estimated round trip. A handshake that took longer was delayed by a busy process, not by the
+ * network.
+ */
 const ROUND_TRIP_MAX_MS = 3_000;
-/** Half of 256 kbit/s, the slowest line that is waited for. The rest is for headers, jitter, and the first piece of a large response. */
+/**
+ * The transfer rate that timeouts allow for. It is half of 256 kbit/s, the slowest supported connection. The other half
+ * is a margin for headers, jitter, and the first piece of a large response.
+ */
 const SLOWEST_BYTES_PER_MS = 16;
-/** Less than this delays no reply by much. */
+/** A transfer counts as large from this size on. Less data does not delay other responses noticeably. */
 const TRANSFER_BYTES = 8 * 1024;
 
 export class LineTimes {
   /** The shortest time that the greeting or a reply has taken. */
   roundTripMs = 0;
-  /** The bytes of the stream that the member has shown to have read, by replying. */
+  /**
+   * How many bytes of the outgoing stream the member is known to have read, because it has responded to the request
+   * that ends there.
+   */
   #confirmedBytes = 0;
-  /** Where the last large request ends in the stream. */
+  /** The offset in the outgoing stream at which the latest large request ends. */
   #largeEndBytes = 0;
-  /** What the last look saw. */
+  /** The byte counts at the previous call of `isBusy`. */
   #seen = { confirmedBytes: 0, receivedBytes: 0 };
   #sendingSinceMs: number | undefined;
   #busyUntilMs = 0;
@@ -26,28 +41,33 @@ export class LineTimes {
     this.roundTripMs = afterMs <= NEGLIGIBLE_MS ? 0 : Math.min(afterMs, ROUND_TRIP_MAX_MS);
   }
 
-  /** A request takes this part of the stream. */
+  /** Records that a request occupies these offsets of the outgoing stream. */
   sent(fromBytes: number, toBytes: number): void {
     if (toBytes - fromBytes >= TRANSFER_BYTES) this.#largeEndBytes = toBytes;
   }
 
   /**
-   * Whether a ping may be waiting behind one large value on a long line. This is narrower than {@link isBusy}, which
-   * also holds for seconds after many small ones, and would hide a member that hangs.
+   * Whether a ping may be stuck behind one large request or response, on a connection with noticeable latency.
+   * `isInFrame` means that a response has arrived in part. This condition is stricter than {@link isBusy}, which also
+   * holds for seconds after many small values, and so would hide a member that hangs.
    */
   mayDelayPing(isInFrame: boolean): boolean {
     return this.roundTripMs > 0 && (isInFrame || this.#largeEndBytes > this.#confirmedBytes);
   }
 
-  /** `streamBytes`: where the request ends in the stream. `tookMs` is only needed while the round trip is not 0. */
+  /**
+   * Records a response. `streamBytes` is the offset in the outgoing stream at which its request ends. `tookMs` is the
+   * time from request to response, and is ignored once `roundTripMs` is 0.
+   */
   answered(streamBytes: number, tookMs: number): void {
     if (streamBytes > this.#confirmedBytes) this.#confirmedBytes = streamBytes;
     if (tookMs < this.roundTripMs) this.greeted(tookMs);
   }
 
   /**
-   * Whether large values may still be travelling, so that replies are late although the member is well. Call it a few times a second.
-   * An upload cannot be watched, because the system's buffers and proxies take it at once. So it gets the time of the slowest line.
+   * Whether large values may still be in transit, so that responses are late although the member is healthy. Call this
+   * a few times a second. The progress of an upload cannot be observed, because the buffers of the system and of
+   * proxies accept it at once. So an upload is assumed to take as long as on the slowest supported connection.
    */
   isBusy(nowMs: number, streamBytes: number, receivedBytes: number, isInFrame: boolean): boolean {
     const seen = this.#seen;
@@ -59,7 +79,8 @@ export class LineTimes {
     else if (!wasSending || confirmedBytes !== seen.confirmedBytes) this.#sendingSinceMs = nowMs;
     const arrived = receivedBytes - seen.receivedBytes;
     const hasMoved = arrived >= TRANSFER_BYTES || (arrived > 0 && (isInFrame || wasSending));
-    // Time for the next piece, and for the requests that have waited behind the value.
+    // Allow time for the next WebSocket message of a large value, and for the requests that were queued behind that
+    // value.
     if (hasMoved) this.#busyUntilMs = nowMs + PIECE_BYTES / SLOWEST_BYTES_PER_MS;
     const sentMs = (this.#sendingSinceMs ?? -Infinity) + unconfirmed / SLOWEST_BYTES_PER_MS;
     return nowMs < Math.max(this.#busyUntilMs, sentMs) + this.roundTripMs;

@@ -1,18 +1,26 @@
 /**
- * Keeps a new client from choosing a node that has lost its disk and has bootstrapped a cluster of its own (I1161). Such a node has always been
- * alone, while the other seeds belong to a cluster that has grown.
+ * Keeps a new client from choosing the wrong cluster, when one of its seeds has lost its disk and has bootstrapped a
+ * new, empty cluster (I1161). That node is recognized by its ring, which has never had a second member, while the other
+ * seeds belong to a cluster that has grown.
  */
 import type { Address } from "@kvorum/core/client";
 import { ClientSession, type ClientOptions } from "./client-session.js";
 
-/** A further seed that is silent delays a client of a single node by this time. */
+/**
+ * How long each of the other seeds has to respond. If the cluster really has only one node, a seed that does not
+ * respond delays `connect` by this long.
+ */
 const ASK_MS = 1_000;
 
-/** The id of the cluster that the client should use in place of the session's; undefined if there is none. */
+/**
+ * If the session has reached a cluster that has only ever had one node, asks the other seeds whether they belong to a
+ * larger cluster that lists this node as a member. Returns the ID of that cluster, which the client should use instead,
+ * or undefined if there is none.
+ */
 export async function clusterThatMisses(session: ClientSession, options: ClientOptions): Promise<bigint | undefined> {
   const { primitives, dialer, ring } = session;
   if (ring?.isFirst !== true || dialer.seeds.length < 2) return undefined;
-  // Over a URL, rings name no members.
+  // Over a URL, the ring lists no member addresses, so `lone` is undefined.
   const [lone] = ring.members;
   const ask = async (seed: Address): Promise<bigint | undefined> => {
     const asking = new ClientSession(primitives, { ...dialer, seeds: [seed] }, { ...options, timeoutMs: ASK_MS });

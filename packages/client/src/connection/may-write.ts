@@ -1,7 +1,13 @@
-/** The requests that change something. If one has reached a node and gets no answer, its effect is `unknown` (SPEC, I73). */
+/**
+ * Tells which requests may change data. If such a request has reached a node and gets no response, its effect is
+ * `unknown` (SPEC, I73).
+ */
 import { isWrite, type Message, type Operation } from "@kvorum/core/client";
 
-/** What decides whether a request writes. A node in the same process gets no whole message. */
+/**
+ * The fields of a request that decide whether it writes. This is less than a `Message`, because calls to a node in the
+ * same process do not build one.
+ */
 export type RequestKind =
   | { readonly kind: "transact"; readonly operations: readonly Operation[] }
   | { readonly kind: Exclude<Message["kind"], "transact"> };
@@ -12,7 +18,11 @@ export function mayWrite(request: RequestKind): boolean {
   return kind === "put" || kind === "client-puts" || kind === "client-set-bucket" || kind === "client-delete-bucket";
 }
 
-/** Whether two members may get the request at the same time. A watch waits on purpose, and a transaction with a key leaves a record. */
+/**
+ * Whether the request may be sent to two members at the same time (hedged). Only reads may, with two exceptions: a
+ * watch is slow on purpose, and a transaction with an idempotency key stores a transaction record even if it only
+ * reads.
+ */
 export function isHedgeable(message: Message): boolean {
   if (message.kind === "transact" && message.idempotencyKey !== undefined) return false;
   return message.kind !== "client-watch" && !mayWrite(message);

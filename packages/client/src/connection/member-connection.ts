@@ -1,4 +1,7 @@
-/** One connection of a client to a member, from greeting to end. Replies are matched with requests by their id. */
+/**
+ * One connection from a client to a member, from its handshake to its end. Responses are matched with requests by their
+ * ID. Each side begins with a `hello` message, which this file calls its *greeting*.
+ */
 import {
   Handshake,
   isLaterRequest,
@@ -26,56 +29,80 @@ import type { Tokens } from "./tokens.js";
 
 /** State that all connections of one client share. */
 export interface ClientPeer {
-  /** Without the token. */
+  /** The client's handshake message, without the token, which each connection adds. */
   readonly hello: Hello;
   readonly tokens: Tokens;
   readonly clock: Clock;
   readonly frames: FrameConnectionOptions;
   readonly dialer: Dialer;
   readonly slowPeers: SlowPeers;
-  /** Whether the client knows more than one member. Only then is it of use to know that one is slow. */
+  /**
+   * Whether the client knows more than one member. Slow members are only tracked in that case, because otherwise there
+   * is no other to choose.
+   */
   hasChoice: boolean;
-  /** {@link NO_CLUSTER} until the first member has greeted. After that the client refuses members of other clusters. */
+  /**
+   * The ID of the client's cluster. It is {@link NO_CLUSTER} until the first handshake has completed. After that, the
+   * client rejects members of other clusters.
+   */
   clusterId: bigint;
-  /** That of the connection which has heard from its member last. */
+  /** The estimated round-trip time of the connection that has most recently received a response. */
   roundTripMs: number;
-  /** Hears of each connection that ends before the member has greeted. */
+  /** Called for each connection that ends before its handshake has completed. */
   onUnmet?: ((address: Address, ending: Pick<FrameConnection, "isCutOff" | "error">) => void) | undefined;
 }
 
-/** Receives the outcome of one request: exactly one of `answered`, `lost`, `expired` and `resume` is called, once. Times are on the monotonic clock. */
+/**
+ * A pending request, as its connection sees it. It receives the outcome: exactly one of `answered`, `lost`, `expired`
+ * and `resume` is called, once. Times are on the monotonic clock.
+ */
 export interface Waiter {
   readonly sentMs: number;
-  /** When the reply is due, if the network takes no time. */
+  /** When the request times out, before the connection adds its allowance for network latency. */
   readonly expiresAtMs: number;
-  /** When it expires, however slow the network is. */
+  /** When the request times out at the latest, however slow the network is. */
   readonly latestMs: number;
-  /** Whether it expires earlier if the member falls silent. */
+  /** Whether the request times out early if the member stops responding, even to pings. */
   readonly isImpatient: boolean;
-  /** Whether it only waits for changes, so that another connection can serve it as well. */
+  /**
+   * Whether the request is a watch. A watch only waits for changes, so it can be moved to another connection at any
+   * time.
+   */
   readonly isWatch: boolean;
-  /** Whether a second member is asked if this one falls behind. */
+  /** Whether the request is also sent to a second member if this member is slower than the others. */
   readonly isHedged: boolean;
-  /** Whether it is sent only to a member that has lately answered a ping, because it could not leave a slow one quickly. */
+  /**
+   * Whether the request may only be sent to a member that has recently responded to a ping. This is for requests that
+   * are not hedged, and so would be stuck at a member that has become slow.
+   */
   readonly needsCheck: boolean;
-  /** Whether it goes to another member if this one falls silent while others respond. */
+  /** Whether the request is sent to another member if this member stops responding while others still do. */
   readonly isMovable: boolean;
-  /** Set by the connection: where the request ends in its stream. */
+  /** The offset in the connection's outgoing byte stream at which the request ends. The connection sets it. */
   streamBytes: number;
   answered(message: Message): void;
   /**
-   * The connection ended. `sent`: the request may have reached the member. `isForeign`: the process at that address speaks another
-   * protocol.
+   * Called if the connection has ended, or has given up on the request. `sent` means that the request may have reached
+   * the member. `isForeign` means that the process at that address speaks another protocol.
    */
   lost(reason: string, sent: boolean, isForeign: boolean, refusal?: RefusalKind): void;
   expired(): void;
-  /** The request must be made again now: it was held back while the connection opened, or it is a watch that moves. */
+  /**
+   * Called when the request must choose a member and be sent anew. Either it was held back, for example while the
+   * connection was opening, or it is a watch whose connection is being replaced.
+   */
   resume(): void;
-  /** The member is late or slow. Unlike the four functions above, this is called many times, and the request goes on waiting. */
+  /**
+   * Called while the member responds more slowly than the others, so that a read can be hedged. Unlike the four
+   * functions above, it may be called many times, and the request stays pending.
+   */
   fellBehind(): void;
 }
 
-/** How a connection has ended. `wasAwaited`: requests were waiting for replies. */
+/**
+ * How a connection has ended. `wasGreeted` means that the handshake had completed, and `wasAwaited` that requests were
+ * waiting for responses.
+ */
 export interface Ending {
   readonly wasGreeted: boolean;
   readonly wasAwaited: boolean;
@@ -85,16 +112,23 @@ export interface Ending {
 
 /** If a request times out and no byte arrived for this long, the connection is closed. */
 const SILENCE_MS = 500;
-/** A member may die after it has answered a ping. So while a request waits, it is pinged again after this much quiet. */
+/**
+ * A member may die after it has responded to a ping. So while a request is pending, the member is pinged again whenever
+ * nothing has arrived for this long.
+ */
 const PING_AGAIN_MS = 150;
-/** A URL takes up to six round trips until the greeting: DNS, TCP, two for TLS, the upgrade, and the greeting itself. */
+/**
+ * How long a connection to a URL may take to open. It needs up to six round trips: DNS, TCP, two for TLS, the WebSocket
+ * upgrade, and Kvorum's handshake.
+ */
 export const URL_OPENING_MS = 15_000;
 
 export class MemberConnection {
   readonly #waiters = new PendingRequests<Waiter>();
   /**
-   * Requests wait here for the token, and for a WebSocket to open. That may take longer than they have, and a request that was never
-   * sent is known to have had no effect. Undefined once the greeting is sent.
+   * Requests that are held back until the token function has returned and the WebSocket is open. That may take longer
+   * than their timeout, and a request that was never sent is known to have had no effect. The field is undefined once
+   * the client's handshake message is sent.
    */
   #held: Waiter[] | undefined = [];
   readonly #frames: FrameConnection;
@@ -102,19 +136,24 @@ export class MemberConnection {
   readonly #line = new LineTimes();
   #refused = false;
   #greeted = false;
-  /** Set when the member stops: later requests than this one had no effect. */
+  /**
+   * The ID of the last request that the member has read, which it reports when it shuts down. Later requests have had
+   * no effect.
+   */
   #lastRead: number | undefined;
   #isEarlier = false;
   readonly dialledMs: number;
-  /** When the greeting could leave. */
+  /**
+   * When the socket had opened and the handshake message was sent. The first round trip is measured from this moment.
+   */
   #openedMs: number;
-  /** The generation of the token in the greeting. */
+  /** The value of `Tokens.generation` for the token that was sent in the handshake. */
   #generation = 0;
   #bytesSeen = 0;
   #quietSinceMs: number | undefined;
   #ping: { readonly requestId: number; readonly done: (report: PeerReport | undefined) => void } | undefined;
 
-  /** `ended` is called once. */
+  /** Starts to connect to `address`. `ended` is called once, when the connection has closed. */
   constructor(
     readonly address: Address,
     readonly peer: ClientPeer,
@@ -146,12 +185,15 @@ export class MemberConnection {
     return this.#frames.open;
   }
 
-  /** Whether the member has greeted, so that it will read the requests sent now. */
+  /**
+   * Whether the handshake has completed and the connection is still open, so that the member will read the requests
+   * that are sent now.
+   */
   get greeted(): boolean {
     return this.#greeted && this.open;
   }
 
-  /** Whether the member has greeted in the protocol of an earlier release. */
+  /** Whether the connection is open, and its handshake has shown that the member speaks the protocol of release 0.1. */
   get isEarlier(): boolean {
     return this.#isEarlier && this.open;
   }
@@ -183,7 +225,10 @@ export class MemberConnection {
     return result;
   }
 
-  /** See `PeerLine.ping`. Release 0.1 knows no ping, but answers a request for the ring at once too. */
+  /**
+   * Sends a ping, and returns false if that is not possible yet (see `PeerLine.ping`). Release 0.1 has no ping, so it
+   * gets a request for the ring, to which it also responds at once.
+   */
   ping(done: (report: PeerReport | undefined) => void): boolean {
     if (!this.greeted) return false;
     const requestId = this.#waiters.nextId();
@@ -193,19 +238,20 @@ export class MemberConnection {
     return true;
   }
 
-  /** Tells the requests that their member is late or slow. */
+  /** Tells the pending reads that can be hedged that this member is slower than the others. */
   fellBehind(): void {
     for (const [, waiter] of this.#waiters.matching(({ isHedged }) => isHedged)) waiter.fellBehind();
   }
 
-  /** Sends a message that gets no response, unless the greeting has yet to leave. */
+  /** Sends a message that gets no response. The message is dropped if the client has not sent its handshake yet. */
   tell(message: Message): void {
     if (this.#held === undefined) this.#frames.send(this.peer.clusterId, { requestId: 0, deadlineMs: 0, message });
   }
 
   /**
-   * Ends requests whose deadline has passed, and closes the connection if it makes no progress: connecting anew is faster than waiting
-   * for TCP's timeout. Call it a few times a second while a request or the greeting is awaited.
+   * Ends the requests whose deadline has passed, and closes the connection if it makes no progress, because
+   * reconnecting is faster than waiting for TCP's timeout. Call this a few times a second while a request or the
+   * handshake is pending.
    */
   check(nowMs: number): void {
     const { hasUrls } = this.peer.dialer;
@@ -213,7 +259,8 @@ export class MemberConnection {
     if (!this.#greeted && nowMs - this.dialledMs >= openingMs) return this.destroy(this.#obstacle);
     if (this.#held === undefined) this.#checkReplies(nowMs);
     else {
-      // Another connection may have been given the token.
+      // The token that this connection is waiting for may have arrived through another connection's call of the token
+      // function.
       if (this.peer.tokens.current !== undefined) this.#greet();
       const reason = `${this.address}: ${this.#obstacle}`;
       for (const waiter of this.#release((each) => each.expiresAtMs <= nowMs)) waiter.lost(reason, false, false);
@@ -222,12 +269,15 @@ export class MemberConnection {
     if (!hasUrls) this.#frames.check(nowMs, lineMs);
   }
 
-  /** Lets the requests that are held back choose a member again. */
+  /** Releases the requests that are waiting for this connection to open, so that they choose a member again. */
   resumeHeld(): void {
     for (const waiter of this.#release(() => true)) waiter.resume();
   }
 
-  /** For a connection that gets no further request: watches move to the next one, and it closes when the others are answered. */
+  /**
+   * Drains a connection that gets no further requests. Its watches and unsent requests move to another connection, and
+   * it closes once all other requests have their responses.
+   */
   closeIfDone(): void {
     this.resumeHeld();
     for (const [requestId] of this.#waiters.matching(({ isWatch }) => isWatch)) this.#waiters.take(requestId)?.resume();
@@ -239,14 +289,17 @@ export class MemberConnection {
     this.#frames.destroy(reason);
   }
 
-  /** Why the member has not greeted yet. */
+  /** Why the handshake has not completed yet, as a text for error messages. */
   get #obstacle(): string {
     if (this.#held === undefined) return "no handshake was received";
     if (this.peer.tokens.current === undefined) return "the token function has not returned";
     return "the WebSocket has not opened: the network is down or slow, or a proxy reaches no member";
   }
 
-  /** Sends the greeting and the requests that were held back, as soon as that is possible. */
+  /**
+   * Sends the client's handshake message, and then the requests that were held back. If the token is missing or the
+   * WebSocket is not open yet, it sends nothing, and is called again later.
+   */
   #greet(): void {
     const { tokens, dialer, hello, clusterId, clock } = this.peer;
     const held = this.#held;
@@ -279,7 +332,8 @@ export class MemberConnection {
   #checkReplies(nowMs: number): void {
     const frames = this.#frames;
     const { bytesReceived } = frames.stats;
-    // In a data centre, a member that has died is more likely than a slow line, and the next member is near.
+    // Allow for slow transfers only over URLs. Direct TCP is used within a data center, where a dead member is more
+    // likely than a slow network, and another member is close by.
     const isBusy =
       this.peer.dialer.hasUrls &&
       (!this.#greeted || this.#line.isBusy(nowMs, frames.streamBytes, bytesReceived, frames.isInFrame));
@@ -292,7 +346,7 @@ export class MemberConnection {
     const isQuiet = quietMs >= PING_AGAIN_MS + roundTripMs;
     if (isQuiet && this.#waiters.matching((waiter) => this.#isTimed(waiter)).length > 0) promptness.doubt();
     const silenceMs = SILENCE_MS + 2 * roundTripMs;
-    // A request may have to wait at its member, so only a ping tells a busy member from a machine that has died.
+    // A request may have good reasons to wait at its member, so only a ping can tell a busy member from a dead machine.
     const isUnanswered = promptness.unansweredMs >= SILENT_MS + 2 * roundTripMs;
     const isSilent = isUnanswered && quietMs >= silenceMs;
     const dueMs = isBusy ? -Infinity : nowMs - roundTripMs;
@@ -305,14 +359,17 @@ export class MemberConnection {
     else if (isUnanswered && promptness.isLate) this.#giveUpMovable();
   }
 
-  /** The connection stays open, in case the cause is a large response on a slow line. */
+  /**
+   * Gives up on the requests that may move to another member, because this member does not respond to pings. The
+   * connection stays open, in case the cause is only a large response on a slow network.
+   */
   #giveUpMovable(): void {
     const reason = `${this.address}: it has fallen silent, while other members respond`;
     for (const [requestId] of this.#waiters.matching(({ isMovable }) => isMovable))
       this.#waiters.take(requestId)?.lost(reason, true, false);
   }
 
-  /** Whether the member is pinged if this request is overdue. */
+  /** Whether this request is timed, so that the member is pinged if its response is overdue. */
   #isTimed({ isWatch, isImpatient }: Waiter): boolean {
     return !isWatch && (this.peer.hasChoice || isImpatient);
   }
@@ -334,7 +391,8 @@ export class MemberConnection {
         return this.#answer(frame.envelope.requestId, frame.envelope.message);
       case "refuse":
       case "refused":
-        // The member refused us instead of greeting, so it has ignored all requests that we sent after our greeting.
+        // If the member has rejected the handshake instead of completing it, it has ignored all requests that we sent
+        // after our handshake message. So they had no effect.
         this.#refused = this.#handshake.hello === undefined;
         return this.destroy(this.#handshake.reason);
     }
@@ -363,7 +421,8 @@ export class MemberConnection {
 
   #closed(why: string, malformed: boolean): void {
     const waiters = this.#waiters.matching(() => true);
-    // A member closes a connection that does not greet in time.
+    // A member closes a connection whose handshake does not arrive in time. If we were still waiting for the token
+    // function, report that as the cause.
     const lacksToken = this.#held !== undefined && this.peer.tokens.current === undefined;
     const cause = lacksToken && this.#frames.reached && this.#frames.isCutOff ? this.#obstacle : why;
     const held = this.#release(() => true);

@@ -1,8 +1,10 @@
 /**
- * One member as a client sees it. The client connects before it needs the connection, and sends requests only to members that have
- * greeted, unless none has. So no request is delayed by an address that does not answer.
+ * One member as a client sees it: its connection, its load, and its backoff after failures. The client connects in
+ * advance, and sends requests only to members whose handshake has completed, unless there is no such member. So no
+ * request is delayed by an address that does not respond.
  *
- * A URL counts as one member, although each connection may lead to another. So the client connects anew where it would avoid a member.
+ * A URL counts as one member, although a load balancer may route each connection to a different node. So where the
+ * client would avoid a member, it opens a new connection to the URL instead.
  */
 import type { Address, Message, PeerReport, Promptness } from "@kvorum/core/client";
 import type { SendResult } from "./frame-connection.js";
@@ -12,43 +14,71 @@ import { isPageEnding } from "../platform/page-end.js";
 
 const BACKOFF_FIRST_MS = 50;
 const BACKOFF_MAX_MS = 1_000;
-/** Thousands of pages may wait for one URL. A call that begins when it is back must still succeed in its default time. */
+/**
+ * The longest backoff before reconnecting to a URL. It is longer than over TCP, because thousands of web pages may be
+ * retrying the same URL. But a call that begins when the URL is back must still succeed within its default timeout.
+ */
 const URL_BACKOFF_MAX_MS = 3_000;
-/** While the browser is offline, pauses are so many times as long. Attempts go on, because a node on the same machine may answer. */
+/**
+ * While the browser reports that it is offline, the backoff is multiplied by this. The client still tries, because a
+ * node on the same machine may be reachable.
+ */
 const OFFLINE_FACTOR = 20;
 const OFFLINE_BACKOFF_MAX_MS = 30_000;
-/** If the trouble is the whole cluster's, new connections only add load. So each is kept twice as long as the one before, up to this. */
+/**
+ * After a request has failed, the client reconnects to a URL in the hope of reaching another node. If the whole cluster
+ * is in trouble, that only adds load. So each new connection is kept for a minimum time, which starts at this value and
+ * doubles up to `STAY_MAX_MS`.
+ */
 const STAY_FIRST_MS = 50;
 const STAY_MAX_MS = 5_000;
 /**
- * An overloaded member refuses quickly, has few pending requests for that reason, and would attract even more. So it counts as having
- * this many for a while.
+ * For `REFUSED_MS` after a member has rejected a request, the router counts this many extra pending requests for it. An
+ * overloaded member rejects quickly, and so has few pending requests. Without the penalty, it would attract even more.
  */
 const REFUSED_LOAD = 1_000;
 const REFUSED_MS = 100;
-/** With so many pending requests, a slow link may need seconds for their values. Urgent requests then take a second connection. */
+/**
+ * With this many pending requests, a slow connection may need seconds to transfer their values. Urgent requests (those
+ * of locks) then use a second connection.
+ */
 const BUSY_PENDING = 8;
 
 export class Member {
   #connection: MemberConnection | undefined;
-  /** Earlier connections, on which requests still wait. */
+  /** Connections that get no new requests, and stay open until their pending requests have ended. */
   readonly #retired = new Set<MemberConnection>();
-  /** Holds the second connection. */
+  /**
+   * A second `Member` for the same address, whose connection carries urgent requests while the first connection is
+   * busy.
+   */
   #bypass: Member | undefined;
   #failures = 0;
   #avoidUntilMs = 0;
   #stayMs = 0;
   /** Why the last connection has failed. */
   failure = "";
-  /** When the client last had a reason to leave this URL. */
+  /**
+   * When this member last failed or was slow. Among several URLs, the router prefers the one for which that is longest
+   * ago.
+   */
   troubledMs = 0;
-  /** The router's counter at the time when it last chose this member. */
+  /**
+   * The value of the router's counter when it last chose this member. Of equally loaded members, the router takes the
+   * one that it chose longest ago.
+   */
   lastTurn = 0;
-  /** The order in which a busy client fills members with reads. It is random, so that many clients together use all alike. */
+  /**
+   * A random number that gives this client a fixed order of preference among the members, for reads under load and
+   * among URLs. It differs between clients, so together they use all members equally.
+   */
   readonly lot = Math.random();
   #refusedUntilMs = 0;
   readonly promptness: Promptness;
-  /** Requests that wait for the answer to a ping, and those behind them, which must not overtake them. */
+  /**
+   * Requests that are held back until the member has responded to a ping, which shows that it has not become slow.
+   * Later requests are held here too, so that they do not overtake them.
+   */
   #unchecked: Waiter[] = [];
   #isReleasing = false;
 
@@ -70,7 +100,10 @@ export class Member {
     return pending;
   }
 
-  /** Number of pending requests; increased for a while after the member refused one. */
+  /**
+   * The load by which the router compares members: the number of pending requests, plus a penalty if the member has
+   * just rejected one.
+   */
   get load(): number {
     return this.#refusedUntilMs === 0 ? this.pending : this.pending + this.#refusedLoad();
   }
@@ -80,17 +113,27 @@ export class Member {
     return this.load > this.pending;
   }
 
-  /** The member refused a request for now. The router prefers others for a while. */
+  /**
+   * Records that the member has rejected a request with a temporary error. The router prefers other members for a
+   * while.
+   */
   refused(): void {
     this.#refusedUntilMs = this.peer.clock.monotonicMs() + REFUSED_MS;
   }
 
-  /** The member has failed in a way that another might not, as one does that is cut off from the others. */
+  /**
+   * Marks the member as slow, so that others are preferred. Call this when it has failed in a way that another member
+   * might not, for example because a network partition separates it from the other members.
+   */
   blame(): void {
     if (this.peer.hasChoice) this.promptness.blame();
   }
 
-  /** A request that was sent at `sentMs` has failed in a way that it might not at another member. Only URLs are left. */
+  /**
+   * Stops using the current connection to a URL, so that the next one may reach another node behind it. Call this when
+   * a request that was sent at `sentMs` has failed in a way that it might not at another node. Nothing happens over
+   * TCP, or if the connection is newer than the request or than its minimum age.
+   */
   leave(sentMs: number): void {
     this.#bypass?.leave(sentMs);
     const connection = this.#connection;
@@ -102,7 +145,10 @@ export class Member {
     this.retire();
   }
 
-  /** The next request opens a new connection. */
+  /**
+   * Stops using the current connection for new requests, but lets its pending requests finish. The next request opens a
+   * new connection.
+   */
   retire(): void {
     this.#bypass?.retire();
     const connection = this.#connection;
@@ -111,12 +157,14 @@ export class Member {
     this.#retired.add(connection);
   }
 
-  /** Whether its requests wait for the answer to a ping, after which they choose a member again. */
+  /**
+   * Whether requests are being held back until this member responds to a ping. After that, they choose a member again.
+   */
   get isHolding(): boolean {
     return this.#unchecked.length > 0;
   }
 
-  /** The member has greeted and is connected. */
+  /** Whether the member is connected, and the handshake has completed. */
   get ready(): boolean {
     return this.#connection?.greeted === true;
   }
@@ -126,12 +174,15 @@ export class Member {
     return this.#connection?.isEarlier === true;
   }
 
-  /** Whether requests are about to be sent to the member. */
+  /**
+   * Whether the connection has requests that are not sent yet, so that a further request could be sent together with
+   * them.
+   */
   get isGathering(): boolean {
     return this.#connection?.isGathering === true;
   }
 
-  /** Connecting: the greeting has not arrived yet. */
+  /** Whether a connection is opening, and its handshake has not completed yet. */
   get dialling(): boolean {
     return this.#connection?.open === true && !this.#connection.greeted;
   }
@@ -141,7 +192,10 @@ export class Member {
     if (this.#connection?.open !== true && this.healthy) this.#connection = this.#dial();
   }
 
-  /** Ends the pause after a failure, and dials. An attempt that began on another network may hang, so it is given up. */
+  /**
+   * Ends the backoff after a failure, and reconnects. `isNewNetwork` means that the browser has just come online. A
+   * connection attempt from before may then hang, so it is given up.
+   */
   wake(isNewNetwork: boolean): void {
     const isWanted = this.#failures > 0 || this.dialling;
     if (isNewNetwork) this.#failures = 0;
@@ -150,7 +204,10 @@ export class Member {
     if (isWanted) this.prepare();
   }
 
-  /** False for a while after a connection failed; the router then prefers other members. A request sent anyway connects immediately, except at a URL. */
+  /**
+   * False during the backoff after a connection has failed. The router then prefers other members. Over TCP, a request
+   * that is sent anyway reconnects immediately. For a URL, it is turned away.
+   */
   get healthy(): boolean {
     if (this.#avoidUntilMs === 0) return true;
     if (this.peer.clock.monotonicMs() < this.#avoidUntilMs) return false;
@@ -162,7 +219,8 @@ export class Member {
   request(message: Message, deadlineMs: number, waiter: Waiter, isUrgent?: boolean): SendResult {
     if (this.#mustCheck(waiter)) return this.#hold(waiter);
     if (isUrgent && (this.#connection?.pending ?? 0) >= BUSY_PENDING) {
-      // The long pause after a failure sends the retry over the first connection, by which the router judges the member.
+      // The second connection has a long backoff, so after a failure the retry goes over the first connection. That is
+      // the one by which the router judges the member's health.
       this.#bypass ??= new Member(this.address, this.peer, BACKOFF_MAX_MS);
       if (this.#bypass.healthy) return this.#bypass.request(message, deadlineMs, waiter);
     }
@@ -183,7 +241,7 @@ export class Member {
     this.#connection?.resumeHeld();
   }
 
-  /** Lets the requests that wait for the answer to a ping choose a member again. */
+  /** Releases the requests that are waiting for the response to a ping, so that they choose a member again. */
   releaseUnchecked(): void {
     this.#isReleasing = true;
     for (const each of this.#unchecked.splice(0)) each.resume();
@@ -249,12 +307,14 @@ export class Member {
   #ended({ wasGreeted, wasAwaited, reason, refusal }: Ending): void {
     const { hasUrls } = this.peer.dialer;
     if (wasGreeted) this.#failures = 0;
-    // An idle connection that ends says nothing about the member's health. A refused token is an error that each call must get.
+    // Do not back off in two cases. An idle connection that ends says nothing about the member's health. And if a URL
+    // has rejected the token, each call must try again, so that it gets that error.
     if ((wasGreeted && !wasAwaited) || (hasUrls && refusal === "unauthorized")) return;
     const backoffMs = this.backoffFirstMs * 2 ** this.#failures++;
     this.failure = reason;
     this.troubledMs = this.peer.clock.monotonicMs();
-    // A request whose connection breaks must not wait to try another member behind the same URL.
+    // A URL has no backoff if its connection had completed the handshake: the requests that have just failed should at
+    // once try another node behind the same URL.
     const longestMs = isOffline()
       ? Math.min(OFFLINE_BACKOFF_MAX_MS, OFFLINE_FACTOR * backoffMs)
       : Math.min(URL_BACKOFF_MAX_MS, backoffMs);

@@ -1,6 +1,6 @@
 /**
- * Keeps the writes of one key that overlap in time at the same member, where each replaces the one before. At two
- * coordinators they would become siblings, although one program has written them.
+ * Routes the writes of one key that overlap in time to the same member, where each replaces the one before. At two
+ * different coordinators they would become siblings, although one program has written them.
  */
 import type { Member } from "./member.js";
 import type { Waiter } from "./member-connection.js";
@@ -8,18 +8,25 @@ import type { Waiter } from "./member-connection.js";
 type Write = Pick<Waiter, "resume">;
 
 interface KeyWrites {
-  /** How many have begun and not ended, without those that wait. */
+  /** The number of the key's writes that are in flight, not counting those in `waiting`. */
   count: number;
-  /** The member that got the last one. */
+  /** The member that got the key's latest write. */
   member: Member | undefined;
-  /** False while that member holds them all back, so that they may still go to another. */
+  /**
+   * Whether any of the writes has been sent. It is false while `member` is holding them all back for a ping, so they
+   * can still move to another member.
+   */
   isSent: boolean;
-  /** If that member is slow, further writes wait until it has answered. Otherwise a busy key would never leave it. */
+  /**
+   * New writes of the key that wait in the client because `member` is slow. They start when the writes in flight have
+   * ended, and can then choose another member. Otherwise a key whose writes always overlap could never leave a slow
+   * member.
+   */
   waiting: Set<Write> | undefined;
 }
 
 export class OverlappingWrites {
-  /** By the hash of the key. */
+  /** The writes in flight, by the hash of their key. */
   readonly #keys = new Map<number, KeyWrites>();
 
   get isEmpty(): boolean {
@@ -43,7 +50,10 @@ export class OverlappingWrites {
     writes.isSent ||= !member.isHolding;
   }
 
-  /** Returns false if the write must wait until it is resumed. */
+  /**
+   * Registers a write of `key`. Returns false if it must wait, because earlier writes of the key are pending at a slow
+   * member. Its `resume` is called when they have ended.
+   */
   begin(key: number, write: Write): boolean {
     const writes = this.#keys.get(key);
     if (writes === undefined) this.#keys.set(key, { count: 1, member: undefined, isSent: false, waiting: undefined });

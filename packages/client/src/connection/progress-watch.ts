@@ -4,7 +4,10 @@
  */
 import { sharedLimits } from "@kvorum/core/client";
 
-/** The defaults are in core's limits. */
+/**
+ * Timeouts of a connection: for connecting, for a peer that reads nothing, for no traffic at all, and for a graceful
+ * close. Their defaults are in the core's `sharedLimits`.
+ */
 export interface ProgressLimits {
   readonly dialTimeoutMs?: number;
   readonly stallTimeoutMs?: number;
@@ -29,14 +32,17 @@ export class ProgressWatch {
     this.#isEnding = true;
   }
 
-  /** Whether bytes have arrived since the last check. */
+  /** Records the total number of bytes received so far, and returns whether it has changed since the last call. */
   received(bytes: number): boolean {
     this.#hasReceived = bytes !== this.#receivedBytes;
     this.#receivedBytes = bytes;
     return this.#hasReceived;
   }
 
-  /** Returns what is overdue, as a text for people, or undefined. `awaitedMs`: how long an answer may take; 0 if none is expected. */
+  /**
+   * Returns the reason to close the connection, as a text for people, or undefined if there is none. `waiting` means
+   * that bytes are queued to be sent. `awaitedMs` is how long a response may take, or 0 if none is expected.
+   */
   check(nowMs: number, dialling: boolean, waiting: boolean, sentBytes: number, awaitedMs: number): string | undefined {
     const {
       dialTimeoutMs = sharedLimits.dialTimeoutMs,

@@ -81,14 +81,22 @@ import { now } from "../waits/time.js";
 const SIGNED_OUT_PAUSE_MS = 1_000;
 
 export class RawClient implements Transport {
-  /** For the requests that only some programs need (bulk/). */
+  /**
+   * The client's connections. It is public so that the modules in bulk/ can send requests that only some programs need.
+   */
   readonly session: ClientSession;
   readonly #gathered: GatheredPuts;
-  /** Puts that went into a batch and have not ended, by the hash of their key. Later writes of their keys wait for them. These promises never reject. */
+  /**
+   * The pending puts that went into a batch, by the hash of their key. Later writes of the same key wait for them, to
+   * keep their order. These promises never reject.
+   */
   readonly #batched = new Map<bigint, Promise<WriteResult | void>>();
-  /** The first owner of this partition serves the watchers. */
+  /**
+   * A random partition, whose first owner serves all watches of this client. It is drawn again after a watch has
+   * failed.
+   */
   #watchPartition: number | undefined;
-  /** When watches may try again after the token function has given no valid token. */
+  /** When watches may try again after an `unauthorized` error, as when the user is signed out. */
   #signInDueMs = 0;
 
   private constructor(session: ClientSession) {
@@ -105,13 +113,19 @@ export class RawClient implements Transport {
     return RawClient.over(new ClientSession(await createPrimitives(), dialer, options), options);
   }
 
-  /** The same without a request. Until the session has a ring, calls must go through an `UnconnectedTransport`. */
+  /**
+   * Like {@link connect}, but sends nothing, and so has no ring yet. Calls must go through an `UnconnectedTransport`,
+   * which fetches the ring first.
+   */
   static async unconnected(seeds: readonly Address[], options: ClientOptions): Promise<RawClient> {
     const dialer = await dialerFor(seeds, options.tls, Boolean(options.token));
     return new RawClient(new ClientSession(await createPrimitives(), dialer, options));
   }
 
-  /** The second half of {@link connect}. The simulator gives the session sockets of its own. */
+  /**
+   * The second half of {@link connect}: gets the ring and connects to the members, through a given session. The
+   * simulator and the fake call this with sessions that have sockets of their own.
+   */
   static async over(first: ClientSession, options: ClientOptions = {}): Promise<RawClient> {
     const { signal, timeoutMs, tls } = options;
     const { dialer } = first;
@@ -147,13 +161,17 @@ export class RawClient implements Transport {
     });
   }
 
-  /** Without a context it replaces nothing. Do not modify `value` until the promise settles: the client may send it again. */
+  /**
+   * Writes a value. Without a context, it replaces no existing version. Do not modify `value` until the promise
+   * settles, because the client may send it again.
+   */
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions = {}): Promise<WriteResult> {
     return promising(() => {
       const { context = NO_CONTEXT, contentType = DEFAULT_CONTENT_TYPE } = options;
       const { ttlSeconds, expiresAtMs } = expiryOf(options);
       const address = this.keyOf(bucket, key, options);
-      // The owner compares a document with its merge.
+      // A document may exceed the usual size limit if the merged value that it replaces did. Only the owner knows that
+      // size, so the client checks only the upper bound for documents.
       this.checkSize(value, options.document && Infinity);
       const write = { value, contentType, ttlSeconds, expiresAtMs, context };
       const { hash } = address;
@@ -166,7 +184,8 @@ export class RawClient implements Transport {
       );
       const ended = writing.catch(() => {});
       this.#batched.set(hash, ended);
-      // One step later than the writes that wait, so that a new one cannot overtake them.
+      // The extra `then` removes the entry only after the writes that wait for this put have been sent, so that a new
+      // write of the key cannot overtake them.
       void ended.then().then(() => this.#batched.delete(hash));
       return writing;
     });
@@ -193,13 +212,17 @@ export class RawClient implements Transport {
     return this.session.ask({ message, partition, isForProposer: true, isRepeatable, accept }, options);
   }
 
-  /** All watchers of this client stay with one member, where they share their reads, until a request fails. */
+  /**
+   * Waits for the next page of changes. All watches of this client use the same member, which can share reads between
+   * them. They choose another member only after a request has failed.
+   */
   async watch(query: WatchQuery, options: CallOptions = {}): Promise<ChangePage> {
     const message = { kind: "client-watch", ...query, bucket: checked(query.bucket) } as const;
     const accept = (answer: Message): ChangePage | undefined =>
       answer.kind === "client-watched" ? changePageOf(nodeText, answer) : undefined;
     const { tokens, end: closed } = this.session;
-    // Each attempt dials and calls the program's server. So all watches wait for the same moment, and share one (I1289).
+    // After an `unauthorized` error, each new attempt opens a connection and calls the token function, which usually
+    // calls the program's server. So all watches pause until the same moment, and then share one attempt (I1289).
     const restMs = tokens.isProven ? 0 : this.#signInDueMs - now();
     if (restMs > 0) await pause(restMs, { signal: options.signal, closed });
     const partition = (this.#watchPartition ??= Math.floor(Math.random() * this.ring.partitions));
@@ -262,7 +285,11 @@ export class RawClient implements Transport {
     }
   }
 
-  /** A member of an earlier release closes the connection when it gets a find. Its settings show that this was no failure of the network. */
+  /**
+   * Whether the members run a release without indexes. Such a member closes the connection when it gets a find, which
+   * looks like a network failure. But it responds to a request for the bucket's settings, and those lack the field
+   * `indexes`.
+   */
   async #isBeforeIndexes(bucket: string, options: CallOptions): Promise<boolean> {
     const said = await this.#askAnyone({ kind: "client-bucket", bucket }, bucketSaidOf, options).catch(() => {});
     return said !== undefined && moreOf(said).indexes === undefined;
@@ -282,7 +309,10 @@ export class RawClient implements Transport {
     );
   }
 
-  /** Safe to repeat while the call lasts. A member makes no attempt after that (I1140). */
+  /**
+   * Changes a bucket's settings. The request is safe to retry while the call lasts, and no member applies a delayed
+   * attempt after the call has ended (I1140).
+   */
   async setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions = {}): Promise<BucketConfig> {
     const problem = bucketEditProblem(change);
     if (problem !== undefined) throw new ValidationError("bad-parameter", problem);
@@ -386,7 +416,11 @@ export class RawClient implements Transport {
     return options.patch === undefined ? asked : asked.catch(refusePatchOfEarlierRelease);
   }
 
-  /** Applies the members' limit here, because a member closes the connection of a client that exceeds it. */
+  /**
+   * Throws a ValidationError if a value exceeds the cluster's size limit. The client checks this itself, because a
+   * member closes the connection of a client that exceeds it. `heldBytes` is the size of the document that the value
+   * replaces: one that has merged to more than the limit may keep about that size.
+   */
   checkSize({ length }: Uint8Array, heldBytes = 0): void {
     const { valueBytesMax } = this.ring;
     if (length <= valueBytesMax) return;
@@ -400,19 +434,25 @@ export class RawClient implements Transport {
     return this.session.ask({ message, partition: ANY_PARTITION, isRepeatable: true, accept }, options);
   }
 
-  /** @throws ValidationError for an invalid bucket or key. */
+  /**
+   * Computes a key's ID, hash and partition.
+   * @throws ValidationError for an invalid bucket or key.
+   */
   keyOf(bucket: string, named: Key, options?: KindOptions): KeyId {
     const { key, sort } = checkedKey(bucket, named);
     return keyIdOf(this.session.primitives, this.ring.partitions, bucket, key, kindOf(options), sort);
   }
 }
 
-/** A small integer, because that is the cheapest key of a map. */
+/** Shortens a key's hash to 30 bits, because a small integer is the cheapest key for a `Map`. */
 function writtenKeyOf(hash: bigint): number {
   return low32(hash) >>> 2;
 }
 
-/** Turns a thrown error into a rejection without an additional promise, because this runs for every call. */
+/**
+ * Calls `run`, and turns an exception into a rejected promise. An `async` function would do the same, but would create
+ * an additional promise for every call.
+ */
 function promising<T>(run: () => Promise<T>): Promise<T> {
   try {
     return run();
@@ -425,7 +465,10 @@ function readResultOf(answer: Message): ReadResult | undefined {
   return answer.kind === "got" ? new ReadResult(nodeText, answer) : undefined;
 }
 
-/** A patch has no context. Only a member that does not know patches finds a bad one in it. */
+/**
+ * Rethrows the error of a patch, and explains `bad-context`. A patch has no context, so that error can only come from a
+ * member whose release does not support patches.
+ */
 function refusePatchOfEarlierRelease(error: unknown): never {
   if (!(error instanceof ValidationError) || error.code !== "bad-context") throw error;
   throw new ValidationError("bad-parameter", "patches need every member to run release 0.2 or later");
@@ -456,7 +499,10 @@ function bucketSaidOf(answer: Message): ClientBucketSaid | undefined {
   return answer.kind === "client-bucket-said" ? answer : undefined;
 }
 
-/** A member that knows indexes always sends that field, as null if the bucket has none. */
+/**
+ * Decodes the bucket settings that a member sends as JSON in `more`. A member that supports indexes always includes
+ * `indexes`, as null if the bucket has none.
+ */
 function moreOf({
   more = "{}",
 }: ClientBucketSaid): Partial<Omit<BucketConfig, "indexes">> & Pick<BucketChange, "indexes"> {

@@ -28,12 +28,18 @@ export class RingCache {
     this.#owners = table.owners.map((places) => places.map((place) => addressAt(table, place)).filter(isAddress));
   }
 
-  /** Whether the cluster has never had a second member. A version begins with the number of membership events. */
+  /**
+   * Whether the cluster has never had a second member. The ring's `version` begins with the number of membership
+   * events, and the bootstrap is the first event.
+   */
   get isFirst(): boolean {
     return this.version.startsWith("1-");
   }
 
-  /** In the order of the preference list. Empty if no owner's address is known. */
+  /**
+   * The addresses of a partition's owners, in the order of the preference list. Owners whose address is not known are
+   * left out.
+   */
   owners(partition: number): readonly Address[] {
     return this.#owners[partition] ?? [];
   }

@@ -7,19 +7,29 @@ import { Member } from "./member.js";
 import type { ClientPeer } from "./member-connection.js";
 import type { RingCache } from "./ring-cache.js";
 
-/** The partition of requests that every member can answer. */
+/** Stands for the partition of a request that any member can serve equally well. */
 export const ANY_PARTITION = -1;
 const NOBODY: readonly Member[] = [];
 /**
- * An owner is preferred to the next one in the ring's order until it has this many more pending requests. So writes of a key meet at one
- * coordinator, which orders them, instead of becoming siblings or being merged.
+ * An owner is preferred to the next one in the preference list, until it has this many more pending requests. So
+ * concurrent writes of a key usually meet at one coordinator, which orders them, instead of becoming siblings or
+ * needing a merge.
  */
 const PREFERENCE = 16;
-/** A member that is late or slow comes after any prompt one, however many requests that has. */
+/**
+ * The load that is added for each step of a member's `Promptness.rank`, which is 0 unless the member is slow. It is so
+ * large that a slow member comes after every other, however many requests those have.
+ */
 const LOAD_OF_RANK = 1_000_000;
-/** Reads join others only up to so many pending requests, so that several members work at the same time. */
+/**
+ * Reads are bundled at one member only until it has this many pending requests. Further reads go elsewhere, so that
+ * several members work in parallel.
+ */
 const SHARED_LOAD_MAX = 32;
-/** After its reads have filled a member, a client counts as busy for this many messages. */
+/**
+ * Once its reads have brought a member to `SHARED_LOAD_MAX`, the client counts as busy for its next so many choices of
+ * a member for reads. See `chooseReader`.
+ */
 const BUSY_MESSAGES = 64;
 
 export class Router {
@@ -27,7 +37,10 @@ export class Router {
   #ring: RingCache | undefined;
   /** The owners of each partition, in the ring's order. Filled when a partition is first used. */
   #owners: (readonly Member[] | undefined)[] = [];
-  /** Members that own nothing, and seeds. Each accepts any request and forwards it. */
+  /**
+   * All known members and seeds. They serve a request if none of its owners can, because each accepts any request and
+   * forwards it.
+   */
   #anyone: readonly Member[];
   #turn = 0;
   #lastReader: Member | undefined;
@@ -44,7 +57,7 @@ export class Router {
 
   set ring(ring: RingCache | undefined) {
     this.#ring = ring;
-    // A client with URLs dials nothing else.
+    // A client whose seeds are URLs connects only to those, and never to the addresses in the ring.
     if (this.peer.dialer.hasUrls) return;
     this.#owners = [];
     this.#anyone = this.#membersAt([...new Set([...(ring?.members ?? []), ...this.peer.dialer.seeds])]);
@@ -58,11 +71,13 @@ export class Router {
   }
 
   /**
-   * Returns the next member to ask about `partition` that is not in `tried`; undefined if all have been tried. The order of preference:
-   * owners that have greeted, other members that have greeted, members that have not, members that failed recently. In each
-   * group, prompt members come before slow ones. Among owners it takes the first one, unless it has many more pending requests than the
-   * next. Among others it takes the one with the fewest pending requests, or of several the one that was asked longest ago. `favourite`
-   * comes before all, if it is an owner that takes requests.
+   * Returns the next member to ask about `partition` that is not in `tried`, or undefined if all have been tried. The
+   * order of preference is: connected owners, other connected members, members that are not connected yet, and members
+   * that have failed recently. In each group, slow members come last.
+   *
+   * Among owners it takes the first in the preference list, unless that has many more pending requests than the next.
+   * Among other members it takes the one with the fewest pending requests, and in a tie the one that was chosen longest
+   * ago. `favourite` comes before all, if it is a connected owner that has not just rejected a request.
    */
   choose(partition: number, tried: readonly Member[], favourite?: Member): Member | undefined {
     const owners = this.#ownersOf(partition);
@@ -81,8 +96,9 @@ export class Router {
   }
 
   /**
-   * Like {@link choose}, for a register or a document: the first prompt owner, however busy it is, because the others would only pass
-   * the request on to it. To pass over an owner costs at most that step.
+   * Like {@link choose}, but for a register or a document. It takes the first connected owner that is not slow, however
+   * busy that is, because the other owners would only forward the request to it. If an owner is skipped by mistake, the
+   * cost is at most that one extra hop.
    */
   chooseFirst(partition: number, tried: readonly Member[]): Member | undefined {
     let best: Member | undefined;
@@ -95,11 +111,12 @@ export class Router {
   }
 
   /**
-   * Like {@link choose}, for a read. The read goes to the same member as the previous read, if that was not sent yet: a message costs as much as several
-   * reads, and the two also share their messages between the owners.
+   * Like {@link choose}, but for a read. If the previous read has not been sent yet and its member also owns this
+   * partition, the read goes to that member too. Sending a message costs as much as several reads, and the two reads
+   * then also share the messages between the owners.
    *
-   * A busy client fills the owners one after another, always in the same order. A member that works without pauses, on keys that it has just read,
-   * needs less time for each.
+   * A busy client loads the owners one after another, always in the same order, instead of spreading its reads evenly.
+   * A member that works without pauses, on keys that it has just read, needs less time for each read.
    */
   chooseReader(partition: number, tried: readonly Member[]): Member | undefined {
     const last = this.#lastReader;
@@ -112,8 +129,9 @@ export class Router {
   }
 
   /**
-   * In the place of all these, if the seeds are URLs. Each forwards all requests, so the client stays with one until it has a reason to
-   * leave. Then it dials all, and prefers the one whose last trouble is oldest. It does not leave `favourite` just for being slow.
+   * Chooses the member for any request if the seeds are URLs. Every URL accepts all requests, so the client stays with
+   * one until that fails or is slow. If the best URL is not connected, it connects to all, and prefers the one whose
+   * last failure is longest ago. `favourite`, which has pending writes of the same key, is kept even if it is slow.
    */
   chooseUrl(tried: readonly Member[], favourite?: Member): Member | undefined {
     if (favourite?.ready === true && rankOf(favourite) > 0 && !tried.includes(favourite)) return favourite;

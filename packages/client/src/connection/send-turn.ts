@@ -1,7 +1,7 @@
 /**
  * Lets all connections of a process send at the end of a turn of the event loop, after all sockets that are ready have
- * been read. So replies to several requests leave together. Measured with the null Dynamo, a node with several
- * connections needs a sixth less CPU than if it sends after each read.
+ * been read. So the responses to several requests are sent together. Measured with the baseline Dynamo in bench/, a
+ * node with several connections needs a sixth less CPU than if it sends after each read.
  */
 import { nextTick, nextTurn } from "#platform";
 import { isPageEnding } from "../platform/page-end.js";
@@ -22,7 +22,7 @@ export class SendTurn {
     this.#schedule();
   }
 
-  /** Ends the turn within the current task. */
+  /** Sends as soon as the current callback has returned, instead of waiting for the end of the event loop's turn. */
   hurry(): void {
     nextTick(this.#end);
   }
@@ -41,7 +41,7 @@ export class SendTurn {
     const flushes = this.#flushes;
     this.#flushes = [];
     this.#isScheduled = false;
-    // Frames that were written while the others were sent leave in the next turn.
+    // Frames that are queued during these flushes are sent in the next turn of the event loop.
     for (const flush of flushes) flush();
     if (this.#before.length > 0) this.#schedule();
   };

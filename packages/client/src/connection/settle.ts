@@ -1,15 +1,15 @@
-/** Settles a call's promise: when the call ends, when the caller aborts it, or when the first of two members answers. */
+/** Helpers that settle a call's promise when its caller aborts it, or when the first of two members responds. */
 import { onAbort } from "../waits/aborts.js";
 
-/** The two ends of a call's promise. */
+/** The `resolve` and `reject` functions of a call's promise. */
 export interface Settle<T> {
   readonly resolve: (value: T) => void;
   readonly reject: (reason: unknown) => void;
 }
 
 /**
- * Rejects with the signal's reason when `signal` is aborted, and calls `stop`, which may be set later. Removes its listener when the
- * call has ended.
+ * Calls `abort` with the signal's reason when `signal` is aborted. Returns wrappers of `resolve` and `reject` that also
+ * remove the listener from the signal.
  */
 export function abortable<T>(
   signal: AbortSignal,
@@ -26,7 +26,10 @@ export function abortable<T>(
   return { resolve: settled(resolve), reject: settled(reject) };
 }
 
-/** For the two attempts of a hedged read. The first answer counts, and the call fails only when both have failed. */
+/**
+ * Returns a `Settle` that the two attempts of a hedged read share. The first response resolves the call, and `endOther`
+ * then stops the other attempt. The call fails only when both attempts have failed.
+ */
 export function eitherOfTwo<T>({ resolve, reject }: Settle<T>, endOther: () => void): Settle<T> {
   let failures = 0;
   return {

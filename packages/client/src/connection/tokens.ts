@@ -1,33 +1,55 @@
-/** The token that a client greets with. If the program gave a function, that is asked for the first one, and again when members refuse it. All grants must be of one user. */
+/**
+ * The token that a client sends in its handshakes. If the program gave a token function, that is called for the first
+ * token, and again when members reject the current one. All grants of one client must be for the same user.
+ */
 import { fieldsOfPart, type Clock } from "@kvorum/core/client";
 import { nodeText } from "../base/primitives.js";
 import { tokenProblem } from "../buckets/option-check.js";
 import { reasonOf } from "../errors.js";
 
-/** A token, or a function that gives one. The function gives `""` if the user is signed out. */
+/**
+ * An access token or a grant, or a function that returns one. The function should return `""` if the user is signed
+ * out.
+ */
 export type Token = string | (() => string | PromiseLike<string>);
 
-/** A function that has failed is not asked again sooner. The pause doubles with each failure. */
+/**
+ * After the token function has failed, it is not called again for this long. The pause doubles with each further
+ * failure, up to `PAUSE_MAX_MS`.
+ */
 const PAUSE_FIRST_MS = 100;
 const PAUSE_MAX_MS = 2_000;
-/** A function that has not settled by then is asked again. Its result is still taken if it comes first. */
+/**
+ * If the token function has not returned after this long, it may be called again. The result of the earlier call is
+ * still used if it arrives first.
+ */
 export const PATIENCE_MS = 10_000;
 
 export class Tokens {
-  /** Empty if the client has none. Undefined while the function has yet to give one. */
+  /**
+   * The current token. It is empty if the client has none, and undefined while the client is waiting for the token
+   * function to return one.
+   */
   current: string | undefined;
-  /** Counts the tokens that were given up. */
+  /**
+   * The number of tokens that were discarded. Calls and connections compare it to see whether the token that they used
+   * is still the current one.
+   */
   generation = 0;
   /** Whether a member has accepted the current token. */
   isProven = false;
-  /** Set if the function has failed since it gave the last token. */
+  /** The error of the token function, if it has failed since it last returned a token. */
   failure: Error | undefined;
-  /** Set while the function gives the grant of another user. The client then acts as if it were signed out (I1285). */
+  /**
+   * If the token function has last returned a grant for a user other than `user`: that other user. The grant is not
+   * used, and the client acts as if it were signed out (I1285).
+   */
   otherUser: string | undefined;
-  /** How often the function was asked, and the number of the latest ask that has given a token. */
+  /** How often the token function has been called. */
   asks = 0;
+  /** The number of the latest call of the token function that has returned a token, as counted by `asks`. */
   answered = 0;
-  /** The `sub` of the first grant. */
+  /** The user that this client belongs to: the `sub` claim of its first grant. */
   user: string | undefined;
   #asking: Promise<void> | undefined;
   #askAgainMs = 0;
@@ -45,7 +67,7 @@ export class Tokens {
     return typeof this.given === "function";
   }
 
-  /** The user of the last token that was not empty; undefined if that is no grant. */
+  /** The user of the latest token that was not empty. It is undefined if that token is not a grant. */
   get lastUser(): string | undefined {
     return claimsOf(this.#last).user;
   }
@@ -56,7 +78,10 @@ export class Tokens {
     this.generation++;
   }
 
-  /** Asks the function, once for all who wait. Resolves when it has answered, and rejects with an error for people. */
+  /**
+   * Gets a new token from the token function, and makes it the current one. Concurrent callers share one call of the
+   * function. If the function fails, this rejects with an error whose message can be shown to people.
+   */
   ask(): Promise<void> {
     if (this.#asking === undefined || this.clock.monotonicMs() >= this.#askAgainMs) {
       this.#askAgainMs = this.clock.monotonicMs() + PATIENCE_MS;
@@ -65,25 +90,31 @@ export class Tokens {
     return this.#asking;
   }
 
-  /** Ends the pause after a failure of the function. */
+  /** Lets the token function be called again at once, if it has failed and its backoff is still running. */
   hurry(): void {
     if (this.failure !== undefined) this.#askAgainMs = 0;
   }
 
-  /** Calls the function. Rejects if it gives no token. */
+  /**
+   * Calls the token function and returns its result, without making that the current token. Rejects if the result is
+   * neither a token nor empty.
+   */
   async fetch(): Promise<string> {
     const number = ++this.asks;
     const { given } = this;
     const token: unknown = await (given as () => unknown)();
     if (typeof token !== "string") throw new TypeError(`it must return a string, not ${typeof token}`);
-    // The result is not quoted: it may be a secret with a small flaw.
+    // The error does not quote the result, which may be a secret with only a small flaw.
     const problem = token === "" ? undefined : tokenProblem(token);
     if (problem !== undefined) throw new TypeError(`it returned something other than a token; ${problem}`);
     this.answered = Math.max(this.answered, number);
     return token.trim();
   }
 
-  /** Takes a grant in place of the current one, if it is the same user's, and allows something else. */
+  /**
+   * Makes `grant` the current token, if it is for the same user and its permissions or limits differ from the current
+   * ones. Returns whether it did so.
+   */
   replace(grant: string): boolean {
     const given = claimsOf(grant);
     const held = claimsOf(this.current ?? "");
@@ -118,7 +149,10 @@ export class Tokens {
   }
 }
 
-/** `rights` differs if a grant may allow something else. A token that is no grant has no user. */
+/**
+ * Reads a grant's user, without verifying the signature. `rights` is a text for comparisons, which differs between two
+ * grants if they may allow different things. A token that is not a grant has no user.
+ */
 function claimsOf(grant: string): { readonly user: string | undefined; readonly rights: string } {
   const [head = "", body = ""] = grant.split(".");
   const { kid } = fieldsOfPart(nodeText, head);

@@ -2,14 +2,17 @@
 import type { FrameSocket, SocketError } from "./frame-socket.js";
 import type { StandardWebSocket } from "../platform/types.js";
 
-/** The largest message that members accept. */
+/** The largest WebSocket message that members accept. Longer data is split into pieces of this size. */
 export const PIECE_BYTES = 64 * 1024;
-/** Browsers close a WebSocket whose buffer is full. Beyond this, frames stay in the connection's queue, which has a limit. */
+/**
+ * The most that is put into the WebSocket's own buffer, because browsers close a WebSocket whose buffer is full.
+ * Further frames stay in the connection's queue, which has a limit of its own.
+ */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
-/** A WebSocket has no event for a buffer that has drained. */
+/** How often a full WebSocket buffer is polled, because there is no event for when it has drained. */
 const DRAIN_LOOK_MS = 10;
 
-/** An opening has failed for an unknown reason: browsers do not tell it to a page. */
+/** A WebSocket has failed to open for an unknown reason. Browsers do not reveal the reason to a page. */
 export class UnopenedError extends Error {}
 
 interface Events {
@@ -32,7 +35,8 @@ export class UrlSocket implements FrameSocket {
     try {
       this.#attach(open());
     } catch (error) {
-      // A browser throws if a page with TLS opens a WebSocket without.
+      // The constructor throws in a browser if an `https:` page opens an unencrypted `ws:` URL. Report that later, when
+      // the listeners are attached.
       queueMicrotask(() => this.#fail(error as Error));
     }
   }
@@ -72,7 +76,8 @@ export class UrlSocket implements FrameSocket {
       const bytes = new Uint8Array(data as ArrayBuffer);
       this.bytesRead += bytes.length;
       this.#emit("data", bytes);
-      // Hidden tabs delay timers, but not messages.
+      // Also try to send what is waiting. A hidden tab delays the timer that polls the buffer, but not incoming
+      // messages.
       this.#send();
     });
     socket.addEventListener("error", ({ error }) => this.#fail(error));
@@ -88,10 +93,12 @@ export class UrlSocket implements FrameSocket {
       if ((socket.bufferedAmount ?? 0) >= BUFFERED_BYTES_MAX)
         return void (this.#look = setTimeout(() => this.#send(), DRAIN_LOOK_MS));
       try {
-        // A copy, because some WebSockets read their argument later, when the slab holds other frames.
+        // Send a copy, because some WebSockets read their argument later, when the send buffer already holds other
+        // frames.
         socket.send(unsent.bytes.slice(0, PIECE_BYTES));
       } catch (error) {
-        // An edge worker throws if the socket is closed. The caller must not see its connection end while it sends.
+        // An edge worker throws if the socket is closed. Report that in a microtask, because the caller does not expect
+        // its connection to end in the middle of a write.
         return queueMicrotask(() => this.#fail(error as Error));
       }
       unsent.bytes = unsent.bytes.subarray(PIECE_BYTES);
@@ -100,7 +107,10 @@ export class UrlSocket implements FrameSocket {
     unsent.written();
   }
 
-  /** An error of the system, which has a code, names its cause. */
+  /**
+   * Emits the error, if any, and then `close`. If the socket was still opening, the error becomes an `UnopenedError`,
+   * unless it is a system error with a code such as ECONNREFUSED, which already names the cause.
+   */
   #fail(error: SocketError | undefined): void {
     if (this.connecting && !(error?.code && error.message)) {
       const detail = error?.message ? ` (${error.message})` : "";

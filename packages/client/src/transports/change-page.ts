@@ -1,4 +1,4 @@
-/** A node's answer to a watcher, in the form in which transports pass it on. */
+/** Converts a node's response to a watch into the `ChangePage` that transports return. */
 import type { ClientWatched, TextCodec } from "@kvorum/core/client";
 import { ReadResult } from "../results/read-result.js";
 import type { ChangePage } from "./transport.js";

@@ -1,4 +1,8 @@
-/** The options `merge` and `indexes`: requests wait until the bucket has what they need, also if it was deleted and is used again (I1200, I1203). */
+/**
+ * Implements the options `merge` and `indexes`, by which a program declares a bucket's merge rules and indexes. A
+ * request waits until the bucket has those that it needs. They are added again if the bucket was deleted and is then
+ * reused (I1200, I1203).
+ */
 import { indexText } from "@kvorum/core/client";
 import type { Declaration, Need } from "../buckets/declaration.js";
 import { KvorumError } from "../errors.js";
@@ -9,7 +13,10 @@ import { now } from "../waits/time.js";
 import { PreparingTransport } from "./preparing.js";
 import type { FindPage, FindQuery, Transport } from "./transport.js";
 
-/** After the rules could not be restored, as during a network partition, writes go on without them for this long. */
+/**
+ * If the merge rules of a deleted bucket could not be added again, as during a network partition, the client makes no
+ * new attempt for this long. Writes continue without the rules meanwhile.
+ */
 const RESTORE_PAUSE_MS = 30_000;
 
 export class DeclaringTransport extends PreparingTransport {
@@ -22,7 +29,11 @@ export class DeclaringTransport extends PreparingTransport {
     super(inner);
   }
 
-  /** The read of an update is the first step of a write, which needs the rules that it reports. */
+  /**
+   * The read that begins an update (it has `lostForMs`) counts as a write here, because the update uses the merge rules
+   * that the response reports. If the response has no rules, the bucket may have been deleted. The rules are then added
+   * again, and the read is repeated.
+   */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const send = (each: GetOptions): Promise<ReadResult> => this.inner.get(bucket, key, each);
     if (options.lostForMs === undefined) return this.run("read", bucket, options, send);
@@ -31,7 +42,10 @@ export class DeclaringTransport extends PreparingTransport {
     );
   }
 
-  /** The member compares the paths too, because an operator may change them at any time. */
+  /**
+   * Sends the declared definition of the index with the query, so that the member can check it against the bucket's. An
+   * operator may change the index at any time.
+   */
   override find(bucket: string, query: FindQuery, options: GetOptions): Promise<FindPage> {
     const { index } = query;
     const declared = indexText(this.declaration.model.indexes, index);
@@ -60,7 +74,9 @@ export class DeclaringTransport extends PreparingTransport {
         return this.#restore(need, options).then(() => result);
       },
       async (error: unknown) => {
-        // That is how members refuse an increment without its rule, and a search without its index. One may also have heard of them just too late.
+        // Members use these codes for an increment whose merge rule is missing, and for a find whose index is missing.
+        // The bucket may have been deleted, or the member may have learned of the new settings a moment too late. So
+        // check the settings, and retry once.
         const code = need === "write" ? "bad-parameter" : "not-found";
         const mayLack = error instanceof KvorumError && error.code === code && error.effect === "none";
         if (mayLack && (await this.#restore(need, options))) return send(options);
@@ -69,7 +85,10 @@ export class DeclaringTransport extends PreparingTransport {
     );
   }
 
-  /** After a sign that the bucket was deleted. Resolves with whether it has what the call needs now. */
+  /**
+   * Adds the declared rules and indexes again, after a response has suggested that the bucket was deleted. Resolves
+   * with whether the bucket now has what the call needs.
+   */
   async #restore(need: Need, options: CallOptions): Promise<boolean> {
     const { declaration } = this;
     if (!declaration.expects(need) || now() < this.#restoreFromMs) return false;

@@ -1,6 +1,6 @@
 /**
- * The keys that a program has read last. Every read is noted, so this must cost next to nothing: a key has one of a fixed
- * number of places, and a later key may take it.
+ * A lossy set of the keys that a program has recently read. Every read adds to it, so it must be very cheap: each key
+ * is hashed to one of a fixed number of slots, and overwrites whatever key was there.
  */
 import { nameOf, type Key } from "../base/key.js";
 
@@ -17,7 +17,7 @@ export class LastReads {
     this.#keys[place] = key;
   }
 
-  /** Returns whether the key was here. */
+  /** Removes a key from the set, and returns whether it was in it. */
   delete(bucket: string, named: Key): boolean {
     const key = textOf(named);
     const place = placeOf(key);

@@ -92,7 +92,7 @@ export interface NodeTransportOptions {
   readonly primitives: Primitives;
   /** Timeout of calls that set none. */
   readonly timeoutMs: number;
-  /** The node's setting, if it is not the default. */
+  /** The node's limit for the size of a value, if it differs from the default. */
   readonly valueBytesMax?: number;
   /** Resolves with the reason if the node leaves its cluster or fails. */
   readonly ended?: Promise<string>;
@@ -103,11 +103,14 @@ export interface NodeTransportOptions {
 export class NodeTransport implements Transport {
   readonly defaultTimeoutMs: number = sharedLimits.requestTimeoutMs;
   readonly #options: NodeTransportOptions;
-  /** How to reject each call that the node has, and its request if that may write. */
+  /**
+   * The pending calls. Each entry has the function that rejects the call, and the kind of its request if that may
+   * write.
+   */
   readonly #waiting = new Map<(reason: unknown) => void, RequestKind | undefined>();
   readonly #keepAlive = new KeepAlive(() => this.#waiting.size > 0);
   readonly #end = new AbortController();
-  /** Those of the watches that wait for a page. */
+  /** For each pending watch, the `Hangup` by which the node is told to end it. */
   readonly #hangups = new Set<Hangup>();
   #whyEnded: string | undefined;
   #closing: Promise<void> | undefined;
@@ -170,7 +173,8 @@ export class NodeTransport implements Transport {
   async watch(query: WatchQuery, options: CallOptions): Promise<ChangePage> {
     const { api, primitives } = this.#options;
     const hangup = new Hangup();
-    // A node that has left hears of no changes, so its watches would look like those of a quiet bucket.
+    // End the watch at once if the node has left its cluster or failed. It hears of no more changes, so the watch would
+    // otherwise look like that of a bucket without writes.
     if (this.#whyEnded !== undefined) hangup.happen();
     this.#hangups.add(hangup);
     try {
@@ -222,7 +226,7 @@ export class NodeTransport implements Transport {
     const page = await this.#ask<ConflictPage>(options, (timeoutMs, reply) =>
       this.#options.api.listConflicts(asked, timeoutMs, reply),
     );
-    // The same fields as over the network.
+    // Return only the fields that a client also gets over the network.
     const conflicts = page.conflicts.map(({ bucket: name, key, sort, siblings, since }) => ({
       bucket: name,
       key,
@@ -261,7 +265,7 @@ export class NodeTransport implements Transport {
   close(): Promise<void> {
     if (this.#closing === undefined) {
       this.#end.abort();
-      // The node goes on with the writes that it has, and other members may have them already.
+      // A pending write may still take effect: the node continues with it, and other members may already have it.
       for (const [reject, request] of this.#waiting)
         reject(new ClosedError({ effect: request !== undefined && mayWrite(request) ? "unknown" : "none" }));
       this.#closing = keptAlive(this.#options.close());
@@ -291,7 +295,10 @@ export class NodeTransport implements Transport {
     );
   }
 
-  /** The node takes no timeout for a change of a bucket, so the call's timeout is enforced here, and the node hears when it has ended. */
+  /**
+   * Runs a change or deletion of a bucket. The node's API takes no timeout for those, so the call's timeout is enforced
+   * here. A `Hangup` tells the node when the call has ended, so that it does not make the change afterwards.
+   */
   #changeBucket(
     kind: "client-set-bucket" | "client-delete-bucket",
     options: CallOptions,
@@ -304,7 +311,10 @@ export class NodeTransport implements Transport {
     return deadline.within("write", asked, { effect: "unknown" }).finally(() => hangup.happen());
   }
 
-  /** Sends one request to the node and returns its answer. The node itself watches the deadline. Reads may leave `request` out. */
+  /**
+   * Passes one request to the node, and resolves with its response. The node itself enforces the timeout. `request`
+   * tells `close` whether the call may have written, so reads can omit it.
+   */
   #ask<T>(
     { timeoutMs, signal, trace }: CallOptions,
     run: (timeoutMs: number, reply: (outcome: Outcome<T>) => void) => void,
@@ -348,7 +358,10 @@ export class NodeTransport implements Transport {
   }
 }
 
-/** A program may edit the rules and indexes that it has read, and the node computes its entries from those objects. */
+/**
+ * Makes a deep copy of a bucket's settings. The program may modify the rules and indexes that it gets, and the node in
+ * this process computes its index entries from the original objects.
+ */
 const ownCopy = (config: BucketConfig): BucketConfig => JSON.parse(JSON.stringify(config)) as BucketConfig;
 
 function checkBucket(bucket: string): void {

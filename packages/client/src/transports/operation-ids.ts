@@ -1,4 +1,7 @@
-/** Names a client's writes, so that members recognise a retry (SPEC, I72). */
+/**
+ * Generates an idempotency key (an operation ID) for each write of a client, so that members recognize a retry (SPEC,
+ * I72).
+ */
 
 const ID_BYTES = 16;
 /** Seven bytes count more writes than a JavaScript number can. */

@@ -1,4 +1,7 @@
-/** The option `ordered` of available buckets: the first request for a bucket waits until that is ordered (I992). */
+/**
+ * Implements the option `ordered` of eventually consistent buckets: the first request for a bucket waits until the
+ * bucket has been made ordered (I992).
+ */
 import { bucketCommand } from "@kvorum/core/client";
 import { warn } from "#platform";
 import { BucketKinds, isForbidden, isOtherKind, unlessForbidden } from "../buckets/kinds.js";
@@ -15,13 +18,20 @@ export class OrderedKinds extends BucketKinds {
     return this.known.has(bucket);
   }
 
-  /** After this client has deleted the bucket. A write without a sort key would not notice, and would create an unordered one. */
+  /**
+   * Forgets that a bucket is ordered, because this client has deleted it. Otherwise the next write without a sort key
+   * would succeed, and would create the bucket again as an unordered one.
+   */
   forget(bucket: string): void {
     this.known.delete(bucket);
     this.used.delete(bucket);
   }
 
-  /** A refusal only gives a warning, as in a consistent bucket calls without a sort key still work. The members refuse the others. */
+  /**
+   * Makes the bucket ordered, unless it already is. If the token lacks the permission, or the bucket already has
+   * unordered keys, this only warns. Calls without a sort key still work then, as they do in a strongly consistent
+   * bucket, and the members reject calls with one.
+   */
   protected async create(bucket: string, _: boolean, deadline: Deadline): Promise<void> {
     const each = (): CallOptions => ({ timeoutMs: deadline.left("read") });
     const config = await this.transport.bucketConfig(bucket, each()).catch(unlessForbidden);
@@ -29,7 +39,8 @@ export class OrderedKinds extends BucketKinds {
       if (config?.ordered !== true) await this.transport.setBucketConfig(bucket, { ordered: true }, each());
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      // The call that needed the bucket has written nothing, even if the bucket has become ordered.
+      // The error's `effect` must describe the program's call, which has written nothing, even if the change of the
+      // settings may have taken effect.
       if (!isForbidden(error) && !isOtherKind(error)) throw Object.defineProperty(error, "effect", { value: "none" });
       const why = isForbidden(error)
         ? `the token lacks the configure permission; an operator can run ${bucketCommand(bucket, "--ordered")}`

@@ -15,20 +15,24 @@ import { warnIfYjsKey } from "./yjs-buckets.js";
 
 interface OwnWrite {
   readonly context: Uint8Array;
-  /** Counts the writes of this client in the order in which they began. */
+  /** The write's sequence number among all writes of this client, in the order in which they began. */
   readonly place: number;
 }
 
 /**
- * The coordinator also recognises this client's earlier writes by their operation ids, but only those that it has
- * itself. The contexts cover the rest, such as a write through another member while this one was down.
+ * Sent as `own` if the client remembers no earlier write of the key. The coordinator can then still recognize this
+ * client's earlier writes by their operation IDs, but only those that it has stored itself. A remembered context also
+ * covers the others, such as a write that another member coordinated while this one was down.
  */
 const NO_CONTEXT = new Uint8Array(0);
 
 export class OwnWritesTransport extends TransportAround {
-  /** By the key's name. */
+  /** The client's latest write of each recently written key, by `nameOf(bucket, key)`. */
   readonly #writes: Recent<OwnWrite>;
-  /** Keys that the program has read, and not written since. Undefined after the warning was given. */
+  /**
+   * The keys that the program has recently read, and not written since. A put of such a key without a context gives a
+   * warning. That happens only once, and this field is undefined afterwards.
+   */
   #read: LastReads | undefined = new LastReads();
   #begun = 0;
 
@@ -69,7 +73,11 @@ export class OwnWritesTransport extends TransportAround {
     return this.#noteWrite(name, this.inner.delete(bucket, key, options));
   }
 
-  /** A patch that was sent before is answered with the key as it is now. That context may cover later writes of others, so it is not noted. */
+  /**
+   * Sends a patch, and remembers the resulting context only if this was certainly its first attempt. A repeated patch
+   * gets the key's current state as its response. That context may cover later writes of other clients, which this
+   * client's next put must not replace.
+   */
   #patch(bucket: string, key: Key, patch: Uint8Array, options: PutOptions): Promise<WriteResult> {
     const { trace = { target: undefined, retries: 0, hedged: false }, idempotencyKey } = options;
     this.#read?.delete(bucket, key);
@@ -82,14 +90,16 @@ export class OwnWritesTransport extends TransportAround {
     return writing.then((result) => {
       if (isOwn?.() === false) return result;
       const known = this.#writes.get(name);
-      // Two writes at the same time may end in the other order; the later one has the earlier one's context or is recognised with it.
+      // Overlapping writes may complete in any order, so keep the context of the one that began last. That write has
+      // replaced the earlier one, either through its context or because the coordinator recognized both as this
+      // client's.
       if (known === undefined || known.place < place) this.#writes.set(name, { context: result.context, place });
       return result;
     });
   }
 
   #noteRead(bucket: string, key: Key, read: ReadResult): ReadResult {
-    // Also a key without a value: "there is none yet" is what the next put may be made from.
+    // Record the read even if the key has no value, because the next put may depend on just that fact.
     this.#read?.add(bucket, key);
     return read;
   }

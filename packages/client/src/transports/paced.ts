@@ -1,6 +1,7 @@
 /**
- * The transport of one batch. Each call waits until the values of those before it have left enough room in memory. Its timeout begins
- * only when it is sent, so calls at the end of a long batch do not time out while they wait.
+ * The transport for one bulk call, such as `getMany` or `putMany`. It limits the bytes in flight: each request waits
+ * until those before it have left enough room. A request's timeout begins only when it is sent, so those at the end of
+ * a long list do not time out while they wait.
  */
 import { sharedLimits } from "@kvorum/core/client";
 import { KvorumError } from "../errors.js";
@@ -12,16 +13,22 @@ import { WriteWindow } from "../waits/write-window.js";
 import { TransportAround } from "./around.js";
 import type { Transport } from "./transport.js";
 
-/** Number of parallel reads until the first answer tells how large the values are. Each may have 16 MiB. */
+/**
+ * The number of parallel reads until the first response shows how large the values are. It is small, because each value
+ * may have 16 MiB.
+ */
 const FIRST_READS = 2;
-/** During an outage no answer comes, and each pair of reads would use up a timeout. So each failure multiplies the parallel reads by this. */
+/**
+ * Each failed read multiplies the initial number of parallel reads by this. During an outage no response arrives, so
+ * the number would otherwise stay at `FIRST_READS`, and a long list would take one timeout for every two keys.
+ */
 const OUTAGE_GROWTH = 4;
 /** Values differ in size, so each read reserves this many times the mean size. */
 const READ_MARGIN = 2;
 
 export class PacedTransport extends TransportAround {
   readonly #window: WriteWindow;
-  /** Number of answered reads. */
+  /** The number of reads that have succeeded. */
   #reads = 0;
   #readBytes = 0;
   #firstReads = FIRST_READS;

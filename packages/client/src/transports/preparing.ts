@@ -1,4 +1,7 @@
-/** A transport whose requests may have to wait until their bucket has the settings that the program has opened it with. */
+/**
+ * The base class of transports that may delay a request until some preparation is done, such as giving the bucket the
+ * settings that the program has opened it with.
+ */
 import type { KeyPage, WatchQuery } from "@kvorum/core/client";
 import type { Key } from "../base/key.js";
 import type { ReadResult } from "../results/read-result.js";

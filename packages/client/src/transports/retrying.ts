@@ -35,17 +35,20 @@ import type {
 
 const PAUSE_FIRST_MS = 10;
 const PAUSE_MAX_MS = 1_000;
-/** With less time than this, another attempt is not worth its load. */
+/** No further attempt is made if less than this is left of the call's timeout, because it would only add load. */
 const LEFT_MIN_MS = 5;
 /**
- * One attempt may take half of the remaining time, so that a member that does not answer does not use up the whole call; but it always
- * gets at least this much.
+ * The shortest timeout of one attempt, if the call has that much time left. Above that, an attempt gets half of the
+ * remaining time, so that an unresponsive member does not use up the whole call.
  */
 const ATTEMPT_MIN_MS = 1_000;
-/** The first request of an update may have to wait for its turn. */
+/**
+ * The timeout for the first attempt of an update's read. It is longer than `ATTEMPT_MIN_MS`, because the member may
+ * queue the read behind other clients' updates of the key.
+ */
 const TURN_WAIT_MS = 1_500;
 
-/** `attempt` and `ageMs` are only used by writes. */
+/** The options of a request that the retry policy reads or sets. `attempt` and `ageMs` are only used by writes. */
 type Asked = CallOptions &
   Pick<PutOptions, "attempt" | "ageMs" | "consistent"> &
   Pick<GetOptions, "lostForMs" | "onRetry">;
@@ -56,9 +59,12 @@ interface CallTime {
   readonly wait: Wait;
   readonly timeoutMs: number;
   readonly endMs: number;
-  /** Whether the timeout is the default. An attempt then goes on for as long as a large value is travelling. */
+  /**
+   * Whether the timeout is the default, and was not set by the program. An attempt may then exceed it for as long as a
+   * large value is in transit.
+   */
   readonly isDefault: boolean;
-  /** By how much a slow line has made the default longer. */
+  /** How much of the default timeout is an allowance for network latency. */
   readonly grownMs: number;
   readonly window: CallWindow;
 }
@@ -66,7 +72,10 @@ interface CallTime {
 export class RetryingTransport extends TransportAround {
   readonly #nextId = operationIds();
   readonly #window = new CallWindow(sharedLimits.clientCallsInFlightMax);
-  /** Apart, so that other calls cannot delay a lock, nor a crowd of its waiters the other calls. */
+  /**
+   * A separate limit on concurrent requests for locks. So other calls cannot delay a lock, and many waiters for a lock
+   * cannot delay other calls.
+   */
   readonly #urgentWindow = new CallWindow(sharedLimits.clientCallsInFlightMax);
 
   constructor(
@@ -90,7 +99,10 @@ export class RetryingTransport extends TransportAround {
     return this.#write(options, (each) => this.inner.delete(bucket, key, each));
   }
 
-  /** The caller gives a transaction that writes its idempotency key. */
+  /**
+   * Unlike for a put, no idempotency key is generated here. The caller must provide one for a transaction that writes,
+   * as `idempotencyKey` or `drawnKey`.
+   */
   override transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted> {
     const wait = operations.some(isWrite) ? "write" : "read";
     return this.#runWith(
@@ -122,7 +134,10 @@ export class RetryingTransport extends TransportAround {
     return this.#run("read", options, (each) => this.inner.listConflicts(query, each));
   }
 
-  /** Settings pass the queue. Calls, locks and watches ask for them before their first request, and would wait twice. */
+  /**
+   * Requests for a bucket's settings go ahead of the queued calls (`isNextStep`). A call, a lock or a watch may need
+   * the settings before its first request, and would otherwise wait in the queue twice.
+   */
   override bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig> {
     return this.#run("read", { ...options, isNextStep: true }, (each) => this.inner.bucketConfig(bucket, each));
   }
@@ -137,12 +152,15 @@ export class RetryingTransport extends TransportAround {
     return this.#run("write", options, (each) => this.inner.deleteBucket(bucket, each));
   }
 
-  /** Repeats a read of the inner transport. */
+  /** Runs `run`, which must only read, with the same retries and timeouts as the other reads. */
   reading<T>(run: (options: CallOptions) => Promise<T>, options: CallOptions = {}): Promise<T> {
     return this.#run("read", options, run);
   }
 
-  /** Marks first attempts, so that the coordinator need not look for an earlier one. */
+  /**
+   * Runs a write with retries. If the write has no idempotency key, it gets a generated one. Its first attempt is then
+   * marked as such, so that the coordinator need not look for an earlier one.
+   */
   #write(options: DeleteOptions, run: Attempt<WriteResult, DeleteOptions>): Promise<WriteResult> {
     // The caller may have used its own idempotency key or operation id before. So the first attempt passes on the caller's `attempt`,
     // if set.
@@ -155,7 +173,11 @@ export class RetryingTransport extends TransportAround {
     return this.#runWith(wait, { ...options }, run);
   }
 
-  /** `options` is a copy, which gets the time of the first attempt. V8 is slow to copy objects of many shapes at one place. */
+  /**
+   * Waits until the limit on concurrent requests allows it, and then runs the request with retries. `options` must be a
+   * copy, because the first attempt's timeouts are written into it. The callers make that copy, because V8 is slow to
+   * copy objects of many different shapes at one place in the code.
+   */
   #runWith<T, O extends Asked>(wait: Wait, options: O, run: Attempt<T, O>): Promise<T> {
     const givenMs = options.timeoutMs === undefined ? this.timeoutMs : checkTimeout(options.timeoutMs);
     const { defaultTimeoutMs } = this;
@@ -187,7 +209,10 @@ export class RetryingTransport extends TransportAround {
     );
   }
 
-  /** A separate function, so that calls that succeed at once, which nearly all do, need no async function. */
+  /**
+   * Retries a request whose first attempt has failed with `failure`, until it succeeds, fails permanently, or runs out
+   * of time. This is a separate function, so that the many calls that succeed at once do not pay for an async function.
+   */
   async #runAgain<T, O extends Asked>(options: O, call: CallTime, run: Attempt<T, O>, failure: unknown): Promise<T> {
     let error = failure;
     let mayHaveArrived = false;
@@ -199,7 +224,8 @@ export class RetryingTransport extends TransportAround {
       const leftMs = call.endMs - now() - pauseMs;
       if (error.code === "transaction-conflict") conflict = error;
       if (!isPassing(error)) throw said(error, mayHaveArrived, call);
-      // The last attempt has the least time. Among many transactions it can end within any step, and its error then blames the owners.
+      // When the time is up, report a transaction conflict if any attempt had one. The last attempt has the least time,
+      // so under contention it can time out at any step, and its error would wrongly blame the owners.
       if (leftMs < LEFT_MIN_MS) throw said(conflict ?? error, mayHaveArrived, call);
       if (options.trace !== undefined) options.trace.retries++;
       try {
@@ -207,13 +233,16 @@ export class RetryingTransport extends TransportAround {
         // If no attempt can have arrived, this one counts as the first: coordinators need not look for an earlier one.
         const counted = mayHaveArrived ? attempt : options.attempt;
         const spentMs = Math.ceil(now() - (call.endMs - call.timeoutMs));
-        // The machine has slept in the pause, perhaps for longer than the cluster remembers the write.
+        // The machine may have been suspended during the pause, perhaps for longer than the cluster keeps the write's
+        // deduplication record. A retry could then apply the write twice.
         if (spentMs > call.timeoutMs + PAUSE_MAX_MS) throw error;
-        // The age of an idempotency key of the caller is not known.
+        // The write's age is known only if this call has made its first attempt. A caller's own idempotency key may
+        // have been used at any earlier time.
         const ageMs = mayHaveArrived && options.attempt === 1 ? spentMs : undefined;
         const lostForMs = options.lostForMs === undefined ? undefined : options.lostForMs + spentMs;
         options.onRetry?.();
-        // It is patient, so that a member behind a very slow network can still answer.
+        // A retry waits for its whole timeout even if pings get no response, so that a member behind a very slow
+        // network can still respond.
         const time = { timeoutMs: attemptMs(call, leftMs), limitMs: limitMs(call, leftMs), isImpatient: false };
         return await run({ ...options, ...time, attempt: counted, ageMs, lostForMs });
       } catch (again) {
@@ -227,13 +256,20 @@ function limitMs({ isDefault }: CallTime, leftMs: number): number {
   return isDefault ? sharedLimits.requestTimeoutMaxMs : leftMs;
 }
 
-/** The member's time. That of the line comes on top, so what the timeout has grown by is left out. */
+/**
+ * Returns the timeout for one attempt: half of the time that is left, but at least `ATTEMPT_MIN_MS`. The allowance for
+ * network latency (`grownMs`) is left out first, because the connection adds the latency to each attempt itself.
+ */
 function attemptMs({ grownMs }: CallTime, leftMs: number): number {
   const ownMs = Math.max(leftMs - grownMs, Math.min(leftMs, sharedLimits.requestTimeoutMs));
   return Math.min(leftMs, Math.max(ATTEMPT_MIN_MS, ownMs / 2));
 }
 
-/** All updates of a key go to one owner. If that is cut off or its disk hangs, the next one must take over within two seconds. */
+/**
+ * Shortens the timeout of a first attempt, for updates and for requests on registers. All updates of a key go to one
+ * owner. If a network partition cuts that owner off or its disk hangs, the next owner must take over within two
+ * seconds.
+ */
 function firstAttemptMs({ consistent, lostForMs }: Asked, usualMs: number): number {
   if (lostForMs !== undefined) return Math.min(usualMs, TURN_WAIT_MS);
   return consistent === true ? Math.min(usualMs, ATTEMPT_MIN_MS) : usualMs;
@@ -247,8 +283,8 @@ function pauseAfter(error: KvorumError, attempt: number): number {
 }
 
 /**
- * The error of the whole call, made from the last attempt's. Its effect is `unknown` if any attempt may have arrived, and its timeout is
- * that of the call.
+ * Builds the error of the whole call from the error of its last attempt. Its `effect` is `unknown` if any attempt may
+ * have arrived, and a TimeoutError reports the timeout of the whole call.
  */
 function said(error: KvorumError, mayHaveArrived: boolean, { wait, timeoutMs }: CallTime): KvorumError {
   const effect = mayHaveArrived ? "unknown" : error.effect;

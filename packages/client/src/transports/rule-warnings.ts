@@ -49,7 +49,8 @@ export class RuleWarningsTransport extends TransportAround {
   #wrote(bucket: string, sent: Uint8Array, options: PutOptions, done: WriteResult): void {
     const { document, patch, rules, contentType = "" } = options;
     const known = done.after?.merging ?? this.#settings.get(bucket);
-    // A resolver's rules are not checked alone, because one of the bucket's may name the ids.
+    // If the bucket's settings are not known, do not check the resolver's rules on their own. They may depend on a rule
+    // of the bucket that says which field identifies the elements of a list.
     if (known === undefined || (known.merge ?? rules) === undefined) return;
     const settings = rules === undefined ? known : { ...known, merge: joinedRules(known.merge ?? NO_RULES, rules) };
     const warnings = this.#check.warnings(bucket, settings, () => {
@@ -61,7 +62,10 @@ export class RuleWarningsTransport extends TransportAround {
   }
 }
 
-/** `see` runs before the caller goes on. It neither delays the call nor can make it fail. */
+/**
+ * Lets `see` observe the result of `call` before the caller gets it. `see` neither delays the call nor can make it
+ * fail.
+ */
 function observed<R>(call: Promise<R>, see: (result: R) => void): Promise<R> {
   call.then(see).catch(ignore);
   return call;

@@ -1,7 +1,8 @@
 /**
- * A transport with the guarantees of a session: read your writes and monotonic reads, even if other members coordinate
- * (Terry et al. 1994). Core's {@link SessionMemory}, which the simulator uses too, remembers and compares; this file
- * waits and retries within the call's timeout.
+ * A transport with the guarantees of a session: read your writes and monotonic reads, whichever members coordinate
+ * (Terry et al. 1994). The core's {@link SessionMemory}, which the simulator uses too, remembers the versions that the
+ * session has seen, and checks each response against them. This file retries reads that are too old, within the call's
+ * timeout.
  */
 import { sharedLimits, peekContext, SessionMemory, type Knowledge } from "@kvorum/core/client";
 import { KvorumError } from "../errors.js";
@@ -29,8 +30,8 @@ export class SessionTransport extends TransportAround {
     // A register is linearizable, which is more than a session promises.
     if (options.consistent === true) return this.inner.get(bucket, key, options);
     const name = nameOf(bucket, key);
-    // Taken when the read begins. A write that ends during the read may be too late for it, so the read need not
-    // contain it.
+    // Take what the session has seen before the read begins. A write that completes during the read is concurrent with
+    // it, so the read need not contain it.
     const known = this.#memory.known(name);
     const endMs = now() + (options.timeoutMs ?? this.defaultTimeoutMs);
     const read = await this.inner.get(bucket, key, options);
@@ -59,7 +60,9 @@ export class SessionTransport extends TransportAround {
   }
 
   /**
-   * Asks all primaries until their answers contain everything that the session has seen, or until all have answered.
+   * Repeats a read whose response was older than what the session has seen (`known`). It reads from all primary
+   * replicas, until the response is recent enough or shows that the key was deleted and garbage collected. It throws
+   * `session-not-met` if neither happens by `endMs`.
    */
   async #askAll(bucket: string, key: Key, known: Knowledge, options: GetOptions, endMs: number): Promise<ReadResult> {
     for (let attempt = 0; ; attempt++) {

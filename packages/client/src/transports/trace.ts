@@ -40,19 +40,19 @@ export interface RequestTrace {
     | "delete-bucket";
   readonly bucket: string | undefined;
   readonly key: string | undefined;
-  /** Only if the request has a sort key. */
+  /** The sort key, if the request has one. */
   readonly sort?: string | undefined;
-  /** `host:port` of the member that was asked last, or `embedded`. */
+  /** The `host:port` of the node to which the request was last sent, or `embedded` for a node in this process. */
   target: string | undefined;
-  /** Number of attempts after the first, by the retry policy or after a lost connection. */
+  /** The number of attempts after the first, whether they followed an error or a lost connection. */
   retries: number;
-  /** Whether a second member was asked because the first was slow. */
+  /** Whether the read was also sent to a second node, because the first was slow. */
   hedged: boolean;
   /** Milliseconds from start to end; 0 before the end. */
   durationMs: number;
   /** Number of versions that a read found. */
   siblings?: number;
-  /** How many replies the quorum needed and received, and how many came from fallbacks. */
+  /** How many responses the quorum needed and received, and how many came from fallbacks. */
   quorum?: QuorumReport;
   /** Set by the tracing channel if the request failed. */
   error?: unknown;

@@ -8,7 +8,10 @@ import { TransportAround } from "./around.js";
 import type { EntryPage, FindPage, FindQuery, KeyQuery, RangePage, RangeQuery } from "./transport.js";
 
 export class TrackingTransport extends TransportAround {
-  /** The read of an update may serve the updates of other code too. */
+  /**
+   * Reports the read, unless it begins an update (it has `lostForMs`). Such a read may be shared with updates from
+   * other code, so it cannot be attributed to the live query.
+   */
   override get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult> {
     const reading = this.inner.get(bucket, key, options);
     return isTracking() && options.lostForMs === undefined ? tracked(reading, { bucket, ...itemKeyOf(key) }) : reading;

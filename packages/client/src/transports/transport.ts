@@ -41,9 +41,9 @@ export interface ChangePage extends Omit<ClientWatched, "kind" | "changes"> {
 }
 
 export interface ConflictQuery extends PageQuery {
-  /** Undefined: all buckets. */
+  /** The bucket whose conflicts to list, or undefined for all buckets. */
   readonly bucket: string | undefined;
-  /** Also the keys whose one value has raced a delete. */
+  /** Whether to also list keys that have only one value, if that value was written concurrently with a delete. */
   readonly deletes?: boolean | undefined;
 }
 
@@ -79,17 +79,21 @@ export interface Transport {
   readonly primitives: Primitives;
   /** Aborted when the transport is closed; then all waiting calls end. */
   readonly closed: AbortSignal;
-  /** Whether the client can get another token, so that a refusal may pass. */
+  /** Whether the client has a token function. If so, an `unauthorized` or `forbidden` error may be temporary. */
   readonly hasTokenFunction?: boolean | undefined;
-  /** That of calls, if neither they nor the client have one. It grows on a slow line. */
+  /** The timeout for calls if neither the call nor the client sets one. It grows on a connection with high latency. */
   readonly defaultTimeoutMs: number;
-  /** For a value that may never be sent, because a later update replaces it. @throws ValidationError if a put would be refused for its size. */
+  /**
+   * Checks the size of a value without sending it. Updates that share one write need this, because only the last one's
+   * value is sent. `heldBytes` is the size of the document that the value replaces, which may already exceed the limit.
+   * @throws ValidationError if a put would be rejected for its size.
+   */
   checkSize(value: Uint8Array, heldBytes?: number): void;
   get(bucket: string, key: Key, options: GetOptions): Promise<ReadResult>;
   put(bucket: string, key: Key, value: Uint8Array, options: PutOptions): Promise<WriteResult>;
   delete(bucket: string, key: Key, options: DeleteOptions): Promise<WriteResult>;
   transact(operations: readonly Operation[], options: TransactOptions): Promise<Transacted>;
-  /** Waits for changes. One attempt: the caller repeats it. */
+  /** Waits for the next page of changes. No transport retries this request, so the caller must. */
   watch(query: WatchQuery, options: CallOptions): Promise<ChangePage>;
   listKeys(bucket: string, query: KeyQuery, options: CallOptions): Promise<KeyPage>;
   listEntries(bucket: string, query: KeyQuery, options: CallOptions): Promise<EntryPage>;
@@ -98,7 +102,7 @@ export interface Transport {
   listConflicts(query: ConflictQuery, options: CallOptions): Promise<ConflictPage>;
   bucketConfig(bucket: string, options: CallOptions): Promise<BucketConfig>;
   setBucketConfig(bucket: string, change: BucketEdit, options: CallOptions): Promise<BucketConfig>;
-  /** Resolves with the default settings. */
+  /** Deletes a bucket, and resolves with the default settings, which it has from then on. */
   deleteBucket(bucket: string, options: CallOptions): Promise<BucketConfig>;
   /** Resolves when all resources are released. Calls that still wait reject. */
   close(): Promise<void>;

@@ -1,11 +1,14 @@
-/** The transport of a client that has not waited for the cluster (the option `offline`). Its first calls get the ring, or fail as in an outage. */
+/**
+ * The transport of a client whose `connect` has not waited for the cluster (the option `offline`). Its first calls
+ * fetch the ring before they are sent. If that fails, they fail as they would in an outage.
+ */
 import type { Operation, Transacted } from "@kvorum/core/client";
 import type { RawClient } from "../connection/raw-client.js";
 import type { CallOptions, TransactOptions } from "../connection/request-options.js";
 import { PreparingTransport } from "./preparing.js";
 
 export class UnconnectedTransport extends PreparingTransport {
-  /** All calls that wait share one request. */
+  /** The pending request for the ring, which all waiting calls share. */
   #asking: Promise<void> | undefined;
 
   constructor(override readonly inner: RawClient) {

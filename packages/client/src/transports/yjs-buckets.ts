@@ -2,7 +2,10 @@
 import { warn } from "#platform";
 import { hasSort, shownKey, type Key } from "../base/key.js";
 
-/** For each client, by its signal `closed`: the buckets in which it has used Yjs documents, and whether it was warned of each. */
+/**
+ * For each client, the buckets in which it has used Yjs documents, and whether the warning was already given for each.
+ * A client is identified by its `closed` signal.
+ */
 const known = new WeakMap<AbortSignal, Map<string, boolean>>();
 
 export function noteYjsBucket(client: AbortSignal, bucket: string): void {
